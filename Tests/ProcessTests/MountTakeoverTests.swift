@@ -106,7 +106,7 @@ extension Processes {
         }
 
         /// A session that ended while the mount was not heard (a machine that slept): a new one, its locks lost, and
-        /// whoever had one is told.
+        /// whoever had one is told. What was written under it and not flushed is given up.
         @Test func aSessionThatEnded() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
@@ -122,8 +122,10 @@ extension Processes {
             // What the node does with a session that was idle too long, through its API.
             let session = try #require((mount.record["session"] as? String).flatMap(UInt64.init))
             let client = cluster.client(cluster.nodes[0])
+            #expect(pwrite(locked, "lost", 4, 4) == 4)
             try await client.closeSession(SessionID(session))
             await client.shutdown()
+            #expect(fsync(locked) == -1 && errno == EIO, "\(String(cString: strerror(errno)))")
             var buffer = [UInt8](repeating: 0, count: 8)
             #expect(pread(reader, &buffer, 8, 1) == 4, "\(String(cString: strerror(errno)))")
             #expect(mount.text("y") == "other")

@@ -33,11 +33,11 @@ extension SessionEndpoint {
     private func failure(of file: OpenFile, _ operation: FileOperation) throws(FileFailure) -> FileFailure? {
         switch operation {
         case .close, .unlock: return nil
-        case .flush, .sync: if file.failure == nil, file.unflushed.isEmpty { return nil }
+        case .flush, .sync: if file.failure == nil, file.unflushed.isEmpty, !file.hasLostWrites { return nil }
         default: break
         }
         if let failure = file.failure { return failure }
-        guard state.withLock({ state in state.files.values.contains { $0.hasLostLocks && $0.object == file.object } }) else { return nil }
+        guard file.hasLostWrites || state.withLock({ $0.hasLostLocks(on: file.object) }) else { return nil }
         return FileFailure(
             .ioError, operation: operation.name, object: "open file", cause: "the lock on it was lost with the session",
             hint: "close the file, and lock it again")
@@ -141,6 +141,8 @@ extension SessionEndpoint {
         guard let file = state.withLock({ $0.files[handle] }), file.writes, !file.unflushed.isEmpty, file.failure == nil else {
             return false
         }
+        // That failure is the mount's own, and would be the same each time.
+        guard !state.withLock({ $0.hasLostLocks(on: file.object) }) else { return false }
         return (try? await reopen(handle, link)) != nil
     }
 }
@@ -149,6 +151,15 @@ extension SessionEndpoint.State {
     /// Whether the session of `link` is the one in use. What another has answered is in its own numbers, which stand for other objects
     /// here.
     func isPresent(_ link: SessionEndpoint.Link) -> Bool { !isRecovering && self.link.generation == link.generation }
+
+    func hasLostLocks(on object: InodeID) -> Bool { files.values.contains { $0.hasLostLocks && $0.object == object } }
+
+    /// Whoever has had the lock meanwhile may have written the same bytes: older ones must not come on top of them.
+    mutating func dropWritesUnderLostLocks(_ handle: HandleID) {
+        guard let file = files[handle], !file.unflushed.isEmpty, hasLostLocks(on: file.object) else { return }
+        _ = takeUnflushed(handle, file.unflushed.count)
+        files[handle]?.hasLostWrites = true
+    }
 
     /// A value of the present session as the mount shows it.
     mutating func shown(_ value: FileValue) -> FileValue {

@@ -218,7 +218,10 @@ extension SessionEndpoint {
     // MARK: Open files
 
     private func openAgain(_ link: Link, keepsLocks: Bool) async throws(FileFailure) {
-        let (files, contact) = state.withLock { (Array($0.files.keys), $0.contact) }
+        let (open, contact) = state.withLock { ($0.files, $0.contact) }
+        // Locks first, which have handles of their own: what is written again depends on what has become of them.
+        let locking = Array(open.filter { !$0.value.locks.isEmpty }.keys)
+        let files = locking + Array(open.filter { $0.value.locks.isEmpty }.keys)
         let mayLock = keepsLocks && ContinuousClock.now - contact < Self.lockGrace
         var lost = 0
         for handle in files {
@@ -238,8 +241,9 @@ extension SessionEndpoint {
         if lost > 0 { Terminal.error("locks on \(lost) \(lost == 1 ? "file are" : "files are") lost: others may have had them") }
     }
 
-    /// Opened by what it is, not by its name; what was written and not flushed is written again.
+    /// Opened by what it is, not by its name; what was written and not flushed is written again, unless a lock on it was lost.
     func reopen(_ handle: HandleID, _ link: Link) async throws(FileFailure) {
+        state.withLock { $0.dropWritesUnderLostLocks(handle) }
         guard let file = state.withLock({ $0.files[handle] }), file.failure == nil else { return }
         let operation = FileOperation.open(path: FilePath(base: file.object, components: []), mode: file.writes ? .write : .read)
         guard case .opened(let real, _) = try await ask(operation, link) else { return }

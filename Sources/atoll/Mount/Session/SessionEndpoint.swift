@@ -44,6 +44,8 @@ final class SessionEndpoint: FileEndpoint {
         var isSynced = false
         var locks: [(range: LockRange, exclusive: Bool)] = []
         var hasLostLocks = false
+        /// What it had not flushed when a lock on its object was lost is given up. It fails from then on, as a node's handle that failed to write.
+        var hasLostWrites = false
         /// Why it is of no more use.
         var failure: FileFailure?
     }
