@@ -57,9 +57,10 @@ extension FUSEOperations {
                 asked.done()
             }
         }
-        table.fsync = { request, number, _, _ in
+        table.fsync = { request, number, _, info in
+            let handle = info!.pointee.fh
             FUSESession.of(request!).carryOut(request!, .init(.fsync, UInt64(number))) { asked throws(FileFailure) in
-                try await asked.session.files.synchronize(UInt64(number))
+                try await asked.session.files.synchronize(UInt64(number), through: handle)
                 asked.done()
             }
         }

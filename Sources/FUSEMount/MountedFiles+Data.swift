@@ -42,6 +42,7 @@ extension MountedFiles {
     private func keep(_ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool) async -> Opened {
         let (opened, surplus, isNews) = state.withLock { state -> (Opened, HandleID?, Bool) in
             state.nodes.learn(number, attributes, asked: asked)
+            state.spreadLoss(number)
             let id = state.nextOpen
             state.nextOpen += 1
             var surplus: HandleID?
@@ -90,15 +91,22 @@ extension MountedFiles {
 
     // MARK: Bytes
 
-    /// What was written is in the file, seen by all.
+    /// What was written is in the file, seen by all, or is given up: that is for those to hear who have it open (`tellLoss`).
     func flush(_ number: UInt64) async throws(FileFailure) { try await settle(number) { .flush(handle: $0) } }
 
     /// As `flush`, and a volume's background commit may publish it though the file stays open.
-    func synchronize(_ number: UInt64) async throws(FileFailure) {
+    func synchronize(_ number: UInt64, through open: UInt64) async throws(FileFailure) {
         let writer = state.withLock { state in state.nodes[number].flatMap { $0.pending == nil ? $0.writer : nil } }
         // Nothing is to be written, and what a volume has staged of it may be published from now on.
         if let writer, options.kind == .volume { try await ask(.sync(handle: writer)) }
         try await settle(number) { .sync(handle: $0) }
+        try tellLoss(number, to: open)
+    }
+
+    /// Once; and each time for as long as what was refused could not be given up.
+    private func tellLoss(_ number: UInt64, to open: UInt64) throws(FileFailure) {
+        let loss = state.withLock { $0.takeLoss(of: open) }
+        if let failure = loss ?? refusal(number) { throw failure }
     }
 
     /// What programs write and do not sync or close, as services write their logs, is seen by others after a while all the same, and is
@@ -111,18 +119,18 @@ extension MountedFiles {
                     (state.nodes[$0]?.pending?.since).map { .now - $0 >= age } ?? false
                 }
             }
-            for number in old.sorted() where !Task.isCancelled { try? await settle(number, tells: false) { .flush(handle: $0) } }
+            for number in old.sorted() where !Task.isCancelled { try? await settle(number, waits: false) { .flush(handle: $0) } }
         }
     }
 
-    /// What is pending is flushed as `make` says, or given up where it is refused. That is told once, to whoever asks for it with `tells`.
-    func settle(_ number: UInt64, tells: Bool = true, _ make: (HandleID) -> FileOperation) async throws(FileFailure) {
+    /// What is pending is flushed as `make` says, or given up where it is refused. `waits` as for `giveUp`.
+    func settle(_ number: UInt64, waits: Bool = true, _ make: (HandleID) -> FileOperation) async throws(FileFailure) {
         let found = state.withLock { state -> (HandleID, UInt64)? in
             guard let node = state.nodes[number], let writer = node.writer, let pending = node.pending else { return nil }
             return (writer, pending.count)
         }
         if let (writer, count) = found {
-            try await settleWrites(number, tells: false)
+            try await settleWrites(number)
             if refusal(number) == nil {
                 do throws(FileFailure) { try await ask(make(writer)) } catch {
                     // Where the node did not answer it is asked again by the next one.
@@ -131,7 +139,7 @@ extension MountedFiles {
                 }
             }
             if refusal(number) != nil {
-                await giveUp(number, writer, count, waits: tells)
+                await giveUp(number, writer, count, waits: waits)
             } else {
                 state.withLock { state in
                     state.nodes.update(number) { if $0.pending?.count == count { $0.wasFlushed() } }
@@ -140,9 +148,6 @@ extension MountedFiles {
                 }
             }
         }
-        guard tells else { return }
-        let failure = state.withLock { state in state.nodes.update(number) { $0.takeFailure() } ?? nil }
-        if let failure { throw failure }
     }
 
     func refusal(_ number: UInt64) -> FileFailure? { state.withLock { $0.nodes[number]?.refusal } }
@@ -151,7 +156,12 @@ extension MountedFiles {
     func close(_ open: UInt64, owner: UInt64) async throws(FileFailure) {
         guard let file = state.withLock({ $0.files[open] }) else { return }
         var failure: FileFailure?
-        if file.writes { do throws(FileFailure) { try await flush(file.node) } catch { failure = error } }
+        if file.writes {
+            do throws(FileFailure) {
+                try await flush(file.node)
+                try tellLoss(file.node, to: open)
+            } catch { failure = error }
+        }
         // Whatever became of the bytes: close ends the locks of the process.
         await releaseLocks(file.node, ofProcess: owner)
         if let failure { throw failure }
@@ -189,7 +199,7 @@ extension MountedFiles {
         if let reader = file.reader { _ = try? await ask(.close(handle: reader, abandon: false)) }
         if file.writes {
             // Those of mappings may come after the last close(2).
-            try? await settleWrites(file.node, tells: false)
+            try? await settleWrites(file.node)
             let writer = state.withLock { state in
                 state.nodes.update(file.node) { node -> HandleID? in
                     node.use.writers -= 1

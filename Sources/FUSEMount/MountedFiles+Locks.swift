@@ -76,7 +76,7 @@ extension MountedFiles {
         }
         guard !hasMemory(key.node) else { return }
         // Who takes a lock sees what its last holder has written. What can not be written here is told to whoever syncs or closes.
-        try? await settle(key.node, tells: false) { .flush(handle: $0) }
+        try? await settle(key.node, waits: false) { .flush(handle: $0) }
         state.withLock { state in
             // Attributes that were asked for before the lock was had are those of an older file.
             state.nodes.hasChanged(key.node)

@@ -162,7 +162,7 @@ extension MountedFiles {
         let (source, target) = (try path(from.parent, from.name), try path(to.parent, to.name))
         // Who looks at the new name finds all that was written. A program that ended without close(2) leaves that to the kernel, which does not
         // wait for it.
-        if let moved = state.withLock({ $0.nodes.number(at: from) }) { try? await settle(moved, tells: false) { .flush(handle: $0) } }
+        if let moved = state.withLock({ $0.nodes.number(at: from) }) { try? await settle(moved, waits: false) { .flush(handle: $0) } }
         if flags == exchange {
             try await ask(.exchange(source, target), of: inode(at: from))
             state.withLock { state in

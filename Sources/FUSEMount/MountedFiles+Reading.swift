@@ -42,7 +42,7 @@ extension MountedFiles {
             guard isOfWriting || error.code == .badHandle, let number = state.withLock({ $0.files[open]?.node }) else { throw error }
             if isOfWriting {
                 state.withLock { state in state.nodes.update(number) { if $0.pending != nil { $0.use.behind.refuse(error) } } }
-                try? await settle(number, tells: false) { .flush(handle: $0) }
+                try? await settle(number, waits: false) { .flush(handle: $0) }
             }
         }
         return try await readOnce(open, offset: offset, length: length)
@@ -55,7 +55,7 @@ extension MountedFiles {
             begun = begin(open, offset, length)
         }
         guard let reading = begun else { throw .refused(.badHandle, "read", "the file is not open") }
-        if let number = reading.unsettled { try await settleWrites(number, tells: false) }
+        if let number = reading.unsettled { try await settleWrites(number) }
         guard let content = reading.content else { return [try await content(reading, offset, length)] }
         let range = Int(offset)..<Int(offset) + Int(length)
         var found = contents.find(content, range)

@@ -38,7 +38,7 @@ extension MountedFiles {
     func settleAll() async -> [UInt8] {
         do throws(FileFailure) {
             let dirty = state.withLock { $0.nodes.nodes.values.filter { $0.pending != nil }.map(\.number) }
-            for number in dirty { try await settle(number, tells: false) { .flush(handle: $0) } }
+            for number in dirty { try await settle(number, waits: false) { .flush(handle: $0) } }
             try await endpoint.confirm()
             return []
         } catch { return Array([error.cause, error.hint].filter { !$0.isEmpty }.joined(separator: "; ").utf8.prefix(Self.refusalLimit)) }

@@ -12,7 +12,7 @@ extension MountedFiles {
         guard bytes.readableBytes > 0 else { return 0 }
         // Who writes without a pause would add to what is lost already, again and again.
         if let number = state.withLock({ $0.files[open]?.node }), refusal(number) != nil {
-            try? await settle(number, tells: false) { .flush(handle: $0) }
+            try? await settle(number, waits: false) { .flush(handle: $0) }
         }
         if appends { try await learnSize(open) }
         while true {
@@ -34,7 +34,7 @@ extension MountedFiles {
             switch next {
             case .done:
                 // Who holds a lock is told at once where it was lost.
-                do throws(FileFailure) { if isLocked { try await settleWrites(node) } } catch {
+                do throws(FileFailure) { if isLocked { try await confirmWrites(node, to: open) } } catch {
                     if appends { state.withLock { state in state.nodes.update(node) { $0.hasNotAppended(range) } } }
                     throw error
                 }
@@ -45,15 +45,15 @@ extension MountedFiles {
         }
     }
 
-    /// Until the node has all that was written so far. What it refused is told here, to fsync and close; readers leave it to them.
-    func settleWrites(_ number: UInt64, tells: Bool = true) async throws(FileFailure) {
+    private func confirmWrites(_ number: UInt64, to open: UInt64) async throws(FileFailure) {
+        try await settleWrites(number)
+        if let loss = state.withLock({ $0.takeLoss(of: open) }) { throw loss }
+    }
+
+    /// Until the node has all that was written so far, or has refused it. That is not told here.
+    func settleWrites(_ number: UInt64) async throws(FileFailure) {
         while true {
-            let next = try state.withLock { state throws(FileFailure) -> WriteBehind.Next in
-                guard state.nodes[number] != nil else { return .done }
-                var behind = state.nodes[number]!.use.behind
-                defer { state.nodes.update(number) { $0.use.behind = behind } }
-                return try behind.settle(tells: tells)
-            }
+            let next = state.withLock { state -> WriteBehind.Next in state.nodes.update(number) { $0.use.behind.settle() } ?? .done }
             switch next {
             case .done: return
             case .send(let outgoing): send(outgoing, number)
@@ -122,5 +122,26 @@ extension MountedFiles {
         guard case .written(let length) = try await endpoint.perform(operation, payload: outgoing.bytes).value,
             length == UInt32(outgoing.bytes.readableBytes)
         else { throw unexpected(operation) }
+    }
+}
+
+// As Linux tells of what it could not write back (lib/errseq.c): each file that was open at the time hears of it once, whoever else has.
+
+extension MountedFiles.State {
+    /// To be called before an open file is asked what it has lost, and before one is added: that has lost nothing.
+    mutating func spreadLoss(_ number: UInt64) {
+        let news = nodes.update(number) { $0.use.behind.takeNews() } ?? nil
+        guard let news else { return }
+        for (open, file) in files where file.node == number && file.loss == nil { files[open]?.loss = news }
+    }
+
+    mutating func takeLoss(of open: UInt64) -> FileFailure? {
+        guard let number = files[open]?.node else { return nil }
+        spreadLoss(number)
+        guard let loss = files[open]?.loss else { return nil }
+        files[open]?.loss = nil
+        // A program knows: it is no news for whoever syncs or ends the whole mount.
+        nodes.update(number) { _ = $0.use.behind.takeFailure() }
+        return loss
     }
 }

@@ -64,6 +64,8 @@ package final class MountedFiles: Sendable {
         /// When it was opened.
         var size: UInt64
         var ahead = ReadAhead()
+        /// Why writes to its object were lost while it was open, until it is told.
+        var loss: FileFailure?
     }
 
     let endpoint: any FileEndpoint
@@ -248,7 +250,14 @@ package final class MountedFiles: Sendable {
         // In the order of the table, which does not matter: each file stands for itself.
         let dirty = state.withLock { $0.nodes.nodes.values.filter { $0.pending != nil || $0.hasFailed }.map(\.number) }
         var failure: FileFailure?
-        for number in dirty { do throws(FileFailure) { try await flush(number) } catch { failure = failure ?? error } }
+        for number in dirty {
+            do throws(FileFailure) {
+                try await flush(number)
+                // Those who have it open are told all the same.
+                let loss = state.withLock { state in state.nodes.update(number) { $0.takeFailure() } ?? nil }
+                failure = failure ?? loss
+            } catch { failure = failure ?? error }
+        }
         if let failure { throw failure }
     }
 

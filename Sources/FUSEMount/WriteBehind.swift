@@ -28,8 +28,10 @@ struct WriteBehind: Sendable {
     private var next: UInt64 = 0
     /// Ends when one of those under way does.
     private var ending = Flight()
-    /// Of a write that was answered already: told once, by whatever waits for all of them.
+    /// Of a write that was answered already, as long as nobody has heard of it.
     private var failure: FileFailure?
+    /// The same, until each of the open files has it (`MountedFiles.State.spreadLoss`).
+    private var news: FileFailure?
     var hasFailed: Bool { failure != nil }
     /// Nothing is left, to be sent or to be told.
     var isIdle: Bool { run == nil && underWay.isEmpty && failure == nil && refusal == nil }
@@ -56,11 +58,10 @@ struct WriteBehind: Sendable {
     /// The same, however short it is.
     mutating func ready() -> Outgoing? { if case .send(let outgoing) = sendRun() { outgoing } else { nil } }
 
-    /// Towards nothing being left. A refusal is told to who asks for it, once.
-    mutating func settle(tells: Bool) throws(FileFailure) -> Next {
+    /// Towards nothing being left.
+    mutating func settle() -> Next {
         if run != nil { return sendRun() }
         guard underWay.isEmpty else { return .wait(ending) }
-        if tells, let failure = takeFailure() { throw failure }
         return .done
     }
 
@@ -69,15 +70,25 @@ struct WriteBehind: Sendable {
         return failure
     }
 
-    /// A flush was refused, and everything with it.
+    mutating func takeNews() -> FileFailure? {
+        defer { news = nil }
+        return news
+    }
+
+    private mutating func lose(_ cause: FileFailure) {
+        failure = failure ?? cause
+        news = news ?? cause
+    }
+
+    /// A write or a flush was refused, and everything with it.
     mutating func refuse(_ failure: FileFailure) {
         refusal = refusal ?? failure
-        self.failure = self.failure ?? failure
+        lose(failure)
     }
 
     /// The node has nothing any more that is not in the file. Who wrote what was lost is told, though he knows of one write that was refused.
     mutating func beginAnew() {
-        if isHeld, let refusal { failure = failure ?? refusal }
+        if isHeld, let refusal { lose(refusal) }
         (refusal, isHeld) = (nil, false)
     }
 
@@ -96,8 +107,7 @@ struct WriteBehind: Sendable {
         underWay[outgoing.number] = nil
         if failure == nil { isHeld = true }
         // Its bytes are gone: what was written around them must not become the file.
-        if let failure { refusal = refusal ?? failure }
-        self.failure = self.failure ?? failure
+        if let failure { refuse(failure) }
         defer { ending = Flight() }
         return ending
     }

@@ -47,10 +47,10 @@ import Testing
         file.state.withLock { $0.quota = 10 }
         try await write(open, " and far too much", at: 4)
         #expect(try await mount.status(number).size == 21)
-        #expect(await failure { try await mount.synchronize(number) } == .quotaExceeded)
+        #expect(await failure { try await mount.synchronize(number, through: open) } == .quotaExceeded)
         #expect(try await mount.status(number).size == 4)
         #expect(try await text(open) == "kept")
-        try await mount.synchronize(number)
+        try await mount.synchronize(number, through: open)
         try await write(open, ", on", at: 21, appends: true)
         #expect(try await text(open) == "kept, on")
         try await mount.close(open, owner: 0)
@@ -69,6 +69,39 @@ import Testing
         try await mount.close(open, owner: 0)
     }
 
+    /// Others come between the write and its sync, and meet the refusal first: it is neither theirs to hear nor to take away.
+    @Test func bystandersLeaveTheRefusal() async throws {
+        let (number, writer) = try await open()
+        let other = try await mount.open(number, flags: O_RDONLY).handle
+        let key = LockKey(node: number, kind: .process, owner: 7)
+        let whole = LockRange(start: 0, length: .max)
+        file.state.withLock { $0.quota = 10 }
+        try await write(writer, " and far too much", at: 4)
+        try await mount.allocate(number, mode: 1, offset: 0, length: 4)
+        try await mount.lock(key, through: other, whole, exclusive: false)
+        try await mount.unlock(key, whole)
+        try await mount.close(other, owner: 7)
+        // The whole mount hears of it by itself, once.
+        #expect(await failure { try await mount.flushAll() } == .quotaExceeded)
+        try await mount.flushAll()
+        #expect(await failure { try await mount.synchronize(number, through: writer) } == .quotaExceeded)
+        try await mount.close(writer, owner: 0)
+    }
+
+    /// Whose bytes they were is not known: all who had the file open are told, and nobody who came later.
+    @Test func eachWriterIsToldOnce() async throws {
+        let (number, one) = try await open()
+        let other = try await open().handle
+        file.state.withLock { $0.quota = 10 }
+        try await write(one, " and far too much", at: 4)
+        try await mount.flush(number)
+        let later = try await open().handle
+        try await mount.synchronize(number, through: later)
+        #expect(await failure { try await mount.close(other, owner: 0) } == .quotaExceeded)
+        #expect(await failure { try await mount.synchronize(number, through: one) } == .quotaExceeded)
+        for handle in [one, other, later] { try await mount.close(handle, owner: 0) }
+    }
+
     /// A service that never syncs goes on to write its log when there is room again.
     @Test(.timeLimit(.minutes(1))) func aLogThatStaysOpen() async throws {
         let (number, open) = try await open()
@@ -80,8 +113,8 @@ import Testing
         while try await mount.status(number).size != 4 { await Task.yield() }
         try await write(open, ", on", at: 21, appends: true)
         while content != "kept, on" { await Task.yield() }
-        #expect(await failure { try await mount.synchronize(number) } == .quotaExceeded)
-        try await mount.synchronize(number)
+        #expect(await failure { try await mount.synchronize(number, through: open) } == .quotaExceeded)
+        try await mount.synchronize(number, through: open)
     }
 
     /// Under a lock the write itself is refused. What was taken before it is lost as well, which the next sync says.
@@ -93,10 +126,10 @@ import Testing
         file.state.withLock { $0.refusal = .noSpace }
         #expect(await failure { try await write(open, "two", at: 3) } == .noSpace)
         file.state.withLock { $0.refusal = nil }
-        #expect(await failure { try await mount.synchronize(number) } == .noSpace)
+        #expect(await failure { try await mount.synchronize(number, through: open) } == .noSpace)
         #expect(try await text(open) == "kept")
         try await write(open, "three", at: 0)
-        try await mount.synchronize(number)
+        try await mount.synchronize(number, through: open)
         #expect(content == "three")
     }
 
@@ -105,12 +138,12 @@ import Testing
         let (number, open) = try await open()
         file.state.withLock { $0.refusal = .timedOut }
         try await write(open, "lost", at: 4)
-        try await mount.settleWrites(number, tells: false)
+        try await mount.settleWrites(number)
         file.state.withLock { $0.refusal = nil }
-        #expect(await failure { try await mount.synchronize(number) } == .timedOut)
+        #expect(await failure { try await mount.synchronize(number, through: open) } == .timedOut)
         #expect(content == "kept")
         try await write(open, ", on", at: 4)
-        try await mount.synchronize(number)
+        try await mount.synchronize(number, through: open)
         #expect(content == "kept, on")
     }
 

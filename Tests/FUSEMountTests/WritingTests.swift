@@ -107,7 +107,7 @@ import Testing
         let before = file.state.withLock { $0.refused }
         _ = try await mount.write(open, offset: 6, ByteBuffer(string: "another"))
         while file.state.withLock({ $0.refused }) == before { await Task.yield() }
-        await #expect(throws: FileFailure.self) { try await mount.synchronize(number) }
+        await #expect(throws: FileFailure.self) { try await mount.synchronize(number, through: open) }
     }
 
     /// fallocate(2) of a file that is being written to: what was written stays, and what is appended goes behind the new end.
@@ -134,7 +134,7 @@ import Testing
         file.state.withLock { $0.refusal = .noSpace }
         #expect(try await mount.write(open, offset: 0, ByteBuffer(string: "lost")) == 4)
         _ = try? await read(open, 0..<4)
-        await #expect(throws: FileFailure.self) { try await mount.synchronize(number) }
+        await #expect(throws: FileFailure.self) { try await mount.synchronize(number, through: open) }
         file.state.withLock { $0.refusal = nil }
         try await mount.close(open, owner: 0)
     }
