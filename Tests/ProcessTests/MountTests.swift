@@ -104,6 +104,37 @@ extension Processes {
             try await versions(cluster)
             try await ends(cluster)
             try mistakes(cluster)
+            try await withoutANode(cluster)
+        }
+
+        /// The only node of a region is gone, and a volume's commit in the background waits for it: programs fail as the mount was told.
+        private func withoutANode(_ cluster: LocalCluster) async throws {
+            let mount = try LiveMount(
+                cluster, "volume/data", at: "alone", ["--region", "c", "--commit-every", "1", "--on-unreachable", "fail", "--timeout", "2"])
+            defer { mount.end() }
+            let process = try #require(mount.process)
+            // While it is open there is something to commit.
+            let file = open(mount.at("left open"), O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
+            let root = open(mount.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            // The end of the mount's process ends calls that would wait for ever.
+            let watch = Task.detached {
+                try await Task.sleep(for: .seconds(90))
+                _ = kill(process, SIGKILL)
+            }
+            defer {
+                watch.cancel()
+                kill(process, SIGKILL)
+                for descriptor in [file, root] { close(descriptor) }
+            }
+            try #require(file >= 0 && root >= 0)
+            let address = try #require(mount.record["address"] as? String)
+            let node = try #require(cluster.nodes.first { $0.http == address })
+            #expect(cluster.run(["fault", "kill", node.name]).status == 0)
+            #expect(await LocalCluster.eventually { mount.log.contains("does not serve this mount") }, "\(mount.log)")
+            #expect(fsync(root) == -1 && errno == ETIMEDOUT, "\(String(cString: strerror(errno)))")
+            let isWritten = pwrite(file, "text", 4, 0) == 4 && fsync(file) == 0
+            let number = errno
+            #expect(!isWritten && number == ETIMEDOUT, "\(String(cString: strerror(number)))")
         }
 
         /// A network file system: whoever opens a file after it was closed elsewhere sees what was written; locks hold.

@@ -19,6 +19,12 @@ final class SessionEndpoint: FileEndpoint {
         case block
         /// Fail with ETIMEDOUT after so long.
         case fail(Duration)
+
+        /// Of a wait that begins now.
+        var end: ContinuousClock.Instant? {
+            guard case .fail(let limit) = self else { return nil }
+            return ContinuousClock.now + limit
+        }
     }
 
     /// A session, and where it is.
@@ -154,7 +160,7 @@ final class SessionEndpoint: FileEndpoint {
     func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> (
         value: FileValue, data: ByteBuffer?
     ) {
-        let end: ContinuousClock.Instant? = if case .fail(let limit) = patience { .now + limit } else { nil }
+        let end = patience.end
         var pause = Duration.milliseconds(20)
         var isUncertain = false
         while true {
