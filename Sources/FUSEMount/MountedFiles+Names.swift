@@ -80,6 +80,7 @@ extension MountedFiles {
 
     func remove(_ parent: UInt64, _ name: [UInt8]) async throws(FileFailure) {
         let place = Place(parent: parent, name: name)
+        try await requireUnkept(place, "remove")
         defer { hasLeft(place) }
         if let open = try await openTarget(place) {
             let hidden = Self.hiddenName()
@@ -89,10 +90,32 @@ extension MountedFiles {
                 of: inode(at: place))
             _ = await hide(open, directory, hidden)
         } else {
-            try await ask(.remove(path: try path(parent, name), recursive: false), of: inode(at: place))
+            do throws(FileFailure) { try await ask(.remove(path: try path(parent, name), recursive: false), of: inode(at: place)) } catch {
+                // The last close was quicker to take it away.
+                guard error.code == .notFound, name.starts(with: Self.hiddenPrefix) else { throw error }
+            }
         }
         state.withLock { $0.nodes.drop(place) }
     }
+
+    /// A hidden name is all that an open file has: it is not taken from it, as by Linux's NFS client (DCACHE_NFSFS_RENAMED in fs/namei.c). The
+    /// kernel tells of closes by itself, and of a few at a time: that of this file may be behind those under way.
+    private func requireUnkept(_ place: Place, _ operation: String) async throws(FileFailure) {
+        guard place.name.starts(with: Self.hiddenPrefix) else { return }
+        let directory = try inode(place.parent)
+        var lastClose = ContinuousClock.now
+        let end = lastClose + options.closingPatience
+        while state.withLock({ $0.keeps(place.name, in: directory) }) {
+            let now = ContinuousClock.now
+            if state.withLock({ !$0.closing.isEmpty }) { lastClose = now }
+            guard now < end, now - lastClose < Self.closesApart else {
+                throw .refused(.busy, operation, "it is the name of a file that was removed and is still open")
+            }
+            do { try await Task.sleep(for: .milliseconds(2)) } catch { throw .refused(.wouldBlock, operation, "interrupted") }
+        }
+    }
+    /// After so long without a close the kernel has none left to tell.
+    private static let closesApart = Duration.milliseconds(100)
 
     /// Programs remove what they have just closed, and are here before it is: hidden for that moment, it could be opened by other hosts that
     /// still know it by its name. So SQLite would find the journal of a transaction that is over, and undo it.
@@ -147,9 +170,11 @@ extension MountedFiles {
         return isOpen
     }
 
+    private static let hiddenPrefix = Array(".atoll-open-".utf8)
+
     private static func hiddenName() -> [UInt8] {
         let digits = String(UInt64.random(in: 0 ... .max), radix: 16)
-        return Array((".atoll-open-" + String(repeating: "0", count: 16 - digits.count) + digits).utf8)
+        return hiddenPrefix + Array((String(repeating: "0", count: 16 - digits.count) + digits).utf8)
     }
 
     // MARK: Renaming
@@ -159,6 +184,7 @@ extension MountedFiles {
         guard flags == 0 || flags == noReplace || flags == exchange else {
             throw .refused(.invalid, "rename", "it takes no such flag")
         }
+        for place in [from, to] { try await requireUnkept(place, "rename") }
         let (source, target) = (try path(from.parent, from.name), try path(to.parent, to.name))
         // Who looks at the new name finds all that was written. A program that ended without close(2) leaves that to the kernel, which does not
         // wait for it.
@@ -212,5 +238,15 @@ extension MountedFiles {
             } ?? nil
         }
         if let hidden { _ = try? await ask(.remove(path: hidden, recursive: false)) }
+    }
+}
+
+extension MountedFiles.State {
+    /// Whether that is the hidden name of a file which a program has open.
+    fileprivate func keeps(_ name: [UInt8], in directory: InodeID) -> Bool {
+        files.contains { open, file in
+            guard closing[open] == nil, let hidden = nodes[file.node]?.hidden else { return false }
+            return hidden.directory == directory && hidden.name == name
+        }
     }
 }

@@ -116,6 +116,7 @@ final class FileOfBytes: FileEndpoint {
         let handle: HandleID
         switch operation {
         case .lock where state.isLockedElsewhere: return .wouldBlock
+        case .remove(let path, _): return state.names.contains(where: { Array($0.utf8) == path.components.last }) ? nil : .notFound
         case .write(let used, _), .read(let used, _, _), .flush(let used), .sync(let used), .close(let used, abandon: false): handle = used
         default: return nil
         }

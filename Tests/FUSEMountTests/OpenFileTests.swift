@@ -161,6 +161,26 @@ import Testing
         #expect(file.state.withLock { $0.names } == ["a", "z"] && file.state.withLock { $0.renames } == 0)
     }
 
+    /// As `rm -rf` meets it: refused while the file is open, and done as soon as it is closed, whichever of the two takes the name away.
+    @Test func aHiddenNameIsKept() async throws {
+        let (_, open) = try await open()
+        let root = NodeTable.root
+        try await mount.remove(root, Array("f".utf8))
+        let names = file.state.withLock { $0.names }
+        let name = try #require(names.last)
+        let (hidden, other) = (Place(parent: root, name: Array(name.utf8)), Place(parent: root, name: Array("a".utf8)))
+        _ = try await mount.lookup(root, hidden.name)
+        #expect(await failure { try await mount.remove(root, hidden.name) } == .busy)
+        #expect(await failure { try await mount.rename(hidden, to: other, flags: 0) } == .busy)
+        #expect(await failure { try await mount.rename(other, to: hidden, flags: 0) } == .busy)
+        #expect(file.state.withLock { $0.names } == names)
+        mount.willRelease(open)
+        let removal = Task { try await mount.remove(root, hidden.name) }
+        await mount.release(open)
+        try await removal.value
+        #expect(file.state.withLock { $0.names } == ["a", "z"])
+    }
+
     /// Of files that are closed with the mount the kernel tells nothing.
     @Test func openWhenTheMountEnds() async throws {
         let (_, open) = try await open()
