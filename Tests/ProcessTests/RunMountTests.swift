@@ -34,6 +34,7 @@ extension Processes {
             #expect(readOnly.status != 0 && readOnly.output == "one\n", "\(readOnly)")
 
             try await signals(cluster, other)
+            try inheritance(cluster, other)
             try await whileItRuns(cluster, other)
             let refused: [([String], Int32, String)] = [
                 (["--mount", "share:\(one)", "--", "true"], 2, "--mount"), (["--mount", "nfs/share:/tmp", "--", "true"], 2, "no place"),
@@ -69,6 +70,21 @@ extension Processes {
                 #expect(result.status == 0 && !result.errors.contains("does not serve"), "\(source): \(result)")
                 #expect(cluster.run(list).output == "kept\n", "\(source)")
             }
+        }
+
+        /// The program has its caller's descriptors, and ignores the signals that its caller has it ignore, and no others.
+        private func inheritance(_ cluster: LocalCluster, _ place: String) throws {
+            let given = cluster.folder.appendingPathComponent("given")
+            try Data("handed on\n".utf8).write(to: given)
+            let caller = "env --default-signal=PIPE --ignore-signal=HUP ATOLL_CLUSTER='\(cluster.directory)'"
+            let program = "/bin/sh -c 'cat <&3; grep SigIgn /proc/self/status'"
+            let result = LiveMount.shell(
+                "\(caller) '\(LocalCluster.program)' run --mount 'volume/data:\(place)' -- \(program) 3<'\(given.path)'")
+            #expect(result.status == 0 && result.output.contains("handed on\n"), "\(result)")
+            let line = try #require(result.output.split(separator: "\n").first { $0.hasPrefix("SigIgn:") }, "\(result)")
+            let ignored = try #require(UInt64(line.suffix(16), radix: 16))
+            let (hangUp, brokenPipe) = (UInt64(1) << UInt64(SIGHUP - 1), UInt64(1) << UInt64(SIGPIPE - 1))
+            #expect(ignored & (hangUp | brokenPipe) == hangUp, "\(line)")
         }
 
         /// Others see the directory as it was; what is ephemeral in the program's app goes with it.

@@ -15,6 +15,8 @@ final class RunningCommand: @unchecked Sendable {
         process.currentDirectoryURL = folder
         // What a shell starts in the background ignores it, and so would all that is started from here.
         _ = Foundation.signal(SIGINT, SIG_DFL)
+        // The same under nohup(1).
+        _ = Foundation.signal(SIGHUP, SIG_DFL)
         outPath = folder.appendingPathComponent("out-\(UInt64.random(in: 0 ... .max))")
         _ = FileManager.default.createFile(atPath: outPath.path, contents: nil)
         let out = try FileHandle(forWritingTo: outPath)

@@ -10,14 +10,40 @@ enum RunCommand {
     /// A bit for each signal that the command was not told yet.
     private static let pending = Atomic<UInt64>(0)
 
+    /// What the caller gave this process, and the command would have had from it: to be taken before this process changes any of it.
+    struct Inheritance {
+        /// As nohup(1) leaves SIGHUP.
+        let ignored: [Int32]
+        /// Beyond the standard ones: `3<file`, `<(…)`, the jobserver of make(1).
+        let descriptors: [Int32]
+
+        init() {
+            ignored = (RunCommand.forwarded + RunCommand.ofTerminal + [SIGPIPE]).filter { RunCommand.isIgnored($0) }
+            let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
+            descriptors = names.compactMap { Int32($0) }.filter { $0 > STDERR_FILENO && fcntl($0, F_GETFD) == 0 }
+        }
+    }
+
+    private static func isIgnored(_ number: Int32) -> Bool {
+        var action = sigaction()
+        guard sigaction(number, nil, &action) == 0 else { return false }
+        // Functions can not be compared; SIG_IGN is 1 (bits/signum-generic.h).
+        return unsafeBitCast(action.__sigaction_handler, to: Int.self) == 1
+    }
+
     /// Runs it to its end; how it ended, as waitpid(2) tells it. From here on this process survives the signals.
-    static func run(_ words: [String], environment: [String: String?]) async throws -> Int32 {
+    static func run(_ words: [String], environment: [String: String?], inheritance: Inheritance) async throws -> Int32 {
         NodeLauncher.keepDescriptors()
+        for descriptor in inheritance.descriptors { _ = fcntl(descriptor, F_SETFD, 0) }
         for (name, value) in environment { if let value { setenv(name, value, 1) } else { unsetenv(name) } }
         // In use once, so that the handler has nothing to make.
         deliver()
-        for number in forwarded + ofTerminal { catchSignal(number) }
-        let pid = try spawn(words)
+        let caught = forwarded + ofTerminal
+        // A child has the default in place of a handler, and ignores only what is ignored when it begins.
+        for number in caught { if inheritance.ignored.contains(number) { _ = signal(number, SIG_IGN) } else { catchSignal(number) } }
+        let pid = try spawn(words, ignoresBrokenPipes: inheritance.ignored.contains(SIGPIPE))
+        // It may come to handle them all the same.
+        for number in caught where inheritance.ignored.contains(number) { catchSignal(number) }
         child.store(pid, ordering: .sequentiallyConsistent)
         deliver()
         return await withCheckedContinuation { (done: CheckedContinuation<Int32, Never>) in
@@ -63,14 +89,18 @@ enum RunCommand {
         }
     }
 
-    private static func spawn(_ words: [String]) throws -> pid_t {
+    private static func spawn(_ words: [String], ignoresBrokenPipes: Bool) throws -> pid_t {
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
         var none = sigset_t()
         sigemptyset(&none)
         posix_spawnattr_setsigmask(&attributes, &none)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
+        // NIO has this process ignore it.
+        var defaults = none
+        if !ignoresBrokenPipes { sigaddset(&defaults, SIGPIPE) }
+        posix_spawnattr_setsigdefault(&attributes, &defaults)
+        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
         var pid: pid_t = 0
         var arguments = words.map { strdup($0) } + [nil]
         defer { for argument in arguments { free(argument) } }

@@ -53,8 +53,9 @@ struct Run: AsyncParsableCommand {
         guard !mount.isEmpty || app != nil else { return try become(try namespace(isNeeded: true)) }
         if !mount.isEmpty { try MountPoint.requireFUSE(helper: false) }
         guard RunNamespace.isInside else { try RunNamespace.enter() }
+        let inheritance = RunCommand.Inheritance()
         try MountRecord.makeFolder()
-        let status = try await withApp { variables in try await mounted(mount[...], variables) }
+        let status = try await withApp { variables in try await mounted(mount[...], variables, inheritance) }
         rmdir(MountRecord.folder)
         guard status & 0x7f == 0 else { Signals.end(by: status & 0x7f) }
         throw ExitCode(status >> 8 & 0xff)
@@ -62,8 +63,10 @@ struct Run: AsyncParsableCommand {
 
     // MARK: Mounts
 
-    private func mounted(_ left: ArraySlice<RunMount>, _ variables: [String: String?]) async throws -> Int32 {
-        guard let first = left.first else { return try await RunCommand.run(try words(), environment: variables) }
+    private func mounted(_ left: ArraySlice<RunMount>, _ variables: [String: String?], _ inheritance: RunCommand.Inheritance) async throws
+        -> Int32
+    {
+        guard let first = left.first else { return try await RunCommand.run(try words(), environment: variables, inheritance: inheritance) }
         let place = try RunPlace(first.path)
         defer { place.remove() }
         var words = [first.source, first.path, "-e", environment] + cache.words
@@ -74,7 +77,7 @@ struct Run: AsyncParsableCommand {
         if let endpoint = cluster.endpoint { words += ["--endpoint", endpoint] }
         if let file = cluster.tokenFile { words += ["--token-file", file] }
         let verb = try MountVerb.parse(words)
-        return try await MountRun(verb, MountPoint(first.path)).run { try await mounted(left.dropFirst(), variables) }
+        return try await MountRun(verb, MountPoint(first.path)).run { try await mounted(left.dropFirst(), variables, inheritance) }
     }
 
     /// Where regions are network namespaces the program enters one by itself: this process stays where it is.
