@@ -100,6 +100,7 @@ extension Processes {
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             try await closeToOpen(cluster)
+            try partOfAShare(cluster)
             try await unreachable(cluster)
             try await versions(cluster)
             try await ends(cluster)
@@ -180,6 +181,22 @@ extension Processes {
                 #expect(LiveMount.shell("sqlite3 db 'insert into t values (2); select sum(x) from t'", in: far.path).output == "3\n")
                 #expect(LiveMount.shell("sqlite3 db 'insert into t values (4); select sum(x) from t'", in: home.path).output == "7\n")
             }
+        }
+
+        /// A directory of a network file system: nothing else is seen, and what is done there is done in that directory.
+        private func partOfAShare(_ cluster: LocalCluster) throws {
+            let whole = try LiveMount(cluster, "nfs/share", at: "whole", ["--region", "a", "--attribute-cache", "0"])
+            defer { whole.end() }
+            #expect(mkdir(whole.at("outer"), 0o755) == 0 && mkdir(whole.at("outer/inner"), 0o755) == 0)
+            try whole.write("outer/inner/file", "one")
+            let part = try LiveMount(cluster, "nfs/share", at: "inner", ["--region", "b", "--sub-path", "outer/inner"])
+            defer { part.end() }
+            #expect(try FileManager.default.contentsOfDirectory(atPath: part.path) == ["file"])
+            #expect(part.text("file") == "one" && part.text("new") == nil)
+            try part.write("made", "two")
+            #expect(rename(part.at("file"), part.at("moved")) == 0)
+            #expect(whole.text("outer/inner/made") == "two" && whole.text("outer/inner/moved") == "one" && whole.text("made") == nil)
+            #expect(part.unmount().status == 0)
         }
 
         /// The home region is cut off: programs wait, and can be ended, or fail, as the mount was told; and all goes on afterwards.
