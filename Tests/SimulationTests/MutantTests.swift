@@ -59,8 +59,9 @@ import Workloads
     @Test(arguments: pins.filter { [.chunkAckBeforeSync, .sweepWithoutGrace, .lostWrite, .pushAckBeforeStore].contains($0.mutant) })
     func isSeenWhenItIsAcknowledged(pin: Pin) throws {
         let found = Simulation.run(try pin.scenario(), seed: pin.seed, mutant: pin.mutant).violations
-        // A sweep may have been seen even before.
-        #expect(found.first { !$0.text.contains(" swept ") }?.kind == .durability)
+        // A sweep without grace may have been seen even before, by the check of sweeps. The others give that nothing to find.
+        let first = found.first { pin.mutant != .sweepWithoutGrace || !$0.text.contains(" swept ") }
+        #expect(first?.kind == .durability)
     }
 
     /// The same when everything is checked as soon as it can be, and dropped.
