@@ -67,8 +67,7 @@ extension Processes {
         }
 
         /// As alarm(2) sends them. Python's own functions would ask again.
-        @Test func signals() async throws {
-            guard LiveMount.has("python3") else { return print("python3 is not here: locks under signals are not tried") }
+        @Test(.enabled(if: LiveMount.has("python3"), "needs python3")) func signals() async throws {
             let program = """
                 import ctypes, errno, os, signal, sys
                 libc = ctypes.CDLL(None, use_errno=True)

@@ -2,35 +2,72 @@ import CLinux
 import Foundation
 import Testing
 
+/// One cluster for all tests of a suite, with a file system of each kind: a test for each program costs no more than its mounts.
+struct ClusterOfPrograms: SuiteTrait, TestScoping {
+    @TaskLocal static var current: LocalCluster?
+
+    func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
+        let cluster = try LocalCluster(regions: ["a", "b", "c"])
+        defer { cluster.end() }
+        try #require(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
+        try #require(cluster.run(["volume", "create", "data"]).status == 0)
+        try await Self.$current.withValue(cluster) { try await function() }
+    }
+}
+
+/// What this machine has for Python.
+enum InstalledPython {
+    /// One that may have `dbm.sqlite3`.
+    static let newer = "\"${ATOLL_NEWER_PYTHON:-python3}\""
+
+    static func has(_ module: String, in python: String = "python3") -> Bool {
+        LiveMount.shell("\(python) -c 'import \(module)'").status == 0
+    }
+
+    /// Of setuptools; empty where there is none.
+    static let wheel = LiveMount.shell("ls /usr/share/python-wheels/setuptools-*.whl 2>/dev/null | head -1").output
+        .trimmingCharacters(in: .newlines)
+}
+
 extension Processes {
-    /// Programs that people use, unchanged, on both kinds. One that is not installed is named and left out.
-    @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
+    /// Programs that people use, unchanged, on both kinds. The test of one that is not installed is skipped.
+    @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"), ClusterOfPrograms())
     struct MountProgramTests {
-        @Test func programs() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b", "c"])
-            defer { cluster.end() }
-            #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
-            #expect(cluster.run(["volume", "create", "data"]).status == 0)
+        @Test(.enabled(if: InstalledPython.has("dbm.dumb"), "needs python3")) func shelveOnDumb() throws {
+            try onBothKinds { try shelves($0, on: "dumb") }
+        }
+
+        @Test(.enabled(if: InstalledPython.has("dbm.gnu"), "needs python3-gdbm")) func shelveOnGdbm() throws {
+            try onBothKinds { try shelves($0, on: "gnu") }
+        }
+
+        @Test(.enabled(if: InstalledPython.has("dbm.sqlite3", in: InstalledPython.newer), "needs Python 3.13, as ATOLL_NEWER_PYTHON"))
+        func shelveOnSQLite() throws {
+            try onBothKinds { try shelves($0, on: "sqlite3", by: InstalledPython.newer) }
+        }
+
+        @Test func aCheckpointWriter() throws { try onBothKinds { try checkpoints($0) } }
+
+        @Test(.enabled(if: LiveMount.has("rsync"), "needs rsync")) func rsync() throws { try onBothKinds { try trees($0) } }
+
+        @Test(.enabled(if: LiveMount.has("gcc") && LiveMount.has("make"), "needs gcc and make")) func aBuild() throws {
+            try onBothKinds { try builds($0) }
+        }
+
+        @Test(.enabled(if: LiveMount.has("git"), "needs git")) func git() throws { try onBothKinds { commits($0) } }
+
+        @Test(.enabled(if: LiveMount.has("pip3") && !InstalledPython.wheel.isEmpty, "needs python3-pip and python3-setuptools-whl"))
+        func pip() throws { try onBothKinds { installs($0) } }
+
+        private func onBothKinds(_ body: (LiveMount) throws -> Void) throws {
+            let cluster = try #require(ClusterOfPrograms.current)
             for source in ["nfs/share", "volume/data"] {
                 let mount = try LiveMount(cluster, source, at: source.replacingOccurrences(of: "/", with: "-"), ["--region", "a"])
                 defer { mount.end() }
-                let isVolume = source.hasPrefix("volume")
-                try shelves(mount, isVolume: isVolume)
-                try checkpoints(mount)
-                try trees(mount)
-                try builds(mount)
-                installs(mount)
+                try body(mount)
                 let end = mount.unmount()
                 #expect(end.status == 0, "\(source): \(end)")
             }
-            try await episodes(cluster)
-            try await lockFiles(cluster)
-        }
-
-        private func isHere(_ program: String, _ what: String) -> Bool {
-            if LiveMount.has(program) { return true }
-            print("\(program) is not here: \(what) is not tried")
-            return false
         }
 
         /// Whole programs with hundreds of files take their time on a busy machine.
@@ -41,29 +78,22 @@ extension Processes {
         }
 
         /// The cache of the guides. gdbm takes a lock of the whole file, which a volume refuses; SQLite takes those of ranges.
-        private func shelves(_ mount: LiveMount, isVolume: Bool) throws {
-            guard isHere("python3", "shelve") else { return }
-            for back in ["dumb", "gnu", "sqlite3"] {
-                let python = back == "sqlite3" ? "\"${ATOLL_NEWER_PYTHON:-python3}\"" : "python3"
-                guard LiveMount.shell("\(python) -c 'import dbm.\(back)'").status == 0 else {
-                    print("dbm.\(back) is not here: shelve on it is not tried")
-                    continue
-                }
-                let script = """
-                    import shelve, dbm, dbm.\(back)
-                    dbm._defaultmod = dbm._modules["dbm.\(back)"] = dbm.\(back)
-                    with shelve.open("shelve-\(back)") as cache:
-                        print(cache.get("key"))
-                        cache["key"] = {"value": 42}
-                    with shelve.open("shelve-\(back)", flag="r") as cache: print(cache.get("key"))
-                    """
-                try Data(script.utf8).write(to: mount.cluster.folder.appendingPathComponent("cache-user.py"))
-                let result = LiveMount.shell("\(python) '\(mount.cluster.folder.path)/cache-user.py'", in: mount.path)
-                if isVolume, back != "dumb" {
-                    #expect(result.status != 0, "\(back): a lock that holds nowhere else was granted: \(result.output)")
-                } else {
-                    #expect(result.status == 0 && result.output == "None\n{'value': 42}\n", "\(back): \(result.output)")
-                }
+        private func shelves(_ mount: LiveMount, on back: String, by python: String = "python3") throws {
+            let isVolume = mount.path.hasSuffix("volume-data")
+            let script = """
+                import shelve, dbm, dbm.\(back)
+                dbm._defaultmod = dbm._modules["dbm.\(back)"] = dbm.\(back)
+                with shelve.open("shelve-\(back)") as cache:
+                    print(cache.get("key"))
+                    cache["key"] = {"value": 42}
+                with shelve.open("shelve-\(back)", flag="r") as cache: print(cache.get("key"))
+                """
+            try Data(script.utf8).write(to: mount.cluster.folder.appendingPathComponent("cache-user.py"))
+            let result = LiveMount.shell("\(python) '\(mount.cluster.folder.path)/cache-user.py'", in: mount.path)
+            if isVolume, back != "dumb" {
+                #expect(result.status != 0, "\(back): a lock that holds nowhere else was granted: \(result.output)")
+            } else {
+                #expect(result.status == 0 && result.output == "None\n{'value': 42}\n", "\(back): \(result.output)")
             }
         }
 
@@ -85,7 +115,6 @@ extension Processes {
 
         /// A tree there and back, bit for bit.
         private func trees(_ mount: LiveMount) throws {
-            guard isHere("rsync", "a round trip with it") else { return }
             let (source, back) = (
                 mount.cluster.folder.path + "/tree", mount.cluster.folder.path + "/back-" + (mount.path as NSString).lastPathComponent
             )
@@ -112,29 +141,26 @@ extension Processes {
             """#
 
         private func builds(_ mount: LiveMount) throws {
-            if isHere("gcc", "a build"), isHere("make", "a build") {
-                let folder = mount.cluster.folder.path
-                if !FileManager.default.fileExists(atPath: folder + "/program.tar.gz") {
-                    let packed = LiveMount.shell(Self.program, in: folder)
-                    try #require(packed.status == 0, "\(packed.output)")
-                }
-                // By the times of the files nothing is left to do, until a header changes.
-                runs("tar xpf '\(folder)/program.tar.gz' && make -s -j2 -C program && program/program", in: mount, "42\n")
-                runs("make -q -C program && touch program/include/shape.h && ! make -q -C program", in: mount, "")
+            let folder = mount.cluster.folder.path
+            if !FileManager.default.fileExists(atPath: folder + "/program.tar.gz") {
+                let packed = LiveMount.shell(Self.program, in: folder)
+                try #require(packed.status == 0, "\(packed.output)")
             }
-            if isHere("git", "commits and a collection") {
-                runs(
-                    "git init -q repository && cd repository && for n in 1 2 3 4 5; do echo $n > f$n; git add f$n; "
-                        + "git -c user.name=a -c user.email=a@b commit -qm $n; done && git gc -q && git fsck && git log --oneline | wc -l",
-                    in: mount, "5\n")
-            }
+            // By the times of the files nothing is left to do, until a header changes.
+            runs("tar xpf '\(folder)/program.tar.gz' && make -s -j2 -C program && program/program", in: mount, "42\n")
+            runs("make -q -C program && touch program/include/shape.h && ! make -q -C program", in: mount, "")
+        }
+
+        private func commits(_ mount: LiveMount) {
+            runs(
+                "git init -q repository && cd repository && for n in 1 2 3 4 5; do echo $n > f$n; git add f$n; "
+                    + "git -c user.name=a -c user.email=a@b commit -qm $n; done && git gc -q && git fsck && git log --oneline | wc -l",
+                in: mount, "5\n")
         }
 
         /// A package of a hundred files or more, from a file: no index is asked.
         private func installs(_ mount: LiveMount) {
-            let found = LiveMount.shell("ls /usr/share/python-wheels/setuptools-*.whl | head -1")
-            let wheel = found.output.trimmingCharacters(in: .newlines)
-            guard isHere("pip3", "an installation"), found.status == 0, !wheel.isEmpty else { return }
+            let wheel = InstalledPython.wheel
             runs(
                 "pip3 install -q --no-index --no-deps --no-warn-script-location --root-user-action ignore --target site '\(wheel)'",
                 in: mount, "")
@@ -145,10 +171,8 @@ extension Processes {
 
         /// flufl.lock from two regions at once: a counter that only its holder changes misses no step. On a volume, where each would get
         /// its own, the lock is refused.
-        private func lockFiles(_ cluster: LocalCluster) async throws {
-            guard isHere("python3", "flufl.lock"), LiveMount.shell("python3 -c 'import flufl.lock'").status == 0 else {
-                return print("flufl.lock is not here: it is not tried")
-            }
+        @Test(.enabled(if: InstalledPython.has("flufl.lock"), "needs python3-flufl.lock")) func lockFiles() async throws {
+            let cluster = try #require(ClusterOfPrograms.current)
             let script = """
                 import sys, flufl.lock
                 from datetime import timedelta
@@ -178,7 +202,8 @@ extension Processes {
         }
 
         /// Many write files of their own, one waits for each to appear: a missing name is not believed for long.
-        private func episodes(_ cluster: LocalCluster) async throws {
+        @Test func episodes() async throws {
+            let cluster = try #require(ClusterOfPrograms.current)
             let writer = try LiveMount(cluster, "nfs/share", at: "writer", ["--region", "a"])
             defer { writer.end() }
             let poller = try LiveMount(cluster, "nfs/share", at: "poller", ["--region", "b"])
@@ -191,12 +216,15 @@ extension Processes {
             #expect(worked.status == 0, "\(worked.output)")
             let result = await waiting.value
             #expect(result.output == (1...5).map { "done \($0)\n" }.joined(), "\(result)")
-            try sharedDatabase(writer, poller)
         }
 
         /// SQLite in rollback mode from two hosts, one after the other.
-        private func sharedDatabase(_ one: LiveMount, _ other: LiveMount) throws {
-            guard isHere("sqlite3", "a database from two hosts") else { return }
+        @Test(.enabled(if: LiveMount.has("sqlite3"), "needs sqlite3")) func aSharedDatabase() throws {
+            let cluster = try #require(ClusterOfPrograms.current)
+            let one = try LiveMount(cluster, "nfs/share", at: "database-a", ["--region", "a"])
+            defer { one.end() }
+            let other = try LiveMount(cluster, "nfs/share", at: "database-b", ["--region", "b"])
+            defer { other.end() }
             runs("sqlite3 shared.db 'create table t(x)'", in: one)
             for mount in [one, other, one, other] { runs("sqlite3 shared.db 'insert into t values (3)'", in: mount) }
             runs("sqlite3 shared.db 'select sum(x) from t; pragma integrity_check'", in: other, "12\nok\n")
