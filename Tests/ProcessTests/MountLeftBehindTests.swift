@@ -70,11 +70,14 @@ extension Processes {
             let place = cluster.folder.path + "/place"
             #expect(mkdir(place, 0o755) == 0)
             // Commits in the background leave out what is open for writing.
-            let script = "exec 5>'\(place)/file'; echo text >&5; echo ready; exec sleep 30"
+            let script = "exec 5>'\(place)/file'; echo text >&5; echo $$ ready; exec sleep 30"
             let command = try RunningCommand(
                 ["run", "--mount", "volume/data:\(place)", "--", "/bin/sh", "-c", script], cluster: cluster.directory, in: cluster.folder)
             #expect(await command.says("ready"), "\(command.output)")
             command.signal(SIGKILL)
+            // The program has its caller's descriptors, among them the one by whose closing Foundation learns of a child's end.
+            let ready = try #require(command.output.split(separator: "\n").first { $0.hasSuffix(" ready") })
+            kill(try #require(pid_t(ready.dropLast(6))), SIGKILL)
             #expect(await command.ends(within: 30))
             let next = cluster.run(["run", "--mount", "volume/data:\(place)", "--", "cat", place + "/file"])
             #expect(next.status == 0 && next.output == "text\n" && next.errors.contains("takes up"), "\(next)")

@@ -41,8 +41,7 @@ extension Processes {
         }
 
         /// SQLite in WAL mode shares memory, which two hosts do not have: the second one is told, and the programs of the first go on.
-        @Test func aDatabaseWithSharedMemory() async throws {
-            guard LiveMount.has("sqlite3") else { return print("sqlite3 is not here: shared memory of two hosts is not tried") }
+        @Test(.enabled(if: LiveMount.has("sqlite3"), "needs sqlite3")) func aDatabaseWithSharedMemory() async throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
