@@ -100,6 +100,14 @@ import Testing
         await stop(pair.a, pair.b)
     }
 
+    /// Its first answer does not need them, the next ones do.
+    @Test func aReaderFindsAllItsFlowsUp() async throws {
+        let pair = try await pair(rules(10))
+        pair.a.network.send(to: NodeID(2), lane: .bulk, header: [1], attachment: ByteBuffer(repeating: 1, count: 128 << 10))
+        await pair.b.events.wait("seven connections") { $0.count { $0.isConnected(.bulk, .incoming) } == 7 }
+        await stop(pair.a, pair.b)
+    }
+
     /// What is copied fills the link for seconds; what a reader waits for does not stand behind it.
     @Test func readersDoNotWaitForCopies() async throws {
         var rules = LinkRules()

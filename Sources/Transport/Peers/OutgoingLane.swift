@@ -44,6 +44,8 @@ final class OutgoingLane: @unchecked Sendable {
 
     /// Of what waits, each so many bytes are worth a connection: about what a flow carries in a round trip.
     private static let flowBytes = 1 << 20
+    /// A reader that waits for so much is taken for one that will want more.
+    private static let streamBytes = 128 << 10
 
     let peer: PeerAddress
     let lane: Lane
@@ -218,7 +220,10 @@ final class OutgoingLane: @unchecked Sendable {
         let present = connections[flows].compactMap { $0 }
         let (messages, bytes) = queue.withLock { ($0[keyPath: kind].messages.count, $0[keyPath: kind].bytes) }
         let isNeeded: Bool
-        if present.isEmpty {
+        if kind == \.messages, bytes >= Self.streamBytes, present.allSatisfy({ $0.phase == .dialling }) {
+            // It asks for the rest when this has come, and would wait for the other connections as long again.
+            isNeeded = true
+        } else if present.isEmpty {
             isNeeded = messages > 0 || (isWanted && lane == .control && kind == \.messages)
         } else {
             let comingUp = present.count { $0.phase == .dialling }
