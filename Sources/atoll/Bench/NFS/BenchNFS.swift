@@ -94,7 +94,7 @@ struct BenchNFS: AsyncParsableCommand {
         -> [ServerComparison.Row]
     {
         let addresses = exports.prefix(2).map(\.address)
-        return try await ClientKernel.run(in: folder + "/near-client", servers: addresses) { kernel in
+        return try await ClientKernel.run(in: folder + "/near-client", servers: addresses, isNear: true) { kernel in
             var servers: [ServerComparison.Server] = []
             for (place, one) in exports.enumerated() {
                 let root = "/mnt/\(place)"

@@ -30,20 +30,20 @@ final class ClientKernel: Sendable {
         }
     }
 
-    /// Runs `body` with such a kernel, which ends with it. `servers` are addresses of this machine.
+    /// Runs `body` with such a kernel, which ends with it. `servers` are addresses of this machine; `isNear`: no round trip will be set.
     static func run<Result: Sendable>(
-        in folder: String, servers: [String], _ body: (ClientKernel) async throws -> Result
+        in folder: String, servers: [String], isNear: Bool = false, _ body: (ClientKernel) async throws -> Result
     ) async throws -> Result {
-        let kernel = try ClientKernel(in: folder, servers: servers)
+        let kernel = try ClientKernel(in: folder, servers: servers, isNear: isNear)
         defer { kernel.shell.end() }
         _ = try await kernel.ask("true", within: startBound)
         return try await body(kernel)
     }
 
-    private init(in folder: String, servers: [String]) throws {
+    private init(in folder: String, servers: [String], isNear: Bool) throws {
         self.folder = folder
         try LocalFiles.makeDirectory(folder + "/steps")
-        try ClientScripts(folder: folder, servers: servers).write()
+        try ClientScripts(folder: folder, servers: servers, isNear: isNear).write()
         // By sockets of the file system, which pass from one network into the other.
         let ways = servers.enumerated().map { place, server in "socat UNIX-LISTEN:s\(place),fork TCP:\(server),nodelay" }
         let kernel = "TMPDIR=/dev/shm unshare -n -m -p -f --mount-proc --kill-child bash ./namespace"

@@ -7,6 +7,12 @@ struct ClientScripts {
 
     let folder: String
     let servers: [String]
+    /// No distance will be set.
+    let isNear: Bool
+
+    /// Now and then such a kernel overlooks a packet until the next one comes, which is its repetition: 200 ms later as TCP comes, and as long as
+    /// 400 calls take. Far away so short a time would have packets repeated that are on their way.
+    private func route(_ device: String) -> String { isNear ? "ip route replace 10.99.0.0/30 dev \(device) rto_min 5ms" : "" }
 
     func write() throws {
         let links = """
@@ -32,6 +38,7 @@ struct ClientScripts {
         mkdir -p /dev/shm; mount -t tmpfs shm /dev/shm; ln -sf /proc/self/fd /dev/fd
         mount -t tmpfs run /run; mount -t tmpfs mnt /mnt; mkdir -p /mnt/w; mount -t hostfs none -o '\(folder)' /mnt/w
         ip link set lo up; ip addr add 10.99.0.2/30 dev vec0; ip link set vec0 up
+        \(route("vec0"))
         while read -r module; do insmod "$module"; done < /mnt/w/modules
         for ((n = 1; ; n++)); do
             step=/mnt/w/steps/$n
@@ -56,6 +63,7 @@ struct ClientScripts {
         return """
             #!/bin/bash
             ip link set lo up; ip tuntap add dev tapk mode tap; ip addr add \(address)/30 dev tapk; ip link set tapk up
+            \(route("tapk"))
             \(ways.joined(separator: "\n"))
             \(words.joined(separator: " "))
             : > ended

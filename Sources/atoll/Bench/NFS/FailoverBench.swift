@@ -123,8 +123,10 @@ struct FailoverBench: Sendable {
         let parts: [Condition] = [
             ("start", { ReadyFile.read(cluster.directory.ready(node.name)).map { $0.process.state == .running } ?? false }),
             ("client's return", { (try? await witness.nfsState(filesystem))?.clients.contains { !known.contains($0.number) } ?? false }),
+            // Until RECLAIM_COMPLETE, with which its earlier registration ends.
+            ("grace", { (try? await witness.nfsState(filesystem)).map { !known.isSubset(of: $0.clients.map(\.number)) } ?? false }),
         ]
-        return try await follow(.server, kernel, parts, last: "reclaim and first write") {
+        return try await follow(.server, kernel, parts, last: "first write") {
             try await kill(node, cluster)
             try start(node, cluster)
         }
@@ -135,11 +137,17 @@ struct FailoverBench: Sendable {
     ) async throws -> Outage {
         func state() async -> GroupReport? { (try? await witness.status())?.groups.first { $0.filesystem == filesystem } }
         let term = await state()?.term ?? 0
+        let known = try await witness.nfsState(filesystem).clients.map(\.number)
         let parts: [Condition] = [
             ("detection", { (await state()?.term ?? 0) > term }),
             ("election", { await state()?.leader != nil }),
         ]
-        let outage = try await follow(.leader, kernel, parts, last: "first write") { try await kill(node, cluster) }
+        var outage = try await follow(.leader, kernel, parts, last: "first write") { try await kill(node, cluster) }
+        // A client that had to reclaim would be registered anew.
+        guard try await witness.nfsState(filesystem).clients.map(\.number) == known else {
+            throw CommandFailure("bench nfs", Self.export, "its clients were registered anew with another leader")
+        }
+        outage.parts.insert(Part(name: "grace", milliseconds: 0), at: parts.count)
         try start(node, cluster)
         let end = ContinuousClock.now + Self.bound
         while ReadyFile.read(cluster.directory.ready(node.name)) == nil {

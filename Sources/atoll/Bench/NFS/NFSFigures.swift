@@ -55,13 +55,14 @@ struct NFSFigures: Sendable, JSONEncodable {
                 + "far region, with that node's waits for the other region.")
         var table = Table(
             "What", ">Way, ms", ">Model", ">ms", ">Far server", ">Waits", ">ms", ">Near node", ">Its waits", ">ms",
-            ">Waits without delegations", ">ms")
+            ">Without delegations", ">Its waits", ">ms")
         for row in distances.rows {
             table.add(
                 row.measure.words, "\(row.way)", Self.short(row.model.roundTrips), Show.milliseconds(row.model.milliseconds),
                 Self.short(row.distant.requests), row.waits.map(Self.short) ?? "-", Show.milliseconds(row.distant.milliseconds),
                 Self.short(row.regional.requests),
                 Self.short(row.regional.roundTrips), Show.milliseconds(row.regional.milliseconds),
+                row.undelegated.map { Self.short($0.requests) } ?? "-",
                 row.undelegated.map { Self.short($0.roundTrips) } ?? "-", Show.milliseconds(row.undelegated?.milliseconds))
         }
         table.show()
