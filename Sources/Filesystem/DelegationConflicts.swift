@@ -48,6 +48,11 @@ extension DelegationTable {
         isHeld(target, except: own) ? target : isWritten(source, except: own) ? source : nil
     }
 
+    /// Who has a delegation may have the file open, and has told nobody.
+    package func inTheWay(of wanted: ShareReservation, by own: [UInt64]) -> InodeID? {
+        (wanted.deniesReading ? isHeld(wanted.inode, except: own) : isWritten(wanted.inode, except: own)) ? wanted.inode : nil
+    }
+
     /// The first delegated file that is this one or lies below it.
     private func first(below top: InodeID, _ tree: NamespaceTree, where stands: (HeldDelegation) -> Bool) -> InodeID? {
         all.first { held in
@@ -67,6 +72,7 @@ extension DelegationTable {
             .extents(let inode, _, _), .lock(let inode, _, exclusive: false, _), .testLock(let inode, _, _, _),
             .client(.lock(let inode, _, exclusive: false, _, _)), .client(.testLock(let inode, _, _, _)):
             return isWritten(inode, except: own) ? inode : nil
+        case .client(.share(.reserve(_, let wanted, _))): return inTheWay(of: wanted, by: own)
         case .openName(let directory, let name, write: true), .create(let directory, let name, _, exclusive: false, _):
             return delegated(directory, name, own, tree)
         case .openName(let directory, let name, write: false), .lookup(let directory, let name):

@@ -125,6 +125,8 @@ package struct FileAttributes: Hashable, Sendable {
     /// Of a directory that is told with a change of its names, and was changed by nobody since: its `changeID` right before (what NFS calls an
     /// atomic change_info4). Nil where that is not known; it does not travel among the attributes.
     package var changedFrom: UInt64?
+    /// When it was made. It travels beside the attributes, between nodes of wire version 4 (`FileResult`); nil where it was not told.
+    package var born: WallTime?
     package init(
         inode: InodeID, type: FileType, mode: UInt32, links: UInt32, owner: UInt32, group: UInt32, size: UInt64, accessed: WallTime,
         modified: WallTime, changed: WallTime, changeID: UInt64, allocated: UInt64 = 0, device: UInt64 = 0

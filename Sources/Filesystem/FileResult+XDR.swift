@@ -78,13 +78,16 @@ extension FileResult: XDRCodable {
         switch self {
         case .done: writer.write(UInt32(0))
         case .attributes(let attributes):
-            writer.write(UInt32(1))
+            writer.write(UInt32(tellsBirth ? 13 : 1))
             writer.write(attributes)
+            if let born = attributes.born { writer.write(born) }
         case .entries(let entries, let next):
-            writer.write(UInt32(2))
+            let tellsBirth = tellsBirth
+            writer.write(UInt32(tellsBirth ? 14 : 2))
             writer.write(entries)
             writer.write(next != nil)
             if let next { writer.write(next) }
+            if tellsBirth { for entry in entries { writer.write(entry.attributes.born!) } }
         case .data(let length, let endOfFile):
             writer.write(UInt32(3))
             writer.write(length)
@@ -144,7 +147,41 @@ extension FileResult: XDRCodable {
         case 10: self = .client(try reader.value())
         case 11: self = .copied(length: try reader.uint64())
         case 12: self = .extents(try reader.value())
+        case 13:
+            var attributes: FileAttributes = try reader.value()
+            attributes.born = try WallTime(from: &reader)
+            self = .attributes(attributes)
+        case 14:
+            var entries: [FileEntry] = try reader.array(limit: 10_000)
+            guard !entries.isEmpty else { throw .badValue(what: "count of entries with their births", value: 0) }
+            let next = try reader.bool() ? try reader.uint64() : nil
+            for place in entries.indices { entries[place].attributes.born = try WallTime(from: &reader) }
+            self = .entries(entries, nextCookie: next)
         case let other: throw .badValue(what: "file result", value: UInt64(other))
+        }
+    }
+}
+
+extension FileResult {
+    /// Whether it is written in a form that programs before version 4 of the wire can not read.
+    package var tellsBirth: Bool {
+        switch self {
+        case .attributes(let attributes): attributes.born != nil
+        case .entries(let entries, _): !entries.isEmpty && entries.allSatisfy { $0.attributes.born != nil }
+        default: false
+        }
+    }
+
+    /// For those programs.
+    package var withoutBirth: FileResult {
+        switch self {
+        case .attributes(var attributes):
+            attributes.born = nil
+            return .attributes(attributes)
+        case .entries(var entries, let next):
+            for place in entries.indices { entries[place].attributes.born = nil }
+            return .entries(entries, nextCookie: next)
+        default: return self
         }
     }
 }

@@ -40,11 +40,15 @@ package enum NFSClientRequest: Hashable, Sendable {
     case recalls(after: UInt64)
     /// All delegations, for those who look.
     case delegations
+    /// The client relies no more on the delegations of its earlier registrations. For those of 4.0, which never say `complete`.
+    case forfeit(UInt64)
+    case share(ShareRequest)
 
     package var isChange: Bool {
         switch self {
-        case .register, .lock, .unlock, .complete, .end, .delegate, .giveBack: true
+        case .register, .lock, .unlock, .complete, .end, .delegate, .giveBack, .forfeit: true
         case .testLock, .renew, .list, .recalls, .delegations: false
+        case .share(let request): request.isChange
         }
     }
 }
@@ -75,6 +79,9 @@ package enum NFSClientReply: Hashable, Sendable {
     case list([NFSClientStatus], [NFSLockStatus])
     case recalls(NFSRecalls)
     case delegations([NFSDelegationStatus])
+    /// Around `registered` and `unknown`, where a client of the file system denies others their opens. `untold`: the server's
+    /// registrations that are to tell theirs.
+    indirect case amongDeniers(NFSClientReply, untold: [UInt64])
 }
 
 /// A delegation as others see it.
@@ -166,6 +173,12 @@ extension NFSClientRequest: XDRCodable {
             writer.write(UInt32(11))
             writer.write(after)
         case .delegations: writer.write(UInt32(12))
+        case .forfeit(let number):
+            writer.write(UInt32(14))
+            writer.write(number)
+        case .share(let request):
+            writer.write(UInt32(15))
+            writer.write(request)
         }
     }
 
@@ -186,6 +199,8 @@ extension NFSClientRequest: XDRCodable {
         case 11: self = .recalls(after: try reader.uint64())
         case 12: self = .delegations
         case 13: self = .delegate(try reader.value(), try reader.value(), writes: true)
+        case 14: self = .forfeit(try reader.uint64())
+        case 15: self = .share(try reader.value())
         case let other: throw .badValue(what: "request of an NFS client", value: UInt64(other))
         }
     }
@@ -227,6 +242,10 @@ extension NFSClientReply: XDRCodable {
                 writer.write(delegation.held)
                 writer.write(UInt32((delegation.isWanted ? 1 : 0) | (delegation.held.writes ? 2 : 0)))
             }
+        case .amongDeniers(let reply, let untold):
+            writer.write(UInt32(6))
+            writer.write(reply)
+            writer.write(numbers: untold)
         }
     }
 
@@ -260,20 +279,28 @@ extension NFSClientReply: XDRCodable {
                 delegations.append(NFSDelegationStatus(held: held, isWanted: flags & 1 != 0))
             }
             self = .delegations(delegations)
+        case 6:
+            let reply: NFSClientReply
+            switch try reader.uint32() {
+            case 1: reply = .registered(try reader.value())
+            case 2: reply = .unknown(try reader.numbers(limit: NFSClientTable.capacity))
+            case let other: throw .badValue(what: "reply among clients that deny", value: UInt64(other))
+            }
+            self = .amongDeniers(reply, untold: try reader.numbers(limit: NFSClientTable.capacity))
         case let other: throw .badValue(what: "reply to an NFS client", value: UInt64(other))
         }
     }
 }
 
 extension XDRWriter {
-    fileprivate mutating func write(numbers: [UInt64]) {
+    mutating func write(numbers: [UInt64]) {
         write(UInt32(numbers.count))
         for number in numbers { write(number) }
     }
 }
 
 extension XDRReader {
-    fileprivate mutating func numbers(limit: Int) throws(XDRError) -> [UInt64] {
+    mutating func numbers(limit: Int) throws(XDRError) -> [UInt64] {
         var numbers: [UInt64] = []
         for _ in 0..<(try count(limit: limit, minimumSize: 8)) { numbers.append(try uint64()) }
         return numbers

@@ -96,6 +96,11 @@ package struct NFSClientTable: Hashable, Sendable {
         return low < entries.count && entries[low].number == number ? low : nil
     }
 
+    /// Whether a client has denied others their opens since it was registered.
+    package var hasDeniers: Bool { entries.contains { $0.identity.denies } }
+
+    package func entry(_ number: UInt64) -> NFSClientEntry? { place(number).map { entries[$0] } }
+
     package func entry(_ number: UInt64, of node: NodeID) -> NFSClientEntry? {
         guard let place = place(number), entries[place].node == node else { return nil }
         return entries[place]
@@ -153,9 +158,12 @@ package struct NFSClientTable: Hashable, Sendable {
         return (registration, ended)
     }
 
+    /// Its earlier registrations with servers that it has left, or that have started anew.
+    package func past(of entry: NFSClientEntry) -> [NFSClientEntry] { predecessors(of: entry).filter { isOver($0, for: entry) } }
+
     /// The client has reclaimed what it wanted (RECLAIM_COMPLETE): what is left of its earlier registrations ends.
     package mutating func complete(_ entry: NFSClientEntry) -> [NFSClientEntry] {
-        let ended = predecessors(of: entry).filter { isOver($0, for: entry) }
+        let ended = past(of: entry)
         if let place = place(entry.number) { entries[place].identity.mayReclaim = false }
         drop(ended)
         return ended

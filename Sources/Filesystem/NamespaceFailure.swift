@@ -48,5 +48,6 @@ extension FileAttributes {
         parent = inode.isDirectory ? inode.parent : InodeID(0)
         hasACL = inode.hasACL
         hasDefaultACL = inode.hasDefaultACL
+        born = inode.born
     }
 }

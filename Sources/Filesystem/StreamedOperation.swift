@@ -122,7 +122,8 @@ extension StreamedAnswer: XDRCodable {
         switch self {
         case .plain(let result, let handle, let cost, let waits):
             writer.write(UInt32(1))
-            writer.write(result)
+            // Clients are of all ages, and none of them shows it.
+            writer.write(result.withoutBirth)
             writer.write(handle != nil)
             if let handle { writer.write(handle.rawValue) }
             writer.write(cost.wideAreaRoundTrips)

@@ -47,6 +47,7 @@ enum Attribute: Int, CaseIterable {
     case spaceUsed = 45
     case accessed = 47
     case setAccessed = 48
+    case born = 50
     case timeDelta = 51
     case changed = 52
     case modified = 53

@@ -27,6 +27,8 @@ struct AttributeValues {
         let supported = AttributeSet.supported(minor: minor)
         var told = wanted.intersection(supported)
         for attribute in told.attributes where attribute.isSetOnly { told.remove(attribute) }
+        // A leader that runs an older program does not tell it.
+        if attributes.born == nil { told.remove(.born) }
         told.encode(to: &writer)
         var values = XDRWriter(reserving: 256)
         for attribute in told.attributes { encode(attribute, to: &values) }
@@ -84,6 +86,7 @@ struct AttributeValues {
         case .spaceTotal: writer.write(space.capacity)
         case .spaceUsed: writer.write(attributes.allocated)
         case .accessed: writer.write(time: attributes.accessed)
+        case .born: writer.write(time: attributes.born ?? attributes.changed)
         case .timeDelta:
             writer.write(Int64(0))
             writer.write(UInt32(1))

@@ -26,10 +26,11 @@ struct BackChannel: Sendable {
 
 /// A call to a client that has not been answered.
 struct Callback: Sendable {
-    let session: SessionKey
-    let slot: Int
+    /// Nil in 4.0.
+    let slot: SlotKey?
     let connection: ConnectionID
     let request: CallbackRequest
+    let sent: Instant
 }
 
 enum CallbackRequest: Sendable {
@@ -37,6 +38,8 @@ enum CallbackRequest: Sendable {
     case recall(UInt64, StateID)
     /// CB_NOTIFY_LOCK (§20.11) to an owner of locks.
     case notifyLock(ClientID, owner: [UInt8])
+    /// CB_NULL, in 4.0: whether anybody listens.
+    case probe
 
     var delegation: UInt64? { if case .recall(let number, _) = self { number } else { nil } }
 }
@@ -67,6 +70,7 @@ extension BackChannel {
             writer.write(opaque: handle.bytes)
             writer.write(client.rawValue)
             writer.write(opaque: owner)
+        case .probe: preconditionFailure("a back channel needs no probe")
         }
         return writer.bytes
     }
@@ -74,12 +78,14 @@ extension BackChannel {
 
 /// What a client has answered to a call.
 struct CallbackAnswer: Hashable {
+    /// The program is there, and has taken the call.
+    var isAccepted = false
     /// The status of CB_SEQUENCE; nil where the call was not taken at all.
     var sequence: UInt32?
     /// That of CB_RECALL, where it came so far.
     var recall: UInt32?
 
-    init(record: [UInt8]) {
+    init(record: [UInt8], isInSession: Bool) {
         var reader = XDRReader(record)
         do throws(XDRError) {
             _ = try reader.fixed(8)
@@ -88,8 +94,13 @@ struct CallbackAnswer: Hashable {
             _ = try reader.uint32()
             _ = try reader.opaque(limit: 400)
             guard try reader.uint32() == 0 else { return }
+            isAccepted = true
             let status = try reader.uint32()
             _ = try reader.opaque(limit: 1_024)
+            guard isInSession else {
+                recall = status
+                return
+            }
             guard try reader.uint32() > 0, try reader.uint32() == 11 else {
                 sequence = status == 0 ? nil : status
                 return

@@ -68,6 +68,13 @@ struct CompoundRun: Sendable {
     var reserved: UInt64?
     /// The delegation that the current operation has asked for.
     var delegation: UInt64?
+    /// The share reservation that it has asked for, and those that it ends.
+    var reservation: UInt64?
+    var release: Reservations.Release?
+    /// Whether what it does without an open may be denied at other nodes.
+    var mayBeDenied: Bool?
+    /// 4.0: the client that it is taken to be of.
+    var newcomer: ClientID?
     /// What the locks of the current operation are known by.
     var lock: NFSLockName?
     /// The open file that the operation has chosen.
@@ -148,6 +155,9 @@ struct CompoundRun: Sendable {
         isUseConfirmed = false
         reserved = nil
         delegation = nil
+        release = nil
+        mayBeDenied = nil
+        newcomer = nil
         lock = nil
         answers = [:]
         changed = [:]

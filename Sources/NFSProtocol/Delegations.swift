@@ -44,6 +44,9 @@ struct Delegations: Sendable {
     var returnAgain: [Return] = []
     var callbacks: [UInt32: Callback] = [:]
     var nextCallback: UInt32 = 1
+    /// Connections to clients of 4.0.
+    var dialled: [ConnectionID: ClientID] = [:]
+    var nextDialled: UInt64 = 1
     /// For reading, and for writing.
     var opened = OpenedBefore()
     var written = OpenedBefore()

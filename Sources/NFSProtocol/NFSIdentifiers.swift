@@ -5,6 +5,9 @@ import Primitives
 package struct ConnectionID: Hashable, Comparable, Sendable {
     package let rawValue: UInt64
     package init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    /// One that the server makes: those have the upper half of the numbers.
+    init(dialled number: UInt64) { rawValue = 1 << 63 | number }
+    var isDialled: Bool { rawValue >> 63 == 1 }
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
 }
 

@@ -26,6 +26,8 @@ package struct NFSLimits: Hashable, Sendable {
     package var states = 262_144
     /// Delegations of a client; more are not given. 0: none at all, and no back channel.
     package var delegations = 1_024
+    /// Connections to clients of 4.0; those beyond get no delegations.
+    package var callbackConnections = 1_024
     /// Versions of volumes that are looked at; one more is NFS4ERR_DELAY until another one is let go of.
     package var versions = 256
     /// Compounds under way; more are NFS4ERR_DELAY.

@@ -79,19 +79,26 @@ extension NFSState {
 
     /// Asks something of a client about a file; false where there is no way or no free slot now.
     mutating func callBack(_ client: ClientID, _ request: CallbackRequest, of object: ObjectKey) -> Bool {
+        if clients[client]?.minor == 0 { return callOverPath(client, request, of: object) }
         for key in clients[client]?.sessions ?? [] {
             guard let back = sessions[key]?.back, let connection = back.connections.last,
                 let slot = back.slots.firstIndex(where: { !$0.isBusy })
             else { continue }
-            let transaction = delegations.nextCallback
-            delegations.nextCallback &+= 1
-            delegations.callbacks[transaction] = Callback(session: key, slot: slot, connection: connection, request: request)
+            let transaction = expect(
+                Callback(slot: SlotKey(session: key, number: slot), connection: connection, request: request, sent: now))
             sessions[key]!.back!.slots[slot].isBusy = true
             let handle = FileHandle.object(object.filesystem, object.inode)
             effects.append(.callBack(connection, back.call(transaction, key, slot: slot, request, handle)))
             return true
         }
         return false
+    }
+
+    /// The number under which it is to be answered.
+    mutating func expect(_ callback: Callback) -> UInt32 {
+        defer { delegations.nextCallback &+= 1 }
+        delegations.callbacks[delegations.nextCallback] = callback
+        return delegations.nextCallback
     }
 
     /// A record that answers a call of the server's.
@@ -102,18 +109,19 @@ extension NFSState {
             return
         }
         delegations.callbacks[transaction] = nil
-        let answer = CallbackAnswer(record: record)
-        if var back = sessions[callback.session]?.back {
-            back.slots[callback.slot].isBusy = false
+        let answer = CallbackAnswer(record: record, isInSession: callback.slot != nil)
+        if callback.slot == nil { answeredOverPath(connection, answer) }
+        if let slot = callback.slot, var back = sessions[slot.session]?.back {
+            back.slots[slot.number].isBusy = false
             switch answer.sequence {
-            case NFSStatus.ok.rawValue: back.slots[callback.slot].sequence &+= 1
+            case NFSStatus.ok.rawValue: back.slots[slot.number].sequence &+= 1
             // It counts from the beginning.
-            case NFSStatus.seqMisordered.rawValue: back.slots[callback.slot].sequence = 1
+            case NFSStatus.seqMisordered.rawValue: back.slots[slot.number].sequence = 1
             case NFSStatus.delay.rawValue: break
             // Nobody listens there: SEQUENCE says so.
             default: back.connections.removeAll { $0 == connection }
             }
-            sessions[callback.session]!.back = back
+            sessions[slot.session]!.back = back
         }
         answered(callback, answer)
     }
@@ -124,9 +132,13 @@ extension NFSState {
         for key in sessions.keys where sessions[key]!.back?.connections.contains(connection) == true {
             sessions[key]!.back!.connections.removeAll { $0 == connection }
         }
+        forgetCalls(over: connection)
+    }
+
+    mutating func forgetCalls(over connection: ConnectionID) {
         for transaction in delegations.callbacks.keys.sorted() where delegations.callbacks[transaction]!.connection == connection {
             let callback = delegations.callbacks.removeValue(forKey: transaction)!
-            sessions[callback.session]?.back?.slots[callback.slot].isBusy = false
+            if let slot = callback.slot { sessions[slot.session]?.back?.slots[slot.number].isBusy = false }
             if let number = callback.request.delegation { delegations.recalls[number]?.isAsked = false }
         }
     }

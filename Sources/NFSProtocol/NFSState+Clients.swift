@@ -29,6 +29,9 @@ struct ClientRecord: Sendable {
     var registrations: [ExportID: Registration] = [:]
     /// 4.0: what confirms it.
     var confirmation: UInt64 = 0
+    /// 4.0: where it is called, and where it is to be from its next confirmation on.
+    var path: CallbackPath?
+    var nextPath: CallbackPath?
 
     // any order: a sum of integers
     var delegations: Int { held.values.reduce(0) { $0 + $1.delegations } }
@@ -158,6 +161,7 @@ extension NFSState {
         }
         endRegistrations(of: client)
         for session in client.sessions { end(session) }
+        if let connection = client.path?.connection { hangUp(connection, why: "its client has ended") }
         clients[id] = nil
         forgetOwners(of: id)
         if owners[client.owner]?.confirmed == id { owners[client.owner]?.confirmed = nil }
@@ -190,7 +194,9 @@ extension NFSState {
         }
         forgetIdleOwners()
         renewRegistrations()
+        tendPaths()
         tendDelegations()
+        tendReservations()
         tendWaiters()
         holdOn()
         endIdleSessions()

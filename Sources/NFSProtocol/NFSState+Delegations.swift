@@ -38,6 +38,8 @@ extension NFSState {
         let writes = asked.access & NFSShare.write != 0
         if run.delegation == nil {
             guard mayDelegate(asked, key, client) else { return nil }
+            // Most requests of 4.0 do not say whose they are, and so would wait for their own client's delegation for writing.
+            if run.minor == 0, writes || needsConfirmation(asked, client, run) || !isReachable(client) { return nil }
             run.delegation = nextState
             if writes { clients[client]?.registrations[key.filesystem]?.isNamed = true }
             delegations.grants[nextState] = (ClientFile(client: client, object: key), writes)
@@ -66,7 +68,7 @@ extension NFSState {
         guard asked.deny == 0, asked.mayBeDelegated, !key.filesystem.isVolume else { return false }
         let (wish, writes) = (asked.wish, asked.access & NFSShare.write != 0)
         guard wish != DelegationWish.none, wish != DelegationWish.cancel else { return false }
-        guard let record = clients[client], record.minor > 0, hasBackChannel(record), states.count + 1 < limits.states,
+        guard let record = clients[client], record.path != nil || hasBackChannel(record), states.count + 1 < limits.states,
             record.delegations + record.revoked.count < limits.delegations,
             !delegations.grants.values.contains(where: { $0.file == ClientFile(client: client, object: key) }),
             delegations.refused[key] ?? .zero <= now
@@ -269,18 +271,24 @@ extension NFSState {
         // Whose lease is over relies on nothing any more. The leader knows nothing of leases of clients but what it is told here, and would
         // wait for longer.
         for id in clients.keys.sorted() where clients[id]!.delegations > 0 && isExpired(clients[id]!) {
-            for number in clients[id]!.states.sorted() where states[number]?.kind == .delegation { revoke(number) }
+            // One of 4.0 loses all with one, and so keeps them while nobody asks.
+            let waits = clients[id]!.minor == 0
+            for number in clients[id]!.states.sorted() where states[number]?.kind == .delegation {
+                if !waits || delegations.recalls[number] != nil { revoke(number) }
+            }
         }
         // Who renews its lease all the while, and does not give back what it was asked for.
-        for number in delegations.recalls.keys.sorted() where delegations.recalls[number]!.since + lease + lease < now { revoke(number) }
+        for number in delegations.recalls.filter({ $1.since + lease + lease < now }).keys.sorted() { revoke(number) }
         askBack()
     }
 
     /// Told with the client's next request, until it has acknowledged it by FREE_STATEID.
     private mutating func revoke(_ number: UInt64) {
         guard let client = states[number]?.client else { return }
-        clients[client]?.revoked.insert(number)
         delegations.figures.revoked += 1
+        // 4.0 has no word for it: a client that renews its lease would go on to read its copy. It is told that the lease is over.
+        guard clients[client]?.minor != 0 else { return end(client) }
+        clients[client]?.revoked.insert(number)
         release(number)
     }
 }

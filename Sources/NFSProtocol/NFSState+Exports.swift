@@ -95,9 +95,11 @@ extension NFSState {
             case .volumesOf(let number): 1 << 63 | number << 1 | 1
             default: InodeID.root.rawValue
             }
-        return FileAttributes(
+        var attributes = FileAttributes(
             inode: InodeID(number), type: .directory, mode: 0o555, links: UInt32(clamping: entries.count + 2),
             owner: 0, group: 0, size: UInt64(entries.count), accessed: started, modified: started, changed: started,
             changeID: Self.hash(entries.map(\.name)) >> 14)
+        attributes.born = started
+        return attributes
     }
 }

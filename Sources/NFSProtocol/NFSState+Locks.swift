@@ -116,7 +116,7 @@ extension NFSState {
         return locks.filter { states[$0]?.client == client && states[$0]?.owner == owner }.min().flatMap { states[$0] }
     }
 
-    private mutating func lost(_ client: ClientID, _ filesystem: ExportID) -> Stop {
+    mutating func lost(_ client: ClientID, _ filesystem: ExportID) -> Stop {
         unregistered(client, filesystem)
         return .status(clients[client] == nil ? .expired : .delay)
     }

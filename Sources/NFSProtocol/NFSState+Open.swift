@@ -35,6 +35,7 @@ extension NFSState {
         // Opens are not in the replicated state. As long as others of an earlier start may come back for theirs, nothing is opened that
         // could stand against them (§8.4.2.1).
         if isGrace, registration.told.othersDeny || registration.told.othersMissing && asked.deny != 0 { throw .status(.grace) }
+        if asked.deny != 0 { try requireOthersTold(client, place.filesystem, &run, 21) }
         switch asked.claim {
         case .previous: break
         case .delegated(let given, let name): try openDelegated(asked, given, name, place, client, &run)
@@ -141,6 +142,8 @@ extension NFSState {
         rest.changes.size = wanted.changes.size == 0 ? nil : wanted.changes.size
         _ = try setRest(rest, of: attributes, key.filesystem, alreadySet: [.mode], &run, 5)
         if let now = run.known[.object(key.filesystem, key.inode)] { run.changed[.object(key.filesystem, key.inode)] = now }
+        // Others may have opened it by its name while this waited.
+        try requireShare(asked, key, client, except: state(of: client, asked.owner, key)?.number, resizes: false)
         var change = XDRWriter()
         swap(&change, &run.body)
         try writeChange(of: directory, before: knownChange(of: directory, run), told: told, &run, 6)
@@ -179,6 +182,8 @@ extension NFSState {
         let cuts = asked.takesExisting && asked.wanted.changes.size == 0
         try requireShare(asked, key, client, except: own?.number, resizes: cuts)
         guard own != nil || hasRoom(for: client) else { throw .status(.resource) }
+        try reserve(asked, key, client, &run)
+        if cuts, !writes { try requireUndenied(NFSShare.write, key, &run, 22) }
         run.changed[.object(key.filesystem, key.inode)] = attributes
         var set = AttributeSet()
         if cuts {
@@ -202,12 +207,23 @@ extension NFSState {
         objects[key]?.opens.lazy.compactMap { states[$0] }.first { $0.kind == .open && $0.client == client && $0.owner == owner }
     }
 
+    private mutating func reserve(_ asked: OpenArguments, _ key: ObjectKey, _ client: ClientID, _ run: inout CompoundRun) throws(Stop) {
+        if run.reservation == nil, !reservations.held.isEmpty, let own = state(of: client, asked.owner, key),
+            isReserved(own, access: asked.access, deny: asked.deny)
+        {
+            return
+        }
+        try reserve(access: asked.access, deny: asked.deny, key, client, isReclaim: asked.isReclaim, &run)
+    }
+
     /// The state is made, or made more of; the handle is the object's, or not needed.
     private mutating func finishOpen(
         _ asked: OpenArguments, _ key: ObjectKey, _ client: ClientID, writes: Bool, change: [UInt8], set: AttributeSet,
         _ delegation: UInt64?, _ run: inout CompoundRun
     ) throws(Stop) {
         guard let handle = run.opened else { throw .status(.serverfault) }
+        // Of a new file; and the client may have been told to meanwhile.
+        try reserve(asked, key, client, &run)
         let isUnconfirmed = needsConfirmation(asked, client, run)
         let state: NFSStateRecord
         if var own = self.state(of: client, asked.owner, key) {
@@ -225,6 +241,7 @@ extension NFSState {
             }
             objects[key, default: OpenObject()].opens.append(state.number)
         }
+        if let number = run.reservation.take() { states[state.number]!.reservations.append(number) }
         var isSurplus = false
         if writes {
             isSurplus = objects[key]!.writer != nil
@@ -251,14 +268,29 @@ extension NFSState {
         let access = run.minor > 0 ? try arguments.uint32() & 0xff : try arguments.uint32()
         let deny = try arguments.uint32()
         let key = try object(run.current, orElse: .inval)
-        try checkOwner(of: given, sequence, &run)
+        // Once it waits for that it has happened, whatever becomes of the open meanwhile.
+        if run.release == nil {
+            try checkOwner(of: given, sequence, &run)
+            try downgrade(given, key, access: access, deny: deny, &run)
+        }
+        try awaitRelease(&run)
+        run.currentState?.encode(to: &run.body)
+    }
+
+    private mutating func downgrade(_ given: StateID, _ key: ObjectKey, access: UInt32, deny: UInt32, _ run: inout CompoundRun) throws(Stop)
+    {
         guard var state = try state(given, key, &run), state.kind == .open else { throw .status(.badStateid) }
         guard (1...3).contains(access), deny <= 3, access & ~state.access == 0, deny & ~state.deny == 0 else { throw .status(.inval) }
+        if !state.reservations.isEmpty {
+            // Never less than what it has: the smaller one is there before the others go.
+            try reserve(access: access, deny: deny, key, state.client, &run)
+            unreserve(state.reservations, &run)
+            state.reservations = run.reservation.take().map { [$0] } ?? []
+        }
         state.access = access
         state.deny = deny
         state.sequence = state.sequence &+ 1
         states[state.number] = state
-        id(of: state).encode(to: &run.body)
         run.currentState = id(of: state)
     }
 
@@ -266,22 +298,35 @@ extension NFSState {
         let sequence = try arguments.uint32()
         let given = try arguments.stateID()
         let key = try object(run.current, orElse: .badStateid)
-        try checkOwner(of: given, sequence, &run)
+        if run.closed == nil {
+            try checkOwner(of: given, sequence, &run)
+            try close(given, key, &run)
+        }
+        try awaitRelease(&run)
+        // §18.2.4: a stateid that is good for nothing.
+        if run.minor > 0 {
+            StateID(sequence: .max, boot: 0, number: 0).encode(to: &run.body)
+        } else {
+            StateID(sequence: given.sequence &+ 1, boot: boot, number: given.number).encode(to: &run.body)
+        }
+        run.currentState = nil
+    }
+
+    private mutating func close(_ given: StateID, _ key: ObjectKey, _ run: inout CompoundRun) throws(Stop) {
         guard let state = try state(given, key, &run), state.kind == .open else { throw .status(.badStateid) }
         // What the client has not committed is in the file before its last close is answered, as far as that goes; if not, the
         // verifier tells.
         if state.access & NFSShare.write != 0, writers(of: key) == 1 {
             do throws(Stop) { try settle(key, &run, 1) } catch { if case .waiting = error { throw error } }
         }
+        unreserve(state.reservations, &run)
         release(state.number)
         run.closed = state.number
-        // §18.2.4: a stateid that is good for nothing.
-        if run.minor > 0 {
-            StateID(sequence: .max, boot: 0, number: 0).encode(to: &run.body)
-        } else {
-            StateID(sequence: state.sequence &+ 1, boot: boot, number: state.number).encode(to: &run.body)
+        // The same CLOSE may come again, from now on.
+        if let owner = run.owner?.key, counted[owner] != nil {
+            counted[owner]!.closed = state.number
+            closedStates[state.number] = owner
         }
-        run.currentState = nil
     }
 
     private func writers(of key: ObjectKey) -> Int {

@@ -14,10 +14,7 @@ extension NFSState {
         case 6: try create(&run, &arguments)
         // No client gets a delegation back after its own restart.
         case 7: throw .status(.notsupp)
-        case 8:
-            // There are none in 4.0: a server would have to call its clients over connections of its own.
-            guard run.minor > 0 else { throw .status(.notsupp) }
-            try returnDelegation(&run, &arguments)
+        case 8: try returnDelegation(&run, &arguments)
         case 9: try getAttributes(&run, &arguments)
         case 10: run.body.write(opaque: try required(run.current).bytes)
         case 11: try link(&run, &arguments)

@@ -14,6 +14,11 @@ struct Registration: Sendable {
     var isNamed: Bool
     /// Asked for at this time it was known there: from then on nobody else gets what it holds for `NFSClientTable.lease`.
     var confirmed: Instant
+    /// Its opens are reserved at the leader before they are granted; and the last reservation that was told in a list of all.
+    var reserves = false
+    var listed: UInt64 = 0
+    /// Since it denies, the opens of all other nodes were found told.
+    var knowsOthers = false
 }
 
 /// The locks of one owner on one file, as the cluster knows them.
@@ -68,11 +73,7 @@ extension NFSState {
             let told = NFSRegistration(number: 0, isKnown: true, othersMissing: false, othersDeny: false)
             return Registration(told: told, denies: denies, isNamed: false, confirmed: now)
         }
-        // Where the client holds nothing, the leader may not have heard of it for long. Asked once for each operation, too.
-        if !run.isUseConfirmed {
-            defer { run.isUseConfirmed = run.confirming == nil }
-            try confirm(client, in: filesystem, &run)
-        }
+        try confirmUse(of: filesystem, by: client, &run)
         guard let record = clients[client] else { throw .status(run.minor == 0 ? .expired : .delay) }
         let known = record.registrations[filesystem]
         if let known, known.denies || !denies, run.answers[step] == nil { return known }
@@ -83,23 +84,45 @@ extension NFSState {
         identity.denies = denies
         identity.former = record.former?.rawValue ?? 0
         let answer = try file(&run, step, own(filesystem), .client(.register(identity))).value
-        guard case .client(.registered(var told)) = answer else { throw .status(.serverfault) }
-        var isNamed = told.isKnown
-        if let known = clients[client]?.registrations[filesystem] {
+        guard case .client(let reply) = answer, case .registered(let told) = reply.apart.reply else { throw .status(.serverfault) }
+        var made = Registration(told: told, denies: denies, isNamed: told.isKnown, confirmed: run.began)
+        if let known {
             if known.denies || !denies { return known }
-            told.isKnown = told.isKnown || known.told.isKnown
-            isNamed = isNamed || known.isNamed
+            made.told.isKnown = told.isKnown || known.told.isKnown
+            made.isNamed = made.isNamed || known.isNamed
+            if known.told.number == told.number { (made.reserves, made.listed) = (known.reserves, known.listed) }
+        } else if record.minor == 0, told.isKnown {
+            // It has learned that its server is another one, and gets no delegation back. Where this fails they end with their lease.
+            post(.file(own(filesystem), .client(.forfeit(told.number)), payload: []))
         }
-        let made = Registration(told: told, denies: denies, isNamed: isNamed, confirmed: run.began)
         clients[client]!.registrations[filesystem] = made
+        heard(untold: reply.apart.untold, client, filesystem)
         return made
     }
+
+    /// Where the client holds nothing, the leader may not have heard of it for long. Asked once for each operation.
+    mutating func confirmUse(of filesystem: ExportID, by client: ClientID, _ run: inout CompoundRun) throws(Stop) {
+        guard !run.isUseConfirmed else { return }
+        defer { run.isUseConfirmed = run.confirming == nil }
+        try confirm(client, in: filesystem, &run)
+    }
+
+    /// Whether the leader has said of late that it still is.
+    func isLately(_ registration: Registration) -> Bool { now <= registration.confirmed + confirmationAge() }
 
     /// What a client had for writing before its server's restart, and has not reclaimed, ends as it is registered anew; until then it is in
     /// its own way too.
     mutating func introduce(_ run: inout CompoundRun, _ filesystem: ExportID, _ step: Int) throws(Stop) {
-        guard let client = run.client else { return }
+        if run.minor == 0, run.newcomer == nil { run.newcomer = newcomer(at: addresses[run.connection], in: filesystem) }
+        guard let client = run.client ?? run.newcomer else { return }
         do throws(Stop) { _ = try registration(client, filesystem, &run, step) } catch { if case .waiting = error { throw error } }
+    }
+
+    /// Requests of 4.0 do not say whose they are: one of that machine which is not registered there.
+    private func newcomer(at address: String?, in filesystem: ExportID) -> ClientID? {
+        // any order: the smallest
+        clients.values.filter { $0.isConfirmed && $0.path != nil && $0.path?.host == address && $0.registrations[filesystem] == nil }
+            .map(\.id).min()
     }
 
     // MARK: Renewal
@@ -156,39 +179,50 @@ extension NFSState {
     private mutating func renewed(_ filesystem: ExportID, _ numbers: [UInt64], sent: Instant, _ answer: SeamAnswer) {
         var gone: Set<UInt64> = []
         var isDeleted = false
+        var untold: [UInt64]?
         switch answer {
-        case .value(.client(.unknown(let unknown)), _): gone = Set(unknown)
+        case .value(.client(let reply), _):
+            guard case .unknown(let unknown) = reply.apart.reply else { return }
+            (gone, untold) = (Set(unknown), reply.apart.untold)
         case .failed(let failure) where failure.code == .stale: isDeleted = true
         default: return
         }
         let asked = Set(numbers)
         for id in clients.keys.sorted() {
-            guard let registration = clients[id]?.registrations[filesystem], asked.contains(registration.told.number) else { continue }
+            guard let registration = clients[id]?.registrations[filesystem] else { continue }
+            guard asked.contains(registration.told.number) else {
+                // Who denies need not wait until this client speaks again.
+                if untold?.contains(registration.told.number) == true { heard(untold: untold, id, filesystem) }
+                continue
+            }
             if isDeleted {
                 leave(id, filesystem)
             } else if gone.contains(registration.told.number) {
                 unregistered(id, filesystem)
             } else {
                 clients[id]!.registrations[filesystem]!.confirmed = max(registration.confirmed, sent)
+                heard(untold: untold, id, filesystem)
             }
         }
     }
 
-    /// The file system has been deleted: what the client had there ends, and nothing else.
+    /// What the client had in a file system ends, as where that has been deleted, and nothing else.
     private mutating func leave(_ id: ClientID, _ filesystem: ExportID) {
         clients[id]!.registrations[filesystem] = nil
         for number in clients[id]!.states.sorted() where states[number]?.object.filesystem == filesystem { release(number) }
     }
 
     /// The leader does not know the client any more. Others may have had what it held there: it must begin again, unless that was nothing.
+    /// Its opens end, which somebody may have denied since: it opens those files again.
     mutating func unregistered(_ id: ClientID, _ filesystem: ExportID) {
         clients[id]?.registrations[filesystem] = nil
         let isGranted = delegations.grants.values.contains { $0.file.client == id && $0.file.object.filesystem == filesystem }
         if isGranted || clients[id]?.held[filesystem] != nil { end(id) }
+        if clients[id] != nil { leave(id, filesystem) }
     }
 
-    /// The first file system whose leader has not heard of the client lately enough for what it holds there. Opens do not count: whom they
-    /// keep out is this server's own business. `used`: that one only, where the client is about to hold something.
+    /// The first file system whose leader has not heard of the client lately enough for what it holds there. Opens count where they
+    /// deny. `used`: that one only, where the client is about to use it.
     private func unconfirmed(_ client: ClientID, _ used: ExportID?) -> (filesystem: ExportID, number: UInt64)? {
         guard let registrations = clients[client]?.registrations else { return nil }
         let age = confirmationAge()
@@ -199,6 +233,7 @@ extension NFSState {
         guard registrations.values.contains(where: { $0.confirmed + age < now }) else { return nil }
         let (all, ageOfDelegations) = (clients[client]!.held, confirmationAge(NFSClientTable.delegationLease))
         let old = registrations.filter { filesystem, registration in
+            if registration.denies { return registration.confirmed + age < now }
             guard let held = all[filesystem] else { return false }
             return registration.confirmed + (held.locks > 0 ? age : ageOfDelegations) < now
         }

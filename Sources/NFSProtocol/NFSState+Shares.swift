@@ -1,4 +1,4 @@
-// Share reservations, among the clients of this node (RFC 8881 §9.7). One whose client's lease has run out gives way.
+// Share reservations, among the clients of this node (RFC 8881 §9.7; between nodes: `Reservations`). One whose client's lease has run out gives way.
 
 extension NFSState {
     /// `resizes`: the OPEN sets the size, which is writing whatever access it asks for.
@@ -25,12 +25,16 @@ extension NFSState {
     ) throws(Stop) {
         if let state = try state(given, key, &run) {
             guard access(of: state) & share != 0 else { throw .status(.openmode) }
+            // A client that was silent for long may have lost its opens to one that denies them.
+            try confirmUse(of: key.filesystem, by: state.client, &run)
+            guard states[state.number] != nil else { throw .status(.badStateid) }
             return
         }
         try require(right, on: .object(key.filesystem, key.inode), &run, step)
         for number in objects[key]?.opens ?? [] {
             if let other = states[number], other.deny & share != 0 { try endExpired(other.client, orElse: .locked) }
         }
+        try requireUndenied(share, key, &run, 2_100 + step)
     }
 
     private mutating func endExpired(_ id: ClientID, orElse status: NFSStatus) throws(Stop) {

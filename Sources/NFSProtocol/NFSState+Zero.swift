@@ -58,11 +58,10 @@ extension NFSState {
     private mutating func setClientID(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let verifier = Array(try arguments.fixed(8))
         let owner = Array(try arguments.opaque(limit: 1_024))
-        // Where it would be called back: it is not.
-        _ = try arguments.uint32()
-        _ = try arguments.opaque(limit: 128)
-        _ = try arguments.opaque(limit: 128)
-        _ = try arguments.uint32()
+        let program = try arguments.uint32()
+        let path = CallbackPath(
+            network: try arguments.opaque(limit: 128), address: try arguments.opaque(limit: 128), program: program,
+            ident: try arguments.uint32(), from: addresses[run.connection] ?? "")
         let principal = principal(run)
         let confirmed = owners[owner]?.confirmed.flatMap { clients[$0] }
         if let confirmed, confirmed.principal != principal, !isExpired(confirmed), !confirmed.states.isEmpty {
@@ -78,6 +77,8 @@ extension NFSState {
         } else {
             id = try admit(owner, verifier, principal, minor: 0)
         }
+        // Calls would go in the clear.
+        clients[id]!.nextPath = secured.contains(run.connection) ? nil : path
         nextSession += 1
         clients[id]!.confirmation = UInt64(boot) << 32 | nextSession & 0xffff_ffff
         run.body.write(id.rawValue)
@@ -90,17 +91,20 @@ extension NFSState {
         guard let client = clients[id], client.minor == 0, client.confirmation == confirmation else { throw .status(.staleClientid) }
         guard client.principal == principal(run) else { throw .status(.clidInuse) }
         confirm(id)
+        takeNextPath(of: id)
         renew(id)
     }
 
     private mutating func renew(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        _ = try client(ClientID(rawValue: try arguments.uint64()), &run)
+        let id = try client(ClientID(rawValue: try arguments.uint64()), &run)
+        // The lease is renewed all the same.
+        if isPathDown(id) { throw .status(.cbPathDown) }
     }
 
     private mutating func releaseLockOwner(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let id = try client(ClientID(rawValue: try arguments.uint64()), &run)
         let owner = Array(try arguments.opaque(limit: 1_024))
-        let mine = (clients[id]?.states ?? []).filter { states[$0]?.kind != .open && states[$0]?.owner == owner }
+        let mine = (clients[id]?.states ?? []).filter { states[$0]?.isLock == true && states[$0]?.owner == owner }
         guard !mine.contains(where: { states[$0]?.ranges.isEmpty == false }) else { throw .status(.locksHeld) }
         for state in mine.sorted() { release(state) }
         counted[OwnerKey(client: id, name: owner, locks: true)] = nil
@@ -128,7 +132,7 @@ extension NFSState {
     /// A request of the owner of a state. In 4.1 its slot has taken care of the order.
     mutating func checkOwner(of given: StateID, _ sequence: UInt32, _ run: inout CompoundRun) throws(Stop) {
         guard run.minor == 0, run.owner == nil, given.boot == boot else { return }
-        if let state = states[given.number] {
+        if let state = states[given.number], state.kind != .delegation {
             renew(state.client)
             let key = OwnerKey(client: state.client, name: state.owner, locks: state.kind != .open)
             try checkOwner(key, sequence, &run)
@@ -186,10 +190,6 @@ extension NFSState {
             record.status = status
             record.body = body
             record.current = run.current
-            if run.operation == 4, status == .ok, let closed = run.closed {
-                record.closed = closed
-                closedStates[closed] = key
-            }
         }
         counted[key] = record
     }

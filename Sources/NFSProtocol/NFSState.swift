@@ -40,6 +40,7 @@ package struct NFSState: Sendable {
     var closing: [CallID: ObjectKey] = [:]
     var registrationCalls = RegistrationCalls()
     var delegations = Delegations()
+    var reservations = Reservations()
     /// In the order in which they came.
     var lockWaiters: [LockWaiter] = []
     var unlinked = UnlinkedFiles()
@@ -102,6 +103,8 @@ package struct NFSState: Sendable {
         self.civil = civil
         if begun == nil { begun = now }
         switch event {
+        case .connected(let id, _) where id.isDialled: reached(id)
+        case .disconnected(let id) where id.isDialled: hungUp(id)
         case .connected(let id, let address):
             addresses[id] = address
             ruled[id] = rules.first { $0.network.contains(address) }
@@ -125,6 +128,7 @@ package struct NFSState: Sendable {
 
     private mutating func received(_ bytes: [UInt8], on connection: ConnectionID) {
         if RPCCall.isAnswer(bytes) { return calledBack(bytes, on: connection) }
+        guard !connection.isDialled else { return effects.append(.close(connection, why: "a call where an answer is due")) }
         let call: RPCCall
         do throws(RPCRefusal) { call = try RPCCall(record: bytes) } catch {
             if let reply = RPCReply.denied(error) {
@@ -174,6 +178,7 @@ package struct NFSState: Sendable {
             return
         }
         if answeredRegistration(call, answer) || answeredDelegation(call, answer) || answeredForWaiter(call, answer) { return }
+        if answeredReservation(call, answer) { return }
         guard let id = waiting.removeValue(forKey: call), var run = runs.removeValue(forKey: id), let asked = run.asked else { return }
         run.asked = nil
         run.answers[asked.step] = answer
@@ -250,6 +255,8 @@ package struct NFSState: Sendable {
     /// The reply goes out, and into its slot.
     mutating func finish(_ run: CompoundRun, _ parts: [any OpaqueBytes]) {
         if let number = run.delegation { delegations.grants[number] = nil }
+        // No state has taken it: the operation has failed.
+        if let number = run.reservation { unreserve([number]) }
         if let slot = run.slot { keep(parts, of: run, slot.session, slot.number) }
         answerAgain(run, parts)
         send(parts, run.transaction, on: run.connection)

@@ -52,10 +52,10 @@ struct OpenArguments: Sendable {
             _ = try arguments.uint32()
             claim = .previous
         case 4 where minor > 0: claim = .handle
-        case 2 where minor > 0: claim = .delegated(try arguments.stateID(), name: try arguments.name())
+        case 2: claim = .delegated(try arguments.stateID(), name: try arguments.name())
         case 5 where minor > 0: claim = .delegated(try arguments.stateID(), name: nil)
         // Of delegations that a client had before its own restart: they ended with it.
-        case 2, 3, 5, 6: throw .status(.notsupp)
+        case 3, 5, 6: throw .status(.notsupp)
         default: throw .status(.badxdr)
         }
         wish = minor > 0 ? access & DelegationWish.mask : 0

@@ -27,6 +27,8 @@ struct NFSStateRecord: Sendable {
     /// Of an open, and a delegation.
     var access: UInt32 = 0
     var deny: UInt32 = 0
+    /// Of an open: the numbers of what is reserved for it at the leader.
+    var reservations: [UInt64] = []
     /// 4.0: its OPEN has asked for an OPEN_CONFIRM, which has not come.
     var isUnconfirmed = false
     /// Of locks: what the cluster knows them by, and the ranges that are held.
@@ -171,6 +173,7 @@ extension NFSState {
             if let name = state.lock, !state.ranges.isEmpty { giveBack(LockPlace(object: state.object, name: name)) }
         case .open, .delegation:
             if state.kind == .delegation { ended(delegation: state) }
+            unreserve(state.reservations)
             for lock in lockStates.removeValue(forKey: number) ?? [] { release(lock) }
             guard var object = objects[state.object] else { return }
             object.opens.removeAll { $0 == number }

@@ -96,6 +96,8 @@ package enum NFSEffect: Sendable {
     case reply(ConnectionID, [any OpaqueBytes])
     /// A call to the client, answered by a record or not at all.
     case callBack(ConnectionID, [UInt8])
+    /// A connection to a client of 4.0, for such calls. Answered by `connected` or `disconnected` within `NFSState.callPatience`.
+    case dial(ConnectionID, host: String, port: Int)
     /// The reply goes out in the clear; what comes and goes after it is inside TLS.
     case beginTLS(ConnectionID, [UInt8])
     case close(ConnectionID, why: String)

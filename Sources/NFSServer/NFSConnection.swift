@@ -133,13 +133,7 @@ final class NFSConnection: ChannelInboundHandler {
     }
 
     /// A call to the client.
-    func call(_ record: [UInt8]) {
-        guard let context else { return }
-        var buffer = context.channel.allocator.buffer(capacity: record.count + 4)
-        buffer.writeInteger(RecordAssembler.mark(record.count))
-        buffer.writeBytes(record)
-        context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
-    }
+    func call(_ record: [UInt8]) { context?.writeAndFlush(wrapOutboundOut(ByteBuffer(record: record)), promise: nil) }
 
     func send(_ parts: [any OpaqueBytes]) {
         guard let context else { return }

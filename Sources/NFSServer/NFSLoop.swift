@@ -3,6 +3,7 @@ import Glibc
 import Logging
 package import NFSProtocol
 import NIOCore
+import NIOPosix
 import Primitives
 import Synchronization
 import Transport
@@ -12,6 +13,8 @@ final class NFSLoop: @unchecked Sendable {
     // Everything below but `told` is touched on `loop` only.
     private var state: NFSState
     private var handlers: [ConnectionID: NFSConnection] = [:]
+    /// Those that the server has made.
+    private var dialled: [ConnectionID: any Channel] = [:]
     private var nextConnection: UInt64 = 1
     private var effects: [NFSEffect] = []
     /// Of calls that the node has answered before it returned from them.
@@ -69,6 +72,7 @@ final class NFSLoop: @unchecked Sendable {
                 self.isStopped = true
                 self.tick?.cancel()
                 for (_, handler) in self.handlers { handler.close() }
+                for (_, channel) in self.dialled { channel.close(promise: nil) }
                 continuation.resume()
             }
         }
@@ -140,11 +144,15 @@ final class NFSLoop: @unchecked Sendable {
     private func interpret(_ effect: NFSEffect, _ takesAnswers: Bool) {
         switch effect {
         case .reply(let id, let parts): handlers[id]?.send(parts)
-        case .callBack(let id, let record): handlers[id]?.call(record)
+        case .callBack(let id, let record):
+            handlers[id]?.call(record)
+            dialled[id]?.writeAndFlush(ByteBuffer(record: record), promise: nil)
+        case .dial(let id, let host, let port): dial(id, host, port)
         case .beginTLS(let id, let reply): handlers[id]?.beginTLS(reply)
         case .close(let id, let why):
             logger.debug("an NFS connection was closed", metadata: ["cause": "\(why)"])
             handlers[id]?.close()
+            dialled[id]?.close(promise: nil)
         case .call(let id, let call):
             takesAnswersAtOnce = takesAnswers
             seam.carryOut(call) { [loop] answer in
@@ -154,6 +162,29 @@ final class NFSLoop: @unchecked Sendable {
             takesAnswersAtOnce = false
         case .endSession(let user): Task { [seam] in await seam.end(user) }
         }
+    }
+
+    /// Whatever comes of it is an event of a later turn.
+    private func dial(_ id: ConnectionID, _ host: String, _ port: Int) {
+        let bootstrap = ClientBootstrap(group: loop)
+            .connectTimeout(TimeAmount(NFSState.callPatience))
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(CallbackConnection(owner: self, id: id))
+                }
+            }
+        loop.assumeIsolated().submit { bootstrap.connect(to: try SocketAddress(ipAddress: host, port: port)) }.flatMap { $0 }
+            .whenComplete { result in
+                guard case .success(let channel) = result else { return self.handle(.disconnected(id)) }
+                guard !self.isStopped else { return channel.close(promise: nil) }
+                self.dialled[id] = channel
+                self.handle(.connected(id, address: host))
+                channel.closeFuture.whenComplete { _ in
+                    self.dialled[id] = nil
+                    self.handle(.disconnected(id))
+                }
+            }
     }
 
     /// CLOCK_BOOTTIME goes on while the machine is suspended: leases do not outlive that.

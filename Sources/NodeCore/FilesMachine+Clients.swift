@@ -40,6 +40,14 @@ extension FilesMachine {
         case .giveBack(let inode, let name):
             delegations.giveBack(inode, name)
             return .done
+        case .forfeit(let number):
+            guard let entry = nfsClients.entry(number, of: node) else { return .failed(Self.unknown("forfeit", number)) }
+            for earlier in nfsClients.past(of: entry) { delegations.releaseAll(of: earlier.number) }
+            return .done
+        case .share(let request):
+            if let failure = shares.refusal(of: request, of: node, among: nfsClients) { return .failed(failure) }
+            shares.apply(request)
+            return .done
         case .testLock, .renew, .list, .recalls, .delegations:
             return .failed(FileFailure(.invalid, operation: "apply", object: "NFS client", cause: "it changes nothing"))
         }
@@ -72,6 +80,7 @@ extension FilesMachine {
         for entry in ended {
             locks.releaseAll(node: entry.node, session: entry.session)
             delegations.releaseAll(of: entry.number)
+            shares.releaseAll(of: entry.number)
         }
     }
 

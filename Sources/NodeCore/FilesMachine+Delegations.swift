@@ -18,6 +18,7 @@ extension FilesMachine {
         case .lock(let inode, _, let exclusive, _): return isInTheWay(ofLocking: inode, exclusive: exclusive, []) ? inode : nil
         case .client(_, .lock(let inode, _, let exclusive, let name, _)):
             return isInTheWay(ofLocking: inode, exclusive: exclusive, nfsClients.own(name.client)) ? inode : nil
+        case .client(_, .share(.reserve(let client, let wanted, _))): return delegations.inTheWay(of: wanted, by: nfsClients.own(client))
         default: return nil
         }
     }
@@ -45,6 +46,7 @@ extension FilesMachine {
         guard let file = namespace.tree.inode(wanted.inode) else { return refuse(.stale, "there is no such file any more") }
         guard file.type == .file else { return refuse(.wrongKind, "only files are delegated") }
         guard delegations.allows(wanted) else { return refuse(.busy, "another client keeps it") }
+        guard !shares.isDenied(wanted.inode) else { return refuse(.busy, "an open of it denies others theirs") }
         let held = locks.locks(on: wanted.inode)
         if wanted.writes {
             // Its holder grants all locks by itself.

@@ -62,6 +62,7 @@ package struct FilesMachine: Sendable {
     package internal(set) var locks = LockTable()
     package internal(set) var nfsClients = NFSClientTable()
     package internal(set) var delegations = DelegationTable()
+    package internal(set) var shares = ShareTable()
     var clients = ClientTable()
     package internal(set) var uploads = CommitUploads()
     /// What the last entry has done to directories. No part of the state: who proposed it is told.
@@ -80,13 +81,14 @@ package struct FilesMachine: Sendable {
 
     init(
         filesystem: FilesystemID, namespace: NamespaceState, locks: LockTable, nfsClients: NFSClientTable,
-        delegations: DelegationTable, clients: ClientTable, uploads: CommitUploads
+        delegations: DelegationTable, shares: ShareTable, clients: ClientTable, uploads: CommitUploads
     ) {
         self.filesystem = filesystem
         self.namespace = namespace
         self.locks = locks
         self.nfsClients = nfsClients
         self.delegations = delegations
+        self.shares = shares
         self.clients = clients
         self.uploads = uploads
     }
@@ -139,6 +141,7 @@ package struct FilesMachine: Sendable {
             if nfsClients.entry(session.rawValue, of: node) != nil {
                 nfsClients.end(session.rawValue)
                 delegations.releaseAll(of: session.rawValue)
+                shares.releaseAll(of: session.rawValue)
             }
             locks.releaseAll(node: node, session: session)
             return .done

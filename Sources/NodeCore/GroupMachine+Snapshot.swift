@@ -14,12 +14,14 @@ package struct MachineSnapshotError: Error, Sendable, CustomStringConvertible {
 /// what the machine is; a file system's tree follows in pieces of at most 1 MiB.
 extension GroupMachine {
     private static let format: UInt32 = 4
+    /// With share reservations, and only where there are some: older programs read what is without.
+    private static let sharingFormat: UInt32 = 5
     private static let pieceLimit = 64 << 20
 
     /// Hands out the bytes, one piece after the other.
     package func encodeSnapshot<Failure: Error>(_ write: ([UInt8]) throws(Failure) -> Void) throws(Failure) {
         var head = XDRWriter()
-        head.write(Self.format)
+        head.write(files?.shares.isEmpty == false ? Self.sharingFormat : Self.format)
         head.write(files != nil)
         if let files {
             head.write(files.filesystem)
@@ -27,6 +29,7 @@ extension GroupMachine {
             head.write(files.nfsClients)
             head.write(files.clients)
             head.write(files.uploads)
+            if !files.shares.isEmpty { head.write(files.shares) }
             // At the end, and only where there are some: who does not know them reads what is without.
             if !files.delegations.isEmpty { head.write(files.delegations) }
         } else {
@@ -57,9 +60,11 @@ extension GroupMachine {
         var reader = XDRReader(bytes)
         var head = XDRReader(try reader.opaque(limit: Self.pieceLimit))
         let format = try head.uint32()
-        guard format == Self.format else { throw XDRError.badValue(what: "format of a snapshot", value: UInt64(format)) }
+        let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
+        guard format == Self.format || format == Self.sharingFormat else { throw unknown }
         self.init()
         guard try head.bool() else {
+            guard format == Self.format else { throw unknown }
             catalog = try head.value()
             try head.finish()
             try reader.finish()
@@ -70,6 +75,8 @@ extension GroupMachine {
         let nfsClients: NFSClientTable = try head.value()
         let clients: ClientTable = try head.value()
         var uploads: CommitUploads = try head.value()
+        let shares: ShareTable = format == Self.sharingFormat ? try head.value() : ShareTable()
+        guard shares.isEmpty == (format == Self.format) else { throw unknown }
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
         try uploads.restore { () throws(XDRError) in Array(try reader.opaque(limit: CommitUploads.partBytes)) }
@@ -77,6 +84,6 @@ extension GroupMachine {
         while reader.remaining > 0 { try decoder.consume(Array(try reader.opaque(limit: Self.pieceLimit))) }
         files = FilesMachine(
             filesystem: filesystem, namespace: try decoder.finish(), locks: locks, nfsClients: nfsClients, delegations: delegations,
-            clients: clients, uploads: uploads)
+            shares: shares, clients: clients, uploads: uploads)
     }
 }

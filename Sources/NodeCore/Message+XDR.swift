@@ -14,10 +14,17 @@ extension Message {
     static let writingVersion: UInt32 = 3
     /// Programs that speak it know `FileRequest.allocate`.
     static let allocatingVersion: UInt32 = 3
+    /// Programs that speak it read results that tell when an object was made.
+    static let birthVersion: UInt32 = 4
+    /// Programs that speak it know the share reservations of NFS clients, and delegations of those of 4.0.
+    static let sharingVersion: UInt32 = 4
 
     /// The first version of the wire that has it: older programs can not read it.
     package var firstVersion: UInt32 {
         switch self {
+        case .answer(_, .compound(let results)) where results.contains(where: \.tellsBirth),
+            .tellingAnswer(_, .compound(let results), _) where results.contains(where: \.tellsBirth):
+            Self.birthVersion
         case .raft, .call, .answer: 2
         case .tellingCall, .tellingAnswer: Self.tellingVersion
         }

@@ -82,8 +82,11 @@ extension NodeState {
     }
 
     /// Whether that node and this one know the messages that ask where the time went and tell it. An older program could not read them.
-    private func tellsTimes(_ peer: NodeID) -> Bool {
-        [settings.id, peer].allSatisfy { swim.member($0).map { $0.facts.wireVersion >= Message.tellingVersion } ?? false }
+    private func tellsTimes(_ peer: NodeID) -> Bool { speaks(Message.tellingVersion, with: peer) }
+
+    /// Whether that node is known to speak that version of the wire, and this one does.
+    func speaks(_ version: UInt32, with peer: NodeID) -> Bool {
+        [settings.id, peer].allSatisfy { swim.member($0).map { $0.facts.wireVersion >= version } ?? false }
     }
 
     /// How long an answer may take before the call is sent again though nobody knows of another leader (`queryLeaders`):
@@ -297,6 +300,10 @@ extension NodeState {
             return
         }
         // Whoever asked may have gone back to an older program.
+        var answer = answer
+        if case .compound(let results) = answer, !speaks(Message.birthVersion, with: node) {
+            answer = .compound(results.map(\.withoutBirth))
+        }
         let message: Message = told.flatMap { tellsTimes(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
         effects.append(.send(to: node, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
         if let attachment { effects.append(.dropBuffer(attachment.buffer)) }

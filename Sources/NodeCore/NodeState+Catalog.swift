@@ -114,14 +114,18 @@ extension NodeState {
     /// A node that can not read an entry of the catalog lacks for good what it did: it is not proposed.
     private func refuseUnreadable(_ action: CatalogAction) -> FileFailure? {
         guard case .createFilesystem(let wanted) = action, wanted.options.root != nil else { return nil }
-        let older = directory.first { id, record in
-            record.state != .removed && (swim.member(id)?.facts.wireVersion ?? Message.wireVersion) < Message.rootVersion
-        }
-        guard let older else { return nil }
+        guard let older = node(olderThan: Message.rootVersion) else { return nil }
         return FileFailure(
             .notSupported, operation: action.operation, object: wanted.name.map { "'\($0)'" } ?? wanted.kind.noun,
-            cause: "\(older.value.name) runs an older program, which knows root directories of the user root only",
+            cause: "\(older.name) runs an older program, which knows root directories of the user root only",
             hint: "bring it up to date, or say --owner 0:0")
+    }
+
+    /// A node of the cluster that is known not to speak that version of the wire.
+    func node(olderThan version: UInt32) -> NodeRecord? {
+        directory.first { id, record in
+            record.state != .removed && (swim.member(id)?.facts.wireVersion ?? Message.wireVersion) < version
+        }?.value
     }
 
     mutating func performCatalog(_ envelope: [UInt8], operation: String, _ progress: inout RequestProgress, into effects: inout [Effect])

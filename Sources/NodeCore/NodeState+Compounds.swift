@@ -310,7 +310,10 @@ extension NodeState {
         progress.changedDirectories += groups.update(session.group) { $0.takeChanges(of: index) } ?? []
         switch result {
         case .failed(let failure): throw .failure(failure)
-        case .attributes(let attributes): return .attributes(attributes)
+        case .attributes(var attributes):
+            // The log's results are the same on replicas of all ages, and so without it. It never changes.
+            attributes.born = try? served(session) { (tree) throws(FileFailure) in tree.inode(attributes.inode)?.born }
+            return .attributes(attributes)
         case .registered(let registration): return .client(.registered(registration))
         case .copied(let length): return .copied(length: length)
         case .done, .committed: return .done

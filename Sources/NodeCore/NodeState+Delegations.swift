@@ -179,6 +179,13 @@ extension NodeState {
         case .register(var identity) where identity.former != 0 && !knowsWriteDelegations(group):
             identity.former = 0
             return .register(identity)
+        case .share, .forfeit:
+            // Any node may serve clients of the file system, and one that does not tell their opens would be waited for in vain.
+            guard let older = node(olderThan: Message.sharingVersion) else { return request }
+            throw .failure(
+                FileFailure(
+                    .notSupported, operation: "open", object: "NFS client", cause: "\(older.name) runs an older program",
+                    hint: "bring it up to date"))
         default: return request
         }
     }

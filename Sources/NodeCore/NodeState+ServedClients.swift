@@ -34,13 +34,19 @@ extension NodeState {
         _ group: GroupID, _ inode: InodeID, _ range: LockRange, exclusive: Bool, _ owner: LockOwner, _ number: Int,
         _ progress: inout RequestProgress
     ) throws(Interrupt) {
+        try endSilentHolders(group, number, &progress) { $0.locks.conflict(inode, range, exclusive: exclusive, owner: owner)?.owner }
+    }
+
+    /// `next`: who is in the way.
+    private mutating func endSilentHolders(
+        _ group: GroupID, _ number: Int, _ progress: inout RequestProgress, next: (FilesMachine) -> LockOwner?
+    ) throws(Interrupt) {
         for round in 0..<8 {
             let place = Step(.propose, 1_000 + number * 8 + round)
             var silent: LockOwner?
             if progress.begun[place] == nil {
                 guard progress.begun[Step(.propose, number)] == nil else { return }
-                let found = groups.with(group) { $0.machine.files?.locks.conflict(inode, range, exclusive: exclusive, owner: owner) } ?? nil
-                guard let holder = found?.owner, isSilent(holder, group) else { return }
+                guard let holder = groups.with(group, { $0.machine.files.flatMap(next) }) ?? nil, isSilent(holder, group) else { return }
                 // From now on it is told that it is gone: a renewal that came behind this would be believed, and its locks granted
                 // to another.
                 let key = ServerSessionKey(group: group, node: holder.node, session: holder.session)
@@ -65,13 +71,15 @@ extension NodeState {
         switch request {
         case .register:
             let result = try proposeServed(.client(session.node, request), number, session, &progress)
-            if case .client(.registered(let registration)) = result { leases[key(registration.number)] = now }
-            return result
+            guard case .client(.registered(let registration)) = result else { return result }
+            leases[key(registration.number)] = now
+            return tellingOfDeniers(.registered(registration), session)
+        case .share(let share): return try serveShare(share, number, session, &progress)
         case .lock(let inode, let range, let exclusive, let name, reclaim: false):
             let owner = LockOwner(node: session.node, session: SessionID(name.client), owner: name.owner)
             try endSilentHolders(session.group, inode, range, exclusive: exclusive, owner, number, &progress)
             return try proposeServed(.client(session.node, request), number, session, &progress)
-        case .lock, .unlock, .complete, .end, .giveBack:
+        case .lock, .unlock, .complete, .end, .giveBack, .forfeit:
             return try proposeServed(.client(session.node, request), number, session, &progress)
         case .testLock(let inode, let range, let exclusive, let name):
             let owner = LockOwner(node: session.node, session: SessionID(name.client), owner: name.owner)
@@ -87,7 +95,7 @@ extension NodeState {
                 }
                 leases[key(number)] = now
             }
-            return .client(.unknown(unknown))
+            return tellingOfDeniers(.unknown(unknown), session)
         case .delegate(let inode, let name, let writes):
             let wanted = HeldDelegation(inode: inode, name: name, node: session.node, granted: civil, writes: writes)
             return try serveDelegate(wanted, request, number, session, &progress)
@@ -102,5 +110,34 @@ extension NodeState {
             let locks = (files?.locks.all ?? []).map { NFSLockStatus(inode: $0.inode, lock: $0.lock) }
             return .client(.list(clients, locks))
         }
+    }
+
+    // MARK: Share reservations
+
+    /// So servers learn that their clients' opens are to be told, and without it that they need not be any more.
+    private func tellingOfDeniers(_ reply: NFSClientReply, _ session: ServedSession) -> FileResult {
+        guard let files = groups.with(session.group, { $0.machine.files }) ?? nil, files.nfsClients.hasDeniers,
+            speaks(Message.sharingVersion, with: session.node), node(olderThan: Message.sharingVersion) == nil
+        else { return .client(reply) }
+        let untold = files.shares.untold(among: files.nfsClients).filter { $0.node == session.node }
+        return .client(.amongDeniers(reply, untold: untold.map(\.number)))
+    }
+
+    /// What is refused is no entry of the log: clients ask again and again.
+    private mutating func serveShare(_ request: ShareRequest, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress)
+        throws(Interrupt) -> FileResult
+    {
+        try endSilentHolders(session.group, number, &progress) { files in
+            files.shares.obstacle(to: request, of: session.node, among: files.nfsClients).map {
+                LockOwner(node: $0.node, session: $0.session, owner: 0)
+            }
+        }
+        if progress.begun[Step(.propose, number)] == nil {
+            let files = groups.with(session.group) { $0.machine.files } ?? nil
+            if let files, let failure = files.shares.refusal(of: request, of: session.node, among: files.nfsClients) {
+                throw .failure(failure)
+            }
+        }
+        return request.isChange ? try proposeServed(.client(session.node, .share(request)), number, session, &progress) : .done
     }
 }

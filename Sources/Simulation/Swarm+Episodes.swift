@@ -138,14 +138,14 @@ struct SwarmEpisodes {
         if !oneIn(3) { add(end, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario) }
     }
 
-    /// Some machines have the program before this one, which lacks what came with the newest wire: from the beginning, or since they
+    /// Some machines have a program before this one, which lacks what came with newer wires: from the beginning, or since they
     /// went back to it. Most are brought up to date while all runs.
     private mutating func drawOlder(_ scenario: inout Scenario) {
         // Beside one that goes on to the next wire there would be two that do not understand each other.
         guard !scenario.faults.contains(where: { if case .upgrade = $0.fault { true } else { false } }) else { return }
         var at = oneIn(2) ? 0 : chance.below(total)
         for node in 0..<scenario.options.nodeCount where oneIn(2) {
-            add(at, .upgrade(node, oldest: oldestWire, newest: oldestWire, isPoisoned: false), &scenario)
+            add(at, .upgrade(node, oldest: oldestWire, newest: oldestWire + node % (wire - oldestWire), isPoisoned: false), &scenario)
             let end = at + pick(1_000...8_000)
             if !oneIn(3) { add(end, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario) }
             at += pick(0...1_500)

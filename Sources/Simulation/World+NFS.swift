@@ -79,7 +79,8 @@ extension World {
     private mutating func interpret(_ effect: NFSEffect, of node: Int) {
         let isOutside = nfsClients.isEmpty
         switch effect {
-        case .reply where isOutside, .callBack where isOutside, .close where isOutside, .beginTLS where isOutside: nfsTold.append(effect)
+        case .reply where isOutside, .callBack where isOutside, .close where isOutside, .beginTLS where isOutside, .dial where isOutside:
+            nfsTold.append(effect)
         case .reply(let connection, let parts): answerNFS(connection, Array(parts.joined()))
         case .call(let id, .exports):
             var exports: [NFSExport] = []
@@ -93,7 +94,7 @@ extension World {
         case .endSession(let user):
             if let session = hosts[node].nfs?.sessions.removeValue(forKey: user) { complete(.closeSession(session), node, after: 1_000) }
         case .close(_, let why): violate(.answers, "the NFS server of n\(node + 1) closes a client's connection: \(why)")
-        case .callBack, .beginTLS: preconditionFailure("simulated clients of NFS have no back channel and no TLS")
+        case .callBack, .dial, .beginTLS: preconditionFailure("simulated clients of NFS have no back channel and no TLS")
         }
     }
 

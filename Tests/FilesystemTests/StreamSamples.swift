@@ -35,7 +35,7 @@ extension WireSamples {
             let parts = (0..<chance.below(4)).map { _ in
                 TimePart(TimePart.Cause.allCases[chance.below(12)], in: RegionID(text()), count: small(), microseconds: small())
             }
-            let result = result(chance.below(Self.resultKinds))
+            let result = result(chance.below(Self.resultKinds)).withoutBirth
             return .plain(result, handle: flag() ? HandleID(number()) : nil, cost, parts)
         }
     }

@@ -46,7 +46,7 @@ struct WireSamples {
         return NewObject(forms[chance.below(4)], mode: small(), owner: small(), group: small(), verifier: number())
     }
 
-    static let requestKinds = 54
+    static let requestKinds = 56
     mutating func request(_ kind: Int) -> FileRequest {
         switch kind {
         case 0: .lookup(directory: inode(), name: name())
@@ -90,6 +90,7 @@ struct WireSamples {
         case 50: .extents(inode(), offset: number(), limit: small())
         case 51: .asClient(number())
         case 52: .allocate(inode(), offset: number(), length: number(), extend: flag())
+        case 54...55: .client(client(kind - 42))
         case 45: .enforce(groups: (0..<chance.below(17)).map { _ in small() })
         case 44:
             .copyRange(
@@ -105,7 +106,7 @@ struct WireSamples {
             groupID: small(), requests: (0..<chance.below(4)).map { _ in request(chance.below(Self.requestKinds)) })
     }
 
-    static let resultKinds = 20
+    static let resultKinds = 23
     mutating func result(_ kind: Int) -> FileResult {
         switch kind {
         case 0: .done
@@ -143,9 +144,39 @@ struct WireSamples {
                     NFSRecalls(
                         wanted: (0..<chance.below(4)).map { _ in NFSRecalls.Wanted(inode: inode(), name: delegationName()) }, last: number()
                     )))
+        case 20: .client(.amongDeniers(.unknown([number()]), untold: [number(), number()]))
+        case 21: .attributes(bornAttributes())
+        case 22: .entries((0...chance.below(4)).map { _ in FileEntry(name: name(), attributes: bornAttributes()) }, nextCookie: number())
         case 18: .client(.delegations(delegations().all.map { NFSDelegationStatus(held: $0, isWanted: flag()) }))
         default: .failed(failure())
         }
+    }
+
+    private mutating func bornAttributes() -> FileAttributes {
+        var attributes = attributes()
+        attributes.born = time()
+        return attributes
+    }
+
+    private mutating func reservation() -> ShareReservation {
+        ShareReservation(inode: inode(), number: number(), access: UInt32(chance.below(4)), deny: UInt32(chance.below(4)))
+    }
+
+    private mutating func share() -> ShareRequest {
+        switch chance.below(6) {
+        case 0: .tell(client: number(), (0..<chance.below(4)).map { _ in reservation() })
+        case 1: .stopTelling(client: number())
+        case 2: .requireTold
+        case 3: .reserve(client: number(), reservation(), reclaim: flag())
+        case 4: .release(client: number(), inode(), numbers: [number(), number()])
+        default: .test(reservation())
+        }
+    }
+
+    mutating func shares() -> ShareTable {
+        var table = ShareTable()
+        for _ in 0..<chance.below(12) { table.apply(share()) }
+        return table
     }
 
     mutating func identity() -> NFSClientIdentity {
@@ -186,6 +217,8 @@ struct WireSamples {
         case 9: .giveBack(inode(), delegationName())
         case 10: .recalls(after: number())
         case 11: .delegations
+        case 12: .forfeit(number())
+        case 13: .share(share())
         default: .list
         }
     }
@@ -226,6 +259,7 @@ struct WireSamples {
             for kind in 0..<WireSamples.streamedKinds { try check(samples.streamed(kind)) }
             for kind in 0..<WireSamples.answerKinds { try check(samples.answer(kind)) }
             try check(samples.compound())
+            try check(samples.shares())
             try check(samples.changes())
             try check(samples.attributes())
             try check(samples.failure())

@@ -6,10 +6,10 @@ import Testing
 @Suite struct ClusterScriptTests {
     /// Of the scripts for a server alone, those whose replies no fault may change.
     private static let steady = [
-        "access", "acl", "allocate", "closing", "files", "locks", "names", "refused", "restart", "rules", "set-id", "two",
+        "access", "acl", "allocate", "births", "closing", "files", "locks", "names", "refused", "restart", "rules", "set-id", "two",
     ]
     /// They send requests again themselves, or count on time or on their connections.
-    private static let delicate = ["calls", "courtesy", "full", "kept-replies", "moved", "sessions", "tls", "zero"]
+    private static let delicate = ["calls", "courtesy", "full", "kept-replies", "moved", "sessions", "shares", "tls", "zero"]
     private static let folder = Script.files()[0].deletingLastPathComponent()
 
     /// At a node of the home region, and at a far one.
@@ -30,12 +30,12 @@ import Testing
     }
 
     /// What a fault does change is in scripts that bring it about.
-    @Test(arguments: ["leader-lost"])
+    @Test(arguments: ["leader-lost", "recall", "shares"])
     func scriptedFaults(_ name: String) throws {
         for seed in 0..<Self.seeds { try Self.run("Cluster/" + name, ClusterServer(seed: UInt64(seed), node: 3, hasFaults: false)) }
     }
 
-    private static let seeds = ProcessInfo.processInfo.environment["ATOLL_SCRIPT_SEEDS"].flatMap { Int($0) } ?? 8
+    static let seeds = ProcessInfo.processInfo.environment["ATOLL_SCRIPT_SEEDS"].flatMap { Int($0) } ?? 8
 
     private static func run(_ name: String, _ server: ClusterServer) throws {
         let driver = ServerDriver(server)
@@ -61,7 +61,7 @@ import Testing
 
 /// Values that a server is free to choose: where a script has the same one twice, or another one, there must be the same, or another.
 struct ChosenValues {
-    private static let keys: Set = ["change", "fsid", "fileid", "mounted"]
+    private static let keys: Set = ["change", "fsid", "fileid", "mounted", "create"]
     private var expected: [String: String] = [:]
     private var told: [String: String] = [:]
 

@@ -8,7 +8,7 @@ import Workloads
 /// A simulated cluster of three nodes in the home region, and a far one.
 ///
 /// `server …` (`ScriptedSettings`: another cluster, whose nodes have such servers), `share NAME [quota=BYTES]`, `answer` (to what `hold` did not wait for),
-/// `pass seconds=N`, `restart [node=N]` (the node of the clients, who go on at another one if it is said). `crash leader|home` (the
+/// `pass seconds=N`, `restart [node=N]` (the node of the clients, who go on at another one if it is said). `at node=N` (clients that come next are of that one; the others stay where they are). `crash leader|home` (the
 /// machines lose power, and are back after 5 s). What was `performed`, and `holders`, are not compared: they are no replies.
 final class ClusterServer: ScriptServer {
     private struct Connection {
@@ -26,6 +26,8 @@ final class ClusterServer: ScriptServer {
     /// By what the clients take them for.
     private var connections: [ConnectionID: Connection] = [:]
     private var nextConnection: UInt64 = 0
+    /// Nodes that `at` has named.
+    private var serving: Set<Int> = []
     private var shares = 0
     /// Requests that were not waited for.
     private var held = 0
@@ -40,6 +42,9 @@ final class ClusterServer: ScriptServer {
         self.hasFaults = hasFaults
         chance = SeededGenerator(seed: seed)
     }
+
+    /// Time passes, and leaders are not spared for it.
+    func wait(_ span: Duration) { cluster.pass(span) }
 
     var violations: [String] { cluster.violations.map(\.description) }
     private var node: Int { (number - 1 + firstNode) % 4 }
@@ -86,6 +91,9 @@ final class ClusterServer: ScriptServer {
             cluster.restart(node)
             number = try command.integer("node", default: 1)
             connections = [:]
+        case "at":
+            number = try command.integer("node")
+            serving.insert(node)
         case "crash":
             guard let leader = cluster.leader(of: 0) else { return ScriptAnswer(text: "nobody leads") }
             for node in command.has("home") ? [0, 1, 2] : [leader] {
@@ -169,7 +177,7 @@ final class ClusterServer: ScriptServer {
             if let end { cluster.happen(end, after: start + span) }
         }
         disturbances += 1
-        switch chance.below(leader == node ? 3 : 4) {
+        switch chance.below(leader == node || serving.contains(leader) ? 3 : 4) {
         case 0: happen(.pause(leader, nanoseconds: span.inNanoseconds))
         case 1: happen(.stallDisk(leader, nanoseconds: span.inNanoseconds))
         case 2:

@@ -59,7 +59,7 @@ import Testing
                         replies += 1
                         #expect(parts.reduce(0) { $0 + $1.count } % 4 == 0)
                     case .close, .beginTLS: replies += 1
-                    case .endSession, .callBack: break
+                    case .endSession, .callBack, .dial: break
                     }
                 }
             }

@@ -26,6 +26,9 @@ enum FuzzedConnection {
         var answers = 0
         var isOpen = true
 
+        // Where the server has called the client, that is where the client's answers go.
+        var dialled: ConnectionID?
+
         func handle(_ event: NFSEvent) -> Int {
             var replies = 0
             var events = [event]
@@ -35,7 +38,11 @@ enum FuzzedConnection {
                 state.handle(event, now: memory.now, civil: WallTime(nanoseconds: memory.time), into: &effects)
                 for effect in effects {
                     if case .call(let id, let call) = effect { events.append(.answered(id, memory.answer(call))) }
-                    if case .close = effect { isOpen = false }
+                    if case .close(connection, _) = effect { isOpen = false }
+                    if case .dial(let id, let host, _) = effect {
+                        dialled = id
+                        events.append(.connected(id, address: host))
+                    }
                     guard case .reply(_, let parts) = effect else { continue }
                     replies += 1
                     let length = parts.reduce(0) { $0 + $1.count }
@@ -53,7 +60,7 @@ enum FuzzedConnection {
             precondition(assembler.waiting <= limit + 4)
             rest = rest.dropFirst(64)
             for record in records where isOpen {
-                let replies = handle(.record(connection, record))
+                let replies = handle(.record(RPCCall.isAnswer(record) ? dialled ?? connection : connection, record))
                 precondition(replies <= 1, "\(replies) replies to one record")
                 answers += replies
             }

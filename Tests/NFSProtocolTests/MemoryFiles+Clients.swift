@@ -18,12 +18,28 @@ extension MemoryFiles.Share {
             FileFailure(code, operation: request.word, object: "test", cause: "it is so")
         }
         func owner(_ name: NFSLockName) -> LockOwner { LockOwner(node: node, session: SessionID(name.client), owner: name.owner) }
+        func telling(_ reply: NFSClientReply) -> FileValue {
+            let untold = reservations.untold(among: clients).filter { $0.node == node }
+            return .client(clients.hasDeniers ? .amongDeniers(reply, untold: untold.map(\.number)) : reply)
+        }
         switch request {
+        case .share(let share):
+            while let other = reservations.obstacle(to: share, of: node, among: clients), isSilent(other.number, now) {
+                clients.end(other.number)
+                release([other])
+            }
+            if let failure = reservations.refusal(of: share, of: node, among: clients) { throw failure }
+            reservations.apply(share)
+            return .done
+        case .forfeit(let number):
+            guard let entry = clients.entry(number, of: node) else { throw refused(.badHandle) }
+            for earlier in clients.past(of: entry) { delegations.releaseAll(of: earlier.number) }
+            return .done
         case .register(let identity):
             guard let made = clients.register(identity, of: node, at: WallTime(nanoseconds: 0)) else { throw refused(.overloaded) }
             release(made.ended)
             heard[made.registration.number] = now
-            return .client(.registered(made.registration))
+            return telling(.registered(made.registration))
         case .lock(let inode, let range, let exclusive, let name, let reclaim):
             guard let entry = clients.entry(name.client, of: node) else { throw refused(.badHandle) }
             guard namespace.contains(inode) else { throw refused(.stale) }
@@ -71,7 +87,7 @@ extension MemoryFiles.Share {
         case .renew(let numbers):
             let unknown = numbers.filter { clients.entry($0, of: node) == nil }
             for number in numbers where !unknown.contains(number) { heard[number] = now }
-            return .client(.unknown(unknown))
+            return telling(.unknown(unknown))
         case .delegate(let inode, let name, let writes):
             guard clients.entry(name.client, of: node) != nil else { throw refused(.badHandle) }
             if !delegations.isHeld(inode) { wanted[inode] = nil }
@@ -105,6 +121,7 @@ extension MemoryFiles.Share {
         for entry in ended {
             locks.releaseAll(node: entry.node, session: entry.session)
             delegations.releaseAll(of: entry.number)
+            reservations.releaseAll(of: entry.number)
         }
     }
 
@@ -148,6 +165,13 @@ extension NFSClientRequest {
         case .giveBack: "give_back"
         case .recalls: "recalls"
         case .delegations: "delegations"
+        case .forfeit: "forfeit"
+        case .share(.tell): "tell"
+        case .share(.stopTelling): "stop_telling"
+        case .share(.requireTold): "require_told"
+        case .share(.reserve): "reserve"
+        case .share(.release): "release"
+        case .share(.test): "test_share"
         }
     }
 }

@@ -14,6 +14,7 @@ struct MemoryFiles {
         /// When each client was heard of last.
         var heard: [UInt64: Instant] = [:]
         var delegations = DelegationTable()
+        var reservations = ShareTable()
         /// Files that others want back, and when that was told.
         var wanted: [InodeID: UInt64] = [:]
         var tellings: UInt64 = 0

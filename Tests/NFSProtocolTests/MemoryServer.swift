@@ -6,7 +6,7 @@ import TestSupport
 /// A server alone, with file systems in memory.
 ///
 /// `server …` (`ScriptedSettings`), `share NAME [quota=BYTES] [environment=NAME]`, `volume NAME [version=N | working] [environment=NAME]
-/// files=A,B text=TEXT` (what it has then, in place of what it had), `age NAME` (modified at the first time that there is), `answer [count=N]`
+/// files=A,B text=TEXT` (what it has then, in place of what it had), `age NAME` (modified at the first time that there is), `answer [count=N] [hold]`
 /// (what `hold` kept back from the server, the oldest first), `pass seconds=N`, `restart [node=N] [after=SECONDS]` (another server, or that of
 /// another node, and what the last one had open is gone), `sessions` (of the node, by file system and user), `holders` (locks, and clients that
 /// are registered), `performed` (what was asked of the file systems), `figures`, `fail OPERATION=CODE`, `refuse SHARE=CODE` (whatever is asked
@@ -47,7 +47,7 @@ final class MemoryServer: ScriptServer {
             if let name = command.value("environment") { memory.environments[memory.shares.last!.id] = name }
         case "age": try memory.setModified(command.arguments[0].key, WallTime(nanoseconds: .min))
         case "answer":
-            isHolding = false
+            isHolding = command.has("hold")
             let calls = held.prefix(try command.integer("count", default: held.count))
             held.removeFirst(calls.count)
             answer.effects = calls.flatMap { handle(.answered($0.0, memory.answer($0.1))) }
@@ -116,7 +116,7 @@ final class MemoryServer: ScriptServer {
                 let end = lock.end == .max ? "end" : "\(lock.end)"
                 return "\(lock.start)..<\(end) \(lock.exclusive ? "write" : "read") by \(lock.owner.session.rawValue & 0xffff)"
             }
-            return clients + locks
+            return clients + locks + (files.reservations.count > 0 ? ["reservations: \(files.reservations.count)"] : [])
         }.joined(separator: "\n")
     }
 }

@@ -17,7 +17,7 @@ struct Names {
         ("supported", 0), ("type", 1), ("change", 3), ("size", 4), ("fsid", 8), ("lease", 10), ("rdattr_error", 11), ("acl", 12),
         ("aclsupport", 13), ("fileid", 20),
         ("mode", 33), ("links", 35), ("owner", 36), ("group", 37), ("quota_available", 38),
-        ("quota_soft", 39), ("quota_used", 40), ("available", 42), ("free", 43), ("total", 44), ("modify", 53),
+        ("quota_soft", 39), ("quota_used", 40), ("available", 42), ("free", 43), ("total", 44), ("create", 50), ("modify", 53),
         ("mounted", 55),
         ("clone_blksize", 77), ("mode_umask", 81), ("xattrs", 82),
     ]

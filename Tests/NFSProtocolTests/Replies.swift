@@ -182,7 +182,7 @@ extension Names {
                 case "mode": String(try values.uint32(), radix: 8)
                 case "owner", "group": try values.string()
                 case "fsid": "\(try values.uint64())/\(try values.uint64())"
-                case "modify": "\(try values.uint64()).\(try values.uint32())"
+                case "modify", "create": "\(try values.uint64()).\(try values.uint32())"
                 case "size", "change", "fileid", "mounted", "available", "free", "total", "quota_available", "quota_soft", "quota_used":
                     "\(try values.uint64())"
                 default: "?"

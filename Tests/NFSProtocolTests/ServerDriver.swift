@@ -6,8 +6,9 @@ import TestSupport
 /// Clients that send a server compounds.
 ///
 /// `client NAME [verifier=N] [callbacks] [request=BYTES] [reply=BYTES] [kept=BYTES] [reclaims]` (EXCHANGE_ID, CREATE_SESSION, and
-/// RECLAIM_COMPLETE unless it `reclaims`; with `callbacks` it may be called, and the calls are told), `zero NAME`
-/// (SETCLIENTID and its confirmation), `compound [client=NAME] [user=N] [minor=N] [slot=N] [high=N] [again] [keep] [hold] [renumbered]` with an
+/// RECLAIM_COMPLETE unless it `reclaims`; with `callbacks` it may be called, and the calls are told), `zero NAME
+/// [callback=ADDRESS]` (SETCLIENTID and its confirmation), `accept` and `hangup` (the connection that the server has dialled last),
+/// `compound [client=NAME] [user=N] [minor=N] [slot=N] [high=N] [again] [keep] [hold] [renumbered]` with an
 /// operation a line (`renumbered`: with the RPC number of the one before, over another connection), `resend [same] [from=ADDRESS] [back=N]` (the
 /// record of the last compound, or of the Nth before it, over another connection unless `same`), `reply [sequence=STATUS] [recall=STATUS]` (to
 /// the oldest call), `reconnect [from=ADDRESS]` (all of them over another connection), `raw` (bytes of a record in hexadecimal). Other commands
@@ -28,10 +29,16 @@ final class ServerDriver {
     /// Calls to clients that were not answered: transaction, session, slot, sequence, the operation.
     private var callbacks: [(transaction: UInt32, session: [UInt8], numbers: [UInt32], operation: UInt32)] = []
 
+    private var dialled = ConnectionID(0)
+
     private var sent: [[UInt8]] = []
+    /// To calls of 4.0, each with the count of what was sent before it.
+    private var answers: [(place: Int, record: [UInt8])] = []
     /// All records that clients have sent, as they are on a connection.
     var stream: [UInt8] {
-        sent.flatMap { record in
+        var records = sent
+        for answer in answers.reversed() { records.insert(answer.record, at: answer.place) }
+        return records.flatMap { record in
             let mark = RecordAssembler.mark(record.count)
             return [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: mark >> UInt32($0)) } + record
         }
@@ -49,6 +56,10 @@ final class ServerDriver {
             if !command.has("same") { connectAgain(from: command.value("from")) }
             return describe(server.handle(.record(connection, record))).joined(separator: "\n")
         case "reply": return try answerCallback(command)
+        case "accept": return describe(server.handle(.connected(dialled, address: "192.0.2.1"))).joined(separator: "\n")
+        case "hangup":
+            callbacks = []
+            return describe(server.handle(.disconnected(dialled))).joined(separator: "\n")
         case "reconnect":
             _ = server.handle(.disconnected(connection))
             callbacks = []
@@ -69,7 +80,7 @@ final class ServerDriver {
             }.joined(separator: "\n")
         default:
             let answer = try server.run(command)
-            if ["server", "restart"].contains(command.name) {
+            if ["server", "restart", "at"].contains(command.name) {
                 callbacks = []
                 _ = server.handle(.connected(connection, address: "192.0.2.1"))
             }
@@ -127,6 +138,8 @@ final class ServerDriver {
             switch effect {
             case .reply(_, let parts): names.reply(Array(parts.joined()))
             case .close(_, let why): "closed: \(why)"
+            case .dial(let id, let host, let port): dial(id, host, port)
+            case .callBack(dialled, let record): calledInZero(record)
             case .callBack(_, let record): called(record)
             case .endSession: nil
             case .beginTLS: "tls"
@@ -136,6 +149,37 @@ final class ServerDriver {
     }
 
     // MARK: Calls to clients
+
+    private func dial(_ id: ConnectionID, _ host: String, _ port: Int) -> String {
+        (dialled, callbacks) = (id, callbacks.filter { !$0.session.isEmpty })
+        return "dial \(host) \(port)"
+    }
+
+    /// CB_NULL or a recall, by the XDR of RFC 7531.
+    private func calledInZero(_ record: [UInt8]) -> String {
+        var reader = XDRReader(record)
+        do {
+            let head = try (0..<7).map { _ throws(XDRError) in try reader.uint32() }
+            guard Array(head[1..<5]) == [0, 2, 0x4000_0000, 1], head[6] == 1 else { return "a call of \(head)" }
+            _ = try reader.opaque()
+            _ = try reader.fixed(8)
+            callbacks.append((head[0], [], [], head[5] == 0 ? 0 : 4))
+            guard head[5] == 1 else {
+                try reader.finish()
+                return "callback null"
+            }
+            guard try (0..<5).map({ _ throws(XDRError) in try reader.uint32() }) == [0, 0, 7, 1, 4] else {
+                return "a call of something else"
+            }
+            let state = Array(try reader.fixed(16))
+            _ = try reader.bool()
+            let handle = Array(try reader.opaque())
+            try reader.finish()
+            return "callback minor=0 recall \(name(state, names.states)) of \(name(handle, names.handles))"
+        } catch { return "a call that can not be read: \(error)" }
+    }
+
+    private func name(_ bytes: [UInt8], _ names: [String: [UInt8]]) -> String { names.filter { $0.value == bytes }.keys.min() ?? "?" }
 
     /// A recall, or the notice of a lock that is free, by the XDR of RFC 5662.
     private func called(_ record: [UInt8]) -> String {
@@ -151,7 +195,6 @@ final class ServerDriver {
             let session = Array(try reader.fixed(16))
             let numbers = try (0..<5).map { _ throws(XDRError) in try reader.uint32() }
             guard numbers[3...] == [0, 0] else { return "a call that refers to others" }
-            func name(_ bytes: [UInt8], _ names: [String: [UInt8]]) -> String { names.filter { $0.value == bytes }.keys.min() ?? "?" }
             let told: String
             let operation = try reader.uint32()
             switch operation {
@@ -181,6 +224,11 @@ final class ServerDriver {
         var writer = XDRWriter()
         for word in [call.transaction, 1, 0, 0, 0, 0] { writer.write(word) }
         let (sequence, recall) = (status("sequence"), status("recall"))
+        guard !call.session.isEmpty else {
+            if call.operation == 4 { for word in [recall, 0, 1, 4, recall] { writer.write(word) } }
+            answers.append((sent.count, writer.bytes))
+            return describe(server.handle(.record(dialled, writer.bytes))).joined(separator: "\n")
+        }
         for word in [max(sequence, recall), 0, sequence == 0 ? 2 : 1, 11, sequence] { writer.write(word) }
         if sequence == 0 {
             writer.write(fixed: call.session)
@@ -227,10 +275,10 @@ final class ServerDriver {
         first.write(UInt32(35))
         first.write(UInt64(try command.integer("verifier", default: 1)))
         first.write(name)
-        first.write(UInt32(0))
+        first.write(UInt32(0x4000_0000))
         first.write("tcp")
-        first.write("127.0.0.1.0.0")
-        first.write(UInt32(0))
+        first.write(command.value("callback") ?? "127.0.0.1.0.0")
+        first.write(UInt32(7))
         guard var reader = names.results(call(0, 0, [first.bytes])), (try? reader.uint32()) == 35, (try? reader.uint32()) == 0,
             let id = try? reader.uint64(), let confirmation = try? reader.uint64()
         else { return "refused" }

@@ -93,7 +93,7 @@ final class NFSCompoundClient {
                 let (session, end) = (sessions[user]!, cluster.now + .seconds(60))
                 let request = cluster.begin(on: node) { .operation($0, session, operation, payload: bytes, deadline: end) }
                 calls.append((id, request))
-            case .callBack, .beginTLS, .close, .endSession: break
+            case .callBack, .dial, .beginTLS, .close, .endSession: break
             }
         }
     }

@@ -23,11 +23,15 @@ struct KernelClient {
     /// A folder that the programs of all clients of the cluster write to, as `$SHARED`.
     let shared: String
 
+    /// The port of this machine at which servers reach the client, and the one that it listens on for their calls in 4.0.
+    private let callPort: Int
+
     /// `servers`: addresses, which the client reaches as 10.99.0.1 from port 2049 on. Clients that run at once need different names: servers
     /// tell them apart by those.
     init(_ cluster: LocalCluster, servers: [String], name: String = "k") throws {
         folder = cluster.folder.appendingPathComponent("\(name)-\(UInt32.random(in: 0 ... .max))").path
         shared = cluster.folder.appendingPathComponent("shared").path
+        callPort = try LocalCluster.freePort()
         try FileManager.default.createDirectory(atPath: shared, withIntermediateDirectories: true)
         let links = """
             set -e; mkdir -p '\(folder)/lib/modules'; cp -rs '\(Self.modules)/'* '\(folder)/lib/modules/'
@@ -57,8 +61,9 @@ struct KernelClient {
         mount -t hostfs none -o \(folder) /mnt/w; mount -t hostfs none -o \(shared) /mnt/s; export SHARED=/mnt/s
         ip link set lo up; ip addr add 10.99.0.2/30 dev vec0; ip link set vec0 up
         while read -r module; do insmod "$module"; done < /mnt/w/modules
+        echo \(callPort) > /sys/module/nfs/parameters/callback_tcpport
         mount_nfs() {
-            mount.nfs4 "10.99.0.1:/$3" "$4" -o "vers=$1,port=$((2048 + $2)),proto=tcp,sec=sys,hard,timeo=100,nosharecache${5:+,$5}"
+            mount.nfs4 "10.99.0.1:/$3" "$4" -o "vers=$1,port=$((2048 + $2)),proto=tcp,sec=sys,hard,timeo=100,nosharecache,clientaddr=127.0.0.1${5:+,$5}"
         }
         refused() { if "$@"; then echo "not refused: $*"; exit 9; fi; }
         # Waits for a file that the test makes.
@@ -75,6 +80,7 @@ struct KernelClient {
                 "socat TCP4-LISTEN:\(2_049 + place),bind=10.99.0.1,fork,nodelay UNIX-CONNECT:'\(folder)/s\(place)' >/dev/null 2>&1 </dev/null &"
             )
         }
+        lines.append("socat UNIX-LISTEN:'\(folder)/calls',fork TCP4:10.99.0.2:\(callPort),nodelay >/dev/null 2>&1 </dev/null &")
         lines.append(
             "linux.uml umid=\(name)$$ mem=384M vec0:transport=tap,ifname=tapk,depth=128,gro=1 root=/dev/root rootfstype=hostfs rootflags=/ ro "
                 + "init='\(folder)/init' con=null con0=null,fd:1 quiet loglevel=3 </dev/null >'\(folder)/console' 2>&1")
@@ -88,6 +94,8 @@ struct KernelClient {
         for (place, server) in servers.enumerated() {
             lines.append("socat UNIX-LISTEN:'\(folder)/s\(place)',fork TCP:\(server),nodelay >/dev/null 2>&1 & ends=\"$ends $!\"")
         }
+        lines.append(
+            "socat TCP4-LISTEN:\(callPort),bind=127.0.0.1,reuseaddr,fork,nodelay UNIX-CONNECT:calls >/dev/null 2>&1 & ends=\"$ends $!\"")
         lines.append(
             "TMPDIR=/dev/shm timeout --signal KILL \"$1\" unshare -n -m -p -f --mount-proc --kill-child bash '\(folder)/namespace'")
         return "#!/bin/bash\n" + lines.joined(separator: "\n") + "\n"

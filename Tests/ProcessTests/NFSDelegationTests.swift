@@ -24,13 +24,14 @@ extension Processes {
 
         /// A client reads a file of another region's again and again, and asks nobody; a client of another node writes to it, and the first
         /// one reads that. Times are not looked at: what is asked of the server is counted.
-        @Test(arguments: ["4.2", "4.1"]) func readsWithoutAsking(version: String) async throws {
+        @Test(arguments: ["4.2", "4.1", "4.0"]) func readsWithoutAsking(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let (home, far) = (cluster.node(in: "a"), cluster.node(in: "b"))
             let client = try KernelClient(cluster, servers: [far.nfs, home.nfs])
             let rounds = 50
+            let direct = "dd if=/mnt/a/g of=/dev/null iflag=direct bs=4096 count=1 status=none"
             let (opens, calls) = ("atoll_nfs_operations_total{operation=\"open\"}", "atoll_nfs_calls_total")
             let result = try await client.run(
                 """
@@ -43,8 +44,8 @@ extension Processes {
                 for _ in $(seq \(rounds)); do [ "$(cat /mnt/a/f)" = first ]; done
                 [ "$(opens)" = $n ]
                 : > $SHARED/read; await compared
-                # Who reads past its cache wants no delegation.
-                for _ in $(seq \(rounds)); do dd if=/mnt/a/g of=/dev/null iflag=direct bs=4096 count=1 status=none; done
+                # Who reads past its cache wants no delegation. 4.0 can not say so, and has none of what it opens for writing.
+                for _ in $(seq \(rounds)); do \(version == "4.0" ? ": <> /mnt/a/g" : direct); done
                 : > $SHARED/direct; await done
                 echo second > /mnt/b/f; [ "$(cat /mnt/a/f)" = second ]
                 echo third > /mnt/a/f; [ "$(cat /mnt/b/f)" = third ]

@@ -32,6 +32,14 @@ public struct ScriptCommand: Sendable {
     }
 }
 
+extension ScriptCommand {
+    /// One that a test makes up.
+    public init(_ head: String, input: String = "") throws {
+        let words = try Script.parse(head, file: "", line: 0)
+        self.init(name: words.first?.key ?? "", arguments: Array(words.dropFirst()), input: input, expected: "", file: "", line: 0)
+    }
+}
+
 public struct ScriptError: Error, CustomStringConvertible {
     public let file: String
     public let line: Int

@@ -1,8 +1,8 @@
-# The program before this one speaks the oldest wire that this one speaks, and lacks what came with the newest. One machine never gets this
-# one back.
+# The programs before this one speak the older wires that this one speaks, and lack what came with the newer ones. One machine never gets
+# this one back.
 schema: 1
 name: older-programs
-title: Some machines go back to the program before this one
+title: Some machines go back to the programs before this one
 map: aws
 nodes: {us-east-1: 3, eu-west-1: 1, ap-northeast-1: 1}
 filesystems:
@@ -13,7 +13,7 @@ clients:
   - {filesystem: data}
 duration_s: 60
 faults:
-  - {at_s: 5, for_s: 30, upgrade: us-east-1/1, wire: -1}
-  - {at_s: 15, upgrade: us-east-1/2, wire: -1}
-  - {at_s: 25, for_s: 20, upgrade: ap-northeast-1/1, wire: -1}
+  - {at_s: 5, for_s: 30, upgrade: us-east-1/1, wire: [-2, -1]}
+  - {at_s: 15, upgrade: us-east-1/2, wire: -2}
+  - {at_s: 25, for_s: 20, upgrade: ap-northeast-1/1, wire: -2}
 expect: {operations_min: 300, commits_min: 20, recovery_max_s: 60}
