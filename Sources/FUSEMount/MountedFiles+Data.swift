@@ -104,8 +104,12 @@ extension MountedFiles {
     }
 
     /// Once; and each time for as long as what was refused could not be given up.
-    private func tellLoss(_ number: UInt64, to open: UInt64) throws(FileFailure) {
-        let loss = state.withLock { $0.takeLoss(of: open) }
+    private func tellLoss(_ number: UInt64, to open: UInt64, isKept: Bool = false) throws(FileFailure) {
+        let loss = state.withLock { state in
+            let loss = state.takeLoss(of: open)
+            if isKept { state.files[open]?.loss = loss }
+            return loss
+        }
         if let failure = loss ?? refusal(number) { throw failure }
     }
 
@@ -159,7 +163,8 @@ extension MountedFiles {
         if file.writes {
             do throws(FileFailure) {
                 try await flush(file.node)
-                try tellLoss(file.node, to: open)
+                // It may be a child's copy of the descriptor, which is closed by exec(2) and whose error nobody looks at.
+                try tellLoss(file.node, to: open, isKept: true)
             } catch { failure = error }
         }
         // Whatever became of the bytes: close ends the locks of the process.

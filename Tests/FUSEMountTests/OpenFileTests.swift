@@ -66,6 +66,7 @@ import Testing
         #expect(try await text(open) == "kept")
         #expect(await failure { try await mount.close(open, owner: 0) } == .quotaExceeded)
         #expect(try await mount.status(number).size == 4)
+        #expect(await failure { try await mount.synchronize(number, through: open) } == .quotaExceeded)
         try await mount.close(open, owner: 0)
     }
 
@@ -99,6 +100,8 @@ import Testing
         try await mount.synchronize(number, through: later)
         #expect(await failure { try await mount.close(other, owner: 0) } == .quotaExceeded)
         #expect(await failure { try await mount.synchronize(number, through: one) } == .quotaExceeded)
+        // That close may have been of a child's copy of the descriptor.
+        #expect(await failure { try await mount.synchronize(number, through: other) } == .quotaExceeded)
         for handle in [one, other, later] { try await mount.close(handle, owner: 0) }
     }
 

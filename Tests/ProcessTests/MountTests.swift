@@ -115,11 +115,11 @@ extension Processes {
             defer { mount.end() }
             let process = try #require(mount.process)
             // While it is open there is something to commit.
-            let file = open(mount.at("left open"), O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
+            var file = open(mount.at("left open"), O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
             let root = open(mount.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             // The end of the mount's process ends calls that would wait for ever.
             let watch = Task.detached {
-                try await Task.sleep(for: .seconds(90))
+                try await Task.sleep(for: .seconds(150))
                 _ = kill(process, SIGKILL)
             }
             defer {
@@ -136,6 +136,14 @@ extension Processes {
             let isWritten = pwrite(file, "text", 4, 0) == 4 && fsync(file) == 0
             let number = errno
             #expect(!isWritten && number == ETIMEDOUT, "\(String(cString: strerror(number)))")
+            // A file whose close has timed out too is published when the node is back. The syncs take as long as that close.
+            close(exchange(&file, with: -1))
+            for _ in 0..<2 { #expect(fsync(root) == -1) }
+            #expect(cluster.run(["fault", "restart", node.name]).status == 0)
+            let isPublished = await LocalCluster.eventually(within: 45) {
+                cluster.run(["volume", "ls", "data"]).output.contains("left open")
+            }
+            #expect(isPublished, "\(mount.log)")
         }
 
         /// A network file system: whoever opens a file after it was closed elsewhere sees what was written; locks hold.

@@ -254,7 +254,10 @@ final class OutgoingLane: @unchecked Sendable {
             counters.dropped += lost
             if connection.wasOpen { counters.flowsUp -= 1 } else { counters.failures += 1 }
         }
-        let delay = context.random { self.backoff.failed(random: &$0) }
+        var next = backoff
+        let delay = context.random { next.failed(random: &$0) }
+        // Those that were dialled together are one attempt.
+        if !connections.contains(where: { $0?.phase == .dialling }) { backoff = next }
         retryAt[connection.flow] = .now + delay
         let isAlone = connections.allSatisfy { $0 == nil }
         if !isStopped {

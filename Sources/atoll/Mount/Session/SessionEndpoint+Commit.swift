@@ -8,7 +8,6 @@ import Synchronization
 extension SessionEndpoint {
     /// Waits while a commit is under way. That has a bound of its own, and is no reason to fail, unless it waits for a node.
     func beginChange(_ operation: FileOperation) async throws(FileFailure) {
-        let end = patience.end
         while true {
             let may = state.withLock { state in
                 guard !state.isCommitting else { return false }
@@ -17,7 +16,7 @@ extension SessionEndpoint {
                 return true
             }
             if may { return }
-            _ = try await present(until: end, operation)
+            _ = try await present(until: patience.end, operation)
             do { try await Task.sleep(for: .milliseconds(2)) } catch { throw Self.cancelled(operation) }
         }
     }
@@ -25,12 +24,11 @@ extension SessionEndpoint {
     /// Waits until neither a commit nor a change is under way; new ones wait until `isCommitting` is taken back. Without an `end` it waits as
     /// `beginChange` does.
     func holdChanges(_ operation: FileOperation, until end: ContinuousClock.Instant?) async throws(FileFailure) {
-        let withoutNode = end ?? patience.end
         func pause(_ what: String, _ span: Duration) async throws(FileFailure) {
             if let end, end < .now {
                 throw FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "an earlier \(what) is not done")
             }
-            _ = try await present(until: withoutNode, operation)
+            _ = try await present(until: end ?? patience.end, operation)
             do { try await Task.sleep(for: span) } catch { throw Self.cancelled(operation) }
         }
         while state.withLock({ exchange(&$0.isCommitting, with: true) }) { try await pause("commit", .milliseconds(5)) }

@@ -45,6 +45,7 @@ extension SessionEndpoint {
             switch await isAlive(link) {
             case .serves:
                 missed = 0
+                closeWhatWasLeft()
                 if beats % 3 == 0 { await nodes.learn(from: link.node) }
                 beats += 1
             case .hasEnded: lose(link)
@@ -233,7 +234,10 @@ extension SessionEndpoint {
                 let failure = FileFailure(
                     error.code == .notFound || error.code == .stale ? .stale : .ioError, operation: "use", object: "open file",
                     cause: "it could not be opened again: \(error.cause)")
-                state.withLock { $0.files[handle]?.failure = failure }
+                state.withLock { state in
+                    state.files[handle]?.failure = failure
+                    if locking.contains(handle) { state.files[handle]?.hasLostLocks = true }
+                }
                 Terminal.error("\(Terminal.escaped(failure.description))")
             }
         }

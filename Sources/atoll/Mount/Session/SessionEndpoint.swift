@@ -77,6 +77,8 @@ final class SessionEndpoint: FileEndpoint {
         var isAdopted = false
         var changesUnderWay = 0
         var changesBegun: UInt64 = 0
+        /// Among `files`: closed by their programs, and not at the node.
+        var leftOpen: [HandleID] = []
         /// Changes wait.
         var isCommitting = false
         /// What ends that wait where it is for somebody who has borrowed the session.
@@ -147,6 +149,23 @@ final class SessionEndpoint: FileEndpoint {
             try tellLoss()
             return (receipt, nil)
         }
+        do throws(FileFailure) { return try await carryOut(operation, payload, object) } catch {
+            // Nobody asks for that again, and commits leave out what is open.
+            if case .close(let handle, _) = operation, error.code == .timedOut { state.withLock { $0.leftOpen.append(handle) } }
+            throw error
+        }
+    }
+
+    /// Files whose close found no node in time. Their programs were told that what they had not flushed is not written.
+    func closeWhatWasLeft() {
+        for handle in state.withLock({ exchange(&$0.leftOpen, with: []) }) {
+            Task { _ = try? await perform(.close(handle: handle, abandon: true), payload: nil, object: nil) }
+        }
+    }
+
+    private func carryOut(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> (
+        value: FileValue, data: ByteBuffer?
+    ) {
         let isJournaled = isVolume && operation.isJournaled
         if isJournaled { try await beginChange(operation) }
         defer { if isJournaled { state.withLock { $0.changesUnderWay -= 1 } } }
