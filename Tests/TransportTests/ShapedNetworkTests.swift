@@ -104,7 +104,7 @@ import Testing
     @Test func aReaderFindsAllItsFlowsUp() async throws {
         let pair = try await pair(rules(10))
         pair.a.network.send(to: NodeID(2), lane: .bulk, header: [1], attachment: ByteBuffer(repeating: 1, count: 128 << 10))
-        await pair.b.events.wait("seven connections") { $0.count { $0.isConnected(.bulk, .incoming) } == 7 }
+        await eventually("seven connections") { [network = pair.a.network] in network.statistics.first?.bulk.connects == 7 }
         await stop(pair.a, pair.b)
     }
 
