@@ -175,7 +175,7 @@ extension Processes {
             #expect(outages.map { $0["killed"] as? String } == ["server", "leader"])
             for outage in outages {
                 figures(outage, ["ms"], "failover")
-                #expect((outage["parts"] as? [[String: Any]])?.count == 3)
+                #expect((outage["parts"] as? [[String: Any]])?.count == 4)
             }
             #expect(LocalCluster.run(["bench", "nfs", "--ways", "5", "5"]).status == 2)
         }
