@@ -7,7 +7,7 @@ BUILD_ENV := SWIFT_DETERMINISTIC_HASHING=1
 SCRATCH ?= .build
 DEBUG := --scratch-path $(SCRATCH)/debug
 RELEASE := -c release --scratch-path $(SCRATCH)/release
-PACKAGES := libsqlite3-dev libzstd-dev libssl-dev libfuse3-dev fuse3
+PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \

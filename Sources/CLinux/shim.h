@@ -4,6 +4,7 @@
 #pragma once
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sched.h>
@@ -153,4 +154,11 @@ static inline int atoll_run_promptly(void) {
     memset(&parameter, 0, sizeof parameter);
     parameter.sched_priority = 1;
     return sched_setscheduler(0, SCHED_RR, &parameter);
+}
+
+// mallopt(3): smaller blocks than `mapped` bytes come from the heap, of which `kept` bytes may lie unused at the end of each arena.
+static inline void atoll_keep_buffers(int mapped, int kept, int arenas) {
+    mallopt(M_MMAP_THRESHOLD, mapped);
+    mallopt(M_TRIM_THRESHOLD, kept);
+    mallopt(M_ARENA_MAX, arenas);
 }

@@ -129,6 +129,19 @@ package struct Chunker: Sendable {
             position = index
             rolling = hash
         }
+        // Up to the four bytes in which a chunk ends. What these add is summed apart from the hash, so that a step need not wait long for the last.
+        while end &- index >= 4 {
+            let (a, b) = (shifted[Int(bytes[index])], words[Int(bytes[index &+ 1])])
+            let (c, d) = (shifted[Int(bytes[index &+ 2])], words[Int(bytes[index &+ 3])])
+            let first = hash << 2 &+ a
+            if first & shiftedMask == 0 { break }
+            if (first &+ b) & mask == 0 { break }
+            let third = hash << 4 &+ ((a &+ b) << 2 &+ c)
+            if third & shiftedMask == 0 { break }
+            if (third &+ d) & mask == 0 { break }
+            hash = third &+ d
+            index &+= 4
+        }
         while end &- index >= 2 {
             let doubled = hash << 2 &+ shifted[Int(bytes[index])]
             if doubled & shiftedMask == 0 {

@@ -82,48 +82,51 @@ enum Attribute: Int, CaseIterable {
 
 /// bitmap4.
 struct AttributeSet: Hashable, Sendable {
-    private(set) var words: [UInt32]
+    private var bits: UInt128 = 0
 
+    /// Numbers from 127 on, which no attribute has, count as one.
     init(words: [UInt32] = []) {
-        self.words = words
-        trim()
+        for (place, word) in words.enumerated() where word != 0 { bits |= place < 4 ? UInt128(word) << (32 * place) : 1 << 127 }
     }
 
-    init(_ attributes: [Attribute]) {
-        self.init()
-        for attribute in attributes { insert(attribute) }
-    }
+    init(_ attributes: [Attribute]) { for attribute in attributes { insert(attribute) } }
+    private init(bits: UInt128) { self.bits = bits }
 
-    static func supported(minor: UInt32) -> AttributeSet { AttributeSet(Attribute.allCases.filter { $0.minor <= minor }) }
+    static func supported(minor: UInt32) -> AttributeSet { byMinor[Int(min(minor, 2))] }
+    private static let byMinor = (0...2).map { minor in AttributeSet(Attribute.allCases.filter { $0.minor <= minor }) }
     /// What SETATTR takes, and what only operations that make something take.
     static let settable = AttributeSet([.size, .acl, .mode, .owner, .ownerGroup, .setAccessed, .setModified, .modeAndUmask])
     /// What OPEN with EXCLUSIVE4_1 takes.
     static let exclusive = settable
+    static let setOnly = AttributeSet(Attribute.allCases.filter(\.isSetOnly))
+    static let ofSpace = AttributeSet(Attribute.allCases.filter(\.isOfSpace))
 
-    private mutating func trim() { while words.last == 0 { words.removeLast() } }
+    func contains(_ attribute: Attribute) -> Bool { bits >> attribute.rawValue & 1 == 1 }
+    mutating func insert(_ attribute: Attribute) { bits |= 1 << attribute.rawValue }
+    mutating func remove(_ attribute: Attribute) { bits &= ~(1 << attribute.rawValue) }
 
-    func contains(_ attribute: Attribute) -> Bool { contains(attribute.rawValue) }
-    func contains(_ number: Int) -> Bool { number / 32 < words.count && words[number / 32] >> UInt32(number % 32) & 1 == 1 }
+    func intersection(_ other: AttributeSet) -> AttributeSet { AttributeSet(bits: bits & other.bits) }
+    func subtracting(_ other: AttributeSet) -> AttributeSet { AttributeSet(bits: bits & ~other.bits) }
+    func isSubset(of other: AttributeSet) -> Bool { subtracting(other).isEmpty }
+    func isDisjoint(with other: AttributeSet) -> Bool { intersection(other).isEmpty }
+    var isEmpty: Bool { bits == 0 }
 
-    mutating func insert(_ attribute: Attribute) {
-        while words.count <= attribute.rawValue / 32 { words.append(0) }
-        words[attribute.rawValue / 32] |= 1 << UInt32(attribute.rawValue % 32)
-    }
-
-    mutating func remove(_ attribute: Attribute) {
-        guard contains(attribute) else { return }
-        words[attribute.rawValue / 32] &= ~(1 << UInt32(attribute.rawValue % 32))
-        trim()
-    }
-
-    func intersection(_ other: AttributeSet) -> AttributeSet { AttributeSet(words: zip(words, other.words).map { $0 & $1 }) }
-    func isSubset(of other: AttributeSet) -> Bool { intersection(other) == self }
-    var isEmpty: Bool { words.isEmpty }
     /// In the order of their numbers, which is that of their values.
-    var attributes: [Attribute] { Attribute.allCases.filter { contains($0) } }
+    var attributes: [Attribute] {
+        var found: [Attribute] = []
+        found.reserveCapacity(bits.nonzeroBitCount)
+        var rest = bits
+        while rest != 0 {
+            if let attribute = Attribute(rawValue: rest.trailingZeroBitCount) { found.append(attribute) }
+            rest &= rest - 1
+        }
+        return found
+    }
 
+    /// Without words of zeros at the end.
     func encode(to writer: inout XDRWriter) {
-        writer.write(UInt32(words.count))
-        for word in words { writer.write(word) }
+        let count = (128 - bits.leadingZeroBitCount + 31) / 32
+        writer.write(UInt32(count))
+        for place in 0..<count { writer.write(UInt32(truncatingIfNeeded: bits >> (32 * place))) }
     }
 }

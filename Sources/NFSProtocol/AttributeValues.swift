@@ -24,9 +24,7 @@ struct AttributeValues {
 
     /// fattr4 of those of `wanted` that are served.
     func encode(_ wanted: AttributeSet, to writer: inout XDRWriter) {
-        let supported = AttributeSet.supported(minor: minor)
-        var told = wanted.intersection(supported)
-        for attribute in told.attributes where attribute.isSetOnly { told.remove(attribute) }
+        var told = wanted.intersection(.supported(minor: minor)).subtracting(.setOnly)
         // A leader that runs an older program does not tell it.
         if attributes.born == nil { told.remove(.born) }
         told.encode(to: &writer)

@@ -16,14 +16,16 @@ extension CompoundRun {
     private static let longestResult = 256
 
     /// Refuses a result that the reply has no room for (RFC 8881 §2.10.6.4). There is always room to say so: `size` counts that in.
-    func requireRoom(for bytes: Int) throws(Stop) {
+    ///
+    /// It changes nothing; it is mutating because the compound would be copied, part by part, for a call that is not.
+    mutating func requireRoom(for bytes: Int) throws(Stop) {
         let all = size + bytes
         guard all <= replyLimit else { throw .status(.repTooBig) }
         guard !wantsReplyKept || all <= keptReplyLimit else { throw .status(.repTooBigToCache) }
     }
 
     /// Nothing is changed whose result could not be told. What only reads is measured afterwards, but for LOCKT, whose result is an error's.
-    func requireRoom(before operation: UInt32) throws(Stop) {
+    mutating func requireRoom(before operation: UInt32) throws(Stop) {
         if operation == 13 || ReplyCache.keeps(operation, minor: 1) { try requireRoom(for: Self.longestResult) }
     }
 }

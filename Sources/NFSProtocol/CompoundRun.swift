@@ -6,11 +6,21 @@ struct Caller: Hashable, Sendable {
     var user: UInt32
     var group: UInt32
     var groups: [UInt32]
-    /// By the rule for the machine (`NFSRule`).
-    let readsOnly: Bool
+    let standing: Standing
+
+    /// What its machine is trusted with (`NFSRule`).
+    struct Standing: Hashable, Sendable {
+        let squash: NFSSquash
+        let readsOnly: Bool
+
+        /// Whether such a machine could do by itself all that the other can.
+        func covers(_ other: Standing) -> Bool {
+            (squash == .none || other.squash == .all || squash == other.squash) && (!readsOnly || other.readsOnly)
+        }
+    }
 
     init(_ credential: RPCCredential, _ squash: NFSSquash, readsOnly: Bool = false) {
-        self.readsOnly = readsOnly
+        standing = Standing(squash: squash, readsOnly: readsOnly)
         let isSquashed = squash == .all || (squash == .root && credential.user == 0)
         user = isSquashed ? RPCCredential.nobody : credential.user
         group = isSquashed || (squash == .root && credential.group == 0) ? RPCCredential.nobody : credential.group
@@ -18,6 +28,7 @@ struct Caller: Hashable, Sendable {
     }
 
     var isRoot: Bool { user == 0 }
+    var readsOnly: Bool { standing.readsOnly }
     var acting: ActingUser { ActingUser(user: user, group: group, groups: groups) }
 
     /// Objects of one's own are given to groups that one is in (POSIX chown).
@@ -75,8 +86,10 @@ struct CompoundRun: Sendable {
     var mayBeDenied: Bool?
     /// 4.0: the client that it is taken to be of.
     var newcomer: ClientID?
-    /// What the locks of the current operation are known by.
-    var lock: NFSLockName?
+    /// What the current operation has asked to lock or to unlock, and the state that had that name then.
+    var lock: (place: LockPlace, bytes: Range<UInt64>, state: UInt64?)?
+    /// Locks that have ended with it, and are not yet given back.
+    var unlocks: [LockPlace] = []
     /// The open file that the operation has chosen.
     var handle: SeamHandle?
     /// What an OPEN has opened, or a WRITE for itself alone.
@@ -116,11 +129,11 @@ struct CompoundRun: Sendable {
     var keptReplyLimit = 0
 
     /// The current operation's result, and the bytes that end it.
-    var body = XDRWriter()
+    var body = XDRWriter(reserving: 256)
     var data: (any OpaqueBytes)?
 
     private var parts: [any OpaqueBytes] = []
-    private var results = XDRWriter(reserving: 256)
+    private var results = XDRWriter(reserving: 512)
     private(set) var count: UInt32 = 0
     private var partBytes = 0
 
@@ -163,7 +176,7 @@ struct CompoundRun: Sendable {
         changed = [:]
         handle = nil
         opened = nil
-        body = XDRWriter()
+        body.removeAll()
         data = nil
         owner = nil
         closed = nil
@@ -180,6 +193,7 @@ struct CompoundRun: Sendable {
         operation = nil
         left -= 1
         position += 1
+        guard !changed.isEmpty else { return }
         known.merge(changed) { $1 }
         changed = [:]
     }
@@ -204,13 +218,12 @@ struct CompoundRun: Sendable {
     /// COMPOUND4res in parts.
     func reply(_ status: NFSStatus) -> [any OpaqueBytes] {
         if let kept { return [kept] }
-        var head = XDRWriter(reserving: 64)
+        var head = XDRWriter(reserving: 16 + tag.count + results.bytes.count)
         head.write(status.rawValue)
         head.write(opaque: tag)
         head.write(count)
-        var all: [any OpaqueBytes] = [head.bytes]
-        all += parts
-        all.append(results.bytes)
-        return all
+        guard parts.isEmpty else { return [head.bytes] + parts + [results.bytes] }
+        head.write(fixed: results.bytes)
+        return [head.bytes]
     }
 }

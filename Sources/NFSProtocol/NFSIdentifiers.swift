@@ -81,18 +81,31 @@ enum FileHandle: Hashable, Sendable {
     }
 
     var bytes: [UInt8] {
-        func bytes(_ word: UInt64) -> [UInt8] { (0..<8).map { UInt8(truncatingIfNeeded: word >> UInt64(56 - 8 * $0)) } }
-        switch self {
-        case .exports: return [Self.version, 0]
-        case .volumes: return [Self.version, 3]
-        case .environments: return [Self.version, 6]
-        case .environment(let number): return [Self.version, 7] + bytes(number)
-        case .volumesOf(let number): return [Self.version, 8] + bytes(number)
-        case .object(let filesystem, let inode):
-            let form: UInt8 = filesystem.isWorkingCopy ? 5 : filesystem.version == nil ? UInt8(filesystem.id.kind.rawValue) : 4
-            let words = [filesystem.id.high, filesystem.id.low, inode.rawValue] + (filesystem.version.map { [$0.rawValue] } ?? [])
-            return [Self.version, form] + words.flatMap(bytes)
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(34)
+        func begin(_ form: UInt8) {
+            bytes.append(Self.version)
+            bytes.append(form)
         }
+        func append(_ word: UInt64) { withUnsafeBytes(of: word.bigEndian) { bytes.append(contentsOf: $0) } }
+        switch self {
+        case .exports: begin(0)
+        case .volumes: begin(3)
+        case .environments: begin(6)
+        case .environment(let number):
+            begin(7)
+            append(number)
+        case .volumesOf(let number):
+            begin(8)
+            append(number)
+        case .object(let filesystem, let inode):
+            begin(filesystem.isWorkingCopy ? 5 : filesystem.version == nil ? UInt8(filesystem.id.kind.rawValue) : 4)
+            append(filesystem.id.high)
+            append(filesystem.id.low)
+            append(inode.rawValue)
+            if let version = filesystem.version { append(version.rawValue) }
+        }
+        return bytes
     }
 
     init?(_ bytes: ArraySlice<UInt8>) {

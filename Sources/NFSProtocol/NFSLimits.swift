@@ -30,6 +30,8 @@ package struct NFSLimits: Hashable, Sendable {
     package var callbackConnections = 1_024
     /// Versions of volumes that are looked at; one more is NFS4ERR_DELAY until another one is let go of.
     package var versions = 256
+    /// Connections of machines that may see nothing, which are told so; more are closed as they come.
+    package var refusedConnections = 16
     /// Compounds under way; more are NFS4ERR_DELAY.
     package var compounds = 4_096
     /// Seconds after which a session of the seam that nobody uses is ended.

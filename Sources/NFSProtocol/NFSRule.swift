@@ -36,9 +36,17 @@ extension NFSState {
         return refuse(call, .tooWeak, on: connection)
     }
 
+    /// Such machines must not take the connections that others need.
+    mutating func limitRefused(_ connection: ConnectionID) {
+        // any order: a count
+        guard ruled[connection]?.access == NFSRule.Access.none,
+            ruled.values.count(where: { $0.access == .none }) > limits.refusedConnections
+        else { return }
+        effects.append(.close(connection, why: "too many of machines that may see nothing"))
+    }
+
     /// Operations that change a file system, whatever their arguments; OPEN looks by itself.
-    func checkAccess(_ number: UInt32, _ run: CompoundRun) throws(Stop) {
-        guard run.caller.readsOnly else { return }
+    static func refuseChange(_ number: UInt32) throws(Stop) {
         switch number {
         // CREATE, LINK, REMOVE, RENAME, SETATTR, WRITE; ALLOCATE, COPY, DEALLOCATE, CLONE, SETXATTR, REMOVEXATTR.
         case 6, 11, 28, 29, 34, 38, 59, 60, 62, 71, 73, 75: throw .status(.rofs)

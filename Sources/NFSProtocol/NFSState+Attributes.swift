@@ -11,7 +11,7 @@ extension NFSState {
         guard case .object(let filesystem, let inode) = handle else { return values }
         told(&values, ObjectKey(filesystem: filesystem, inode: inode))
         if wanted.contains(.acl) { values.lists = try accessLists(of: handle, values.attributes, &run, 1) }
-        if wanted.attributes.contains(where: \.isOfSpace) {
+        if !wanted.isDisjoint(with: .ofSpace) {
             guard case .statistics(let statistics) = try file(&run, 2, own(filesystem), .statistics).value else {
                 throw .status(.serverfault)
             }
@@ -41,7 +41,7 @@ extension NFSState {
         let wanted = try arguments.bitmap()
         let handle = try required(run.current)
         // Only for SETATTR and the like.
-        guard !wanted.attributes.contains(where: \.isSetOnly) else { throw .status(.inval) }
+        guard wanted.isDisjoint(with: .setOnly) else { throw .status(.inval) }
         // With a CLOSE behind it.
         if run.known[handle] == nil, run.left > 1, arguments.next == 4 { run.known[handle] = kept(handle) }
         try values(of: handle, wanted, &run).encode(wanted, to: &run.body)
@@ -53,7 +53,7 @@ extension NFSState {
         let given = Array(try arguments.opaque(limit: 1 << 16))
         let handle = try required(run.current)
         guard wanted.isSubset(of: .supported(minor: run.minor)) else { throw .status(.attrnotsupp) }
-        guard !wanted.attributes.contains(where: \.isSetOnly), !wanted.contains(.readError) else { throw .status(.inval) }
+        guard wanted.isDisjoint(with: .setOnly), !wanted.contains(.readError) else { throw .status(.inval) }
         var writer = XDRWriter()
         try values(of: handle, wanted, &run).encode(wanted, to: &writer)
         var expected = XDRWriter()
@@ -154,7 +154,7 @@ extension NFSState {
         let most = Int(try arguments.uint32())
         let wanted = try arguments.bitmap()
         guard cookie != 1, cookie != 2, cookie < 1 << 63 else { throw .status(.badcookie) }
-        guard !wanted.attributes.contains(where: \.isSetOnly) else { throw .status(.inval) }
+        guard wanted.isDisjoint(with: .setOnly) else { throw .status(.inval) }
         let room = min(most, run.replyLimit - run.size - 64)
         let listing: (entries: [ListedEntry], ends: Bool)
         switch try required(run.current) {
@@ -170,7 +170,7 @@ extension NFSState {
             run.known[.object(filesystem, inode)] = directory
             try require(.read, on: .object(filesystem, inode), &run, 1)
             var statistics: FilesystemStatistics?
-            if wanted.attributes.contains(where: \.isOfSpace) {
+            if !wanted.isDisjoint(with: .ofSpace) {
                 guard case .statistics(let found) = try file(&run, 3, own(filesystem), .statistics).value else {
                     throw .status(.serverfault)
                 }

@@ -69,8 +69,8 @@ extension NFSState {
                 sessions[key]!.back!.connections = back.connections.filter { $0 != run.connection } + [run.connection]
             }
         } else {
-            // CDFC4_BACK alone can not be had; the others become CDFS4_FORE.
-            guard direction != 2 else { throw .status(.inval) }
+            // CDFC4_BACK and CDFC4_BACK_OR_BOTH can not be had; the others become CDFS4_FORE.
+            guard direction != 2, direction != 7 else { throw .status(.inval) }
         }
         key.encode(to: &run.body)
         run.body.write(told)

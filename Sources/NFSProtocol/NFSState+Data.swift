@@ -5,6 +5,14 @@ import Primitives
 
 extension NFSState {
     mutating func read(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
+        do throws(Stop) { try readAsked(&run, &arguments) } catch {
+            if error != .waiting { closeOwn(&run, writes: false) }
+            throw error
+        }
+        closeOwn(&run, writes: false)
+    }
+
+    private mutating func readAsked(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let given = try arguments.stateID()
         let offset = try arguments.uint64()
         let count = try arguments.uint32()
@@ -20,7 +28,6 @@ extension NFSState {
         let operation = FileOperation.read(handle: handle.handle, offset: offset, length: length)
         switch try attempt(&run, 3, handle.user, operation) {
         case .success((.data(_, let endOfFile), let data)):
-            giveBackIfOwn(handle, key, &run)
             run.body.write(endOfFile)
             run.body.write(UInt32(data.count))
             run.data = data
@@ -29,7 +36,7 @@ extension NFSState {
             // Through the writer's handle what is pending is written first, and may be lost.
             let isWriters = run.answers[2] == nil && objects[key]?.reader != handle
             if isWriters, failure.code == .ioError { throw .status(failed(handle, key, failure)) }
-            if failure.code == .badHandle { forget(handle, key) } else { giveBackIfOwn(handle, key, &run) }
+            if failure.code == .badHandle { forget(handle, key) }
             throw .status(NFSStatus(failure))
         }
     }
@@ -37,6 +44,12 @@ extension NFSState {
     private func requireFile(_ key: ObjectKey, _ run: CompoundRun) throws(Stop) {
         guard let known = run.known[.object(key.filesystem, key.inode)], known.type != .file else { return }
         throw .status(known.type == .directory ? .isdir : run.minor > 0 && known.type != .symlink ? .wrongType : .inval)
+    }
+
+    /// The same where nothing else would tell: what is not open here is asked for.
+    mutating func requireFile(_ key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
+        if objects[key] == nil { _ = try attributes(&run, step, of: .object(key.filesystem, key.inode)) }
+        try requireFile(key, run)
     }
 
     /// The object's handle: where something is written and not in the file, that through which it was written. Without one the
@@ -57,10 +70,10 @@ extension NFSState {
         return run.handle!
     }
 
-    /// A handle that the operation opened for itself is closed.
-    private mutating func giveBackIfOwn(_ handle: SeamHandle, _ key: ObjectKey, _ run: inout CompoundRun) {
-        guard run.answers[2] != nil, objects[key]?.writer != handle, objects[key]?.reader != handle else { return }
-        post(.file(handle.user, .close(handle: handle.handle, abandon: false), payload: []))
+    /// A handle that the operation has opened for itself is closed; it may have failed before it came to look at it.
+    private mutating func closeOwn(_ run: inout CompoundRun, writes: Bool) {
+        guard case .value(.opened(let id, _), _)? = run.answers[2], case .object(let filesystem, _)? = run.current else { return }
+        post(.file(writes ? changer(filesystem, run) : own(filesystem), .close(handle: id, abandon: writes), payload: []))
     }
 
     /// The session of the seam has ended, and the handle with it.
@@ -81,6 +94,14 @@ extension NFSState {
     private func mayBeSentAgain(_ key: ObjectKey) -> Bool { (objects[key]?.lossesInARow ?? 0) <= 3 }
 
     mutating func write(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
+        do throws(Stop) { try writeAsked(&run, &arguments) } catch {
+            // Unless it has become the file's, or was closed with the bytes.
+            if error != .waiting, run.handle == run.opened, run.answers[4] == nil { closeOwn(&run, writes: true) }
+            throw error
+        }
+    }
+
+    private mutating func writeAsked(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let given = try arguments.stateID()
         let offset = try arguments.uint64()
         let stable = try arguments.uint32()
@@ -101,7 +122,6 @@ extension NFSState {
         case .success: break
         case .failure(let failure):
             guard run.opened == handle else { throw .status(failed(handle, key, failure)) }
-            post(.file(handle.user, .close(handle: handle.handle, abandon: true), payload: []))
             throw .status(NFSStatus(failure))
         }
         let object = FileHandle.object(key.filesystem, key.inode)
@@ -170,7 +190,7 @@ extension NFSState {
         _ = try arguments.uint64()
         _ = try arguments.uint32()
         let key = try object(run.current, orElse: .isdir)
-        try requireFile(key, run)
+        if run.answers[1] == nil { try requireFile(key, &run, 2) }
         try settle(key, &run, 1)
         run.body.write(fixed: verifier)
     }

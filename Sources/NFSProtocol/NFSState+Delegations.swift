@@ -109,7 +109,8 @@ extension NFSState {
             return run.body.write(false)
         }
         let state = NFSStateRecord(
-            number: number, client: client, kind: .delegation, object: key, owner: [], access: writes ? NFSShare.both : NFSShare.read)
+            number: number, client: client, kind: .delegation, object: key, owner: [], access: writes ? NFSShare.both : NFSShare.read,
+            standing: run.caller.standing)
         delegations.grants[number] = nil
         delegations.figures.granted += 1
         delegations.watches[key.filesystem]?.held += 1

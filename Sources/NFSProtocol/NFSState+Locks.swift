@@ -21,6 +21,20 @@ extension NFSState {
     }
 
     mutating func lock(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
+        do throws(Stop) { try lockAsked(&run, &arguments) } catch {
+            if error != .waiting { disown(run) }
+            throw error
+        }
+    }
+
+    /// The client is told that it has not got what the leader has granted, or may have: that must not stay there without a state that gives it back.
+    private mutating func disown(_ run: CompoundRun) {
+        guard let asked = run.lock else { return }
+        if case .failed(let failure)? = run.answers[2], failure.code != .timedOut, failure.code != .unavailable { return }
+        if let number = asked.state, states[number] != nil { states[number]!.isInDoubt = true } else { giveBack(asked.place) }
+    }
+
+    private mutating func lockAsked(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let type = try arguments.uint32()
         let isReclaim = try arguments.bool()
         let (start, length) = (try arguments.uint64(), try arguments.uint64())
@@ -42,7 +56,7 @@ extension NFSState {
         try checkOwner(of: given, isNew ? openSequence : lockSequence, &run)
         let wanted = try Wanted(type: type, start: start, length: length)
         let key = try object(run.current, orElse: .isdir)
-        guard let named = try state(given, key, &run) else { throw .status(.badStateid) }
+        guard let named = try state(given, key, &run, wasCurrent: run.lock != nil) else { throw .status(.badStateid) }
         guard isNew ? named.kind == .open : named.isLock else { throw .status(.badStateid) }
         let needed = wanted.isExclusive ? NFSShare.write : NFSShare.read
         guard access(of: named) & needed != 0 else { throw .status(.openmode) }
@@ -53,21 +67,15 @@ extension NFSState {
         }
         let known = isNew ? lockState(of: named.client, owner, key) : named
         guard known != nil || hasRoom(for: named.client) else { throw .status(.resource) }
-        let name =
-            run.lock ?? known?.lock ?? NFSLockName(registration.told.number, owner: owner, number: stateNumber(&run))
-        run.lock = name
+        let name = run.lock?.place.name ?? known?.lock ?? NFSLockName(registration.told.number, owner: owner, number: stateNumber(&run))
+        try begin(LockPlace(object: key, name: name), wanted.range, of: known?.number, &run)
         let request = NFSClientRequest.lock(key.inode, wanted.range, exclusive: wanted.isExclusive, name, reclaim: isReclaim)
         switch try attempt(&run, 2, own(key.filesystem), .client(request)) {
         case .success:
             // Its answer may have been on its way for so long that others have had it since.
-            do throws(Stop) {
-                try confirm(named.client, in: key.filesystem, &run)
-                // It has ended with the registration that it was granted to.
-                guard clients[named.client]?.registrations[key.filesystem]?.told.number == name.client else { throw .status(.delay) }
-            } catch {
-                if case .status = error, known == nil { giveBack(LockPlace(object: key, name: name)) }
-                throw error
-            }
+            try confirm(named.client, in: key.filesystem, &run)
+            // It has ended with the registration that it was granted to.
+            guard clients[named.client]?.registrations[key.filesystem]?.told.number == name.client else { throw .status(.delay) }
         case .failure(let failure):
             switch failure.code {
             case .wouldBlock:
@@ -78,7 +86,6 @@ extension NFSState {
             case .badHandle: throw lost(named.client, key.filesystem)
             // Somebody else may have had it since.
             case .invalid where isReclaim: throw .status(.reclaimBad)
-            case .timedOut, .unavailable: if known == nil { giveBack(LockPlace(object: key, name: name)) }
             default: break
             }
             throw .status(NFSStatus(failure))
@@ -87,18 +94,20 @@ extension NFSState {
         let found = isNew ? lockState(of: named.client, owner, key) : states[named.number]
         if let found {
             // The same owner's first lock, asked for twice at the same time.
-            guard found.lock == name else {
-                giveBack(LockPlace(object: key, name: name))
-                throw .status(.delay)
-            }
+            guard found.lock == name else { throw .status(.delay) }
             state = found
+            // What it gets now must not end with an open through which it holds nothing any more.
+            if isNew, state.ranges.isEmpty, case .lock(let open) = state.kind, open != named.number {
+                lockStates[open]?.removeAll { $0 == state.number }
+                lockStates[named.number, default: []].append(state.number)
+                state.kind = .lock(open: named.number)
+            }
             state.sequence = state.sequence &+ 1
         } else {
             // Closed meanwhile, or the client has ended.
-            guard isNew, states[named.number] != nil else {
-                giveBack(LockPlace(object: key, name: name))
-                throw .status(.badStateid)
-            }
+            guard isNew, states[named.number] != nil else { throw .status(.badStateid) }
+            // The owner's state was freed meanwhile, and what it had is being given back under this name.
+            guard run.lock?.state == nil else { throw .status(.delay) }
             state = try addState(&run) {
                 NFSStateRecord(number: $0, client: named.client, kind: .lock(open: named.number), object: key, owner: owner, lock: name)
             }
@@ -109,6 +118,18 @@ extension NFSState {
         lockWaiters.removeAll { $0.client == state.client && $0.object == key && $0.owner == state.owner && $0.range == wanted.range }
         id(of: state).encode(to: &run.body)
         run.currentState = id(of: state)
+    }
+
+    /// An owner's requests about the same bytes go one after the other: else they might be answered in another order than the leader has
+    /// carried them out in, and the client would count on a lock that it has not got.
+    private func begin(_ place: LockPlace, _ range: LockRange, of state: UInt64?, _ run: inout CompoundRun) throws(Stop) {
+        guard run.lock == nil else { return }
+        let bytes = RangeSet.range(range)
+        // any order: whether there is one
+        guard !runs.values.contains(where: { $0.lock?.place == place && $0.lock?.bytes.overlaps(bytes) == true }) else {
+            throw .status(.delay)
+        }
+        run.lock = (place, bytes, state)
     }
 
     func lockState(of client: ClientID, _ owner: [UInt8], _ key: ObjectKey) -> NFSStateRecord? {
@@ -150,6 +171,7 @@ extension NFSState {
         let wanted = try Wanted(type: type, start: start, length: length)
         let key = try object(run.current, orElse: .isdir)
         let client = try client(id, &run)
+        try requireFile(key, &run, 1)
         let name = lockState(of: client, owner, key)?.lock ?? NFSLockName(client: 0, owner: 0)
         let request = NFSClientRequest.testLock(key.inode, wanted.range, exclusive: wanted.isExclusive, name)
         let answer = try attempt(&run, 2, own(key.filesystem), .client(request))
@@ -169,7 +191,10 @@ extension NFSState {
         try checkOwner(of: given, sequence, &run)
         let wanted = try Wanted(type: type, start: start, length: length)
         let key = try object(run.current, orElse: .isdir)
-        guard let named = try state(given, key, &run), named.isLock, let name = named.lock else { throw .status(.badStateid) }
+        guard let named = try state(given, key, &run, wasCurrent: run.lock != nil), named.isLock, let name = named.lock else {
+            throw .status(.badStateid)
+        }
+        try begin(LockPlace(object: key, name: name), wanted.range, of: named.number, &run)
         switch try attempt(&run, 1, own(key.filesystem), .client(.unlock(key.inode, wanted.range, name))) {
         case .success: break
         case .failure(let failure) where failure.code == .badHandle: throw lost(named.client, key.filesystem)
@@ -182,6 +207,26 @@ extension NFSState {
         states[state.number] = state
         id(of: state).encode(to: &run.body)
         run.currentState = id(of: state)
+    }
+
+    /// CLOSE waits until the locks that end with it are free: who learns of it may ask for them at another node at once.
+    mutating func takeLocks(under open: UInt64, _ run: inout CompoundRun) {
+        for number in lockStates[open] ?? [] {
+            guard let place = states[number]?.held else { continue }
+            run.unlocks.append(place)
+            states[number]!.ranges = RangeSet()
+            states[number]!.isInDoubt = false
+        }
+    }
+
+    mutating func awaitUnlocks(_ run: inout CompoundRun) throws(Stop) {
+        while let place = run.unlocks.last {
+            let call = unlocking(place)
+            let answer = try ask(&run, 2_002, call)
+            run.answers[2_002] = nil
+            run.unlocks.removeLast()
+            gaveBack(place, answer)
+        }
     }
 
     // MARK: Stateids

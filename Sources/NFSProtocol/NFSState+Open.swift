@@ -174,13 +174,15 @@ extension NFSState {
         let rights = try rights(to: .object(key.filesystem, key.inode), attributes, &run, 10)
         let mayRead = rights.contains(.read) || rights.contains(.execute)
         // What an owner has open it may have lost the right to since, by its own chmod. Nobody else's word is taken for what was open.
-        let isOwners = asked.isReclaim && attributes.owner == run.caller.user
+        let wasOpen = if case .delegated = asked.claim { true } else { asked.isReclaim }
+        let isOwners = wasOpen && attributes.owner == run.caller.user
         guard isOwners || (!reads || mayRead) && (!writes || rights.contains(.write)) else {
             throw .status(.access)
         }
         let own = state(of: client, asked.owner, key)
         let cuts = asked.takesExisting && asked.wanted.changes.size == 0
-        try requireShare(asked, key, client, except: own?.number, resizes: cuts)
+        // The owner's own open counts too (RFC 8881 §9.7), but for what is only brought back once more.
+        try requireShare(asked, key, client, except: wasOpen ? own?.number : nil, resizes: cuts)
         guard own != nil || hasRoom(for: client) else { throw .status(.resource) }
         try reserve(asked, key, client, &run)
         if cuts, !writes { try requireUndenied(NFSShare.write, key, &run, 22) }
@@ -227,6 +229,10 @@ extension NFSState {
         let isUnconfirmed = needsConfirmation(asked, client, run)
         let state: NFSStateRecord
         if var own = self.state(of: client, asked.owner, key) {
+            // It could not use what it gets.
+            guard run.caller.standing.covers(own.standing) else { throw .status(.access) }
+            // Else a machine could open what it may, and wait for another one to open it for more.
+            own.standing = run.caller.standing
             own.access |= asked.access
             own.deny |= asked.deny
             own.isUnconfirmed = isUnconfirmed
@@ -302,6 +308,7 @@ extension NFSState {
             try checkOwner(of: given, sequence, &run)
             try close(given, key, &run)
         }
+        try awaitUnlocks(&run)
         try awaitRelease(&run)
         // §18.2.4: a stateid that is good for nothing.
         if run.minor > 0 {
@@ -320,6 +327,7 @@ extension NFSState {
             do throws(Stop) { try settle(key, &run, 1) } catch { if case .waiting = error { throw error } }
         }
         unreserve(state.reservations, &run)
+        takeLocks(under: state.number, &run)
         release(state.number)
         run.closed = state.number
         // The same CLOSE may come again, from now on.

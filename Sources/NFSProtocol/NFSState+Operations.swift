@@ -4,8 +4,9 @@ import Primitives
 
 extension NFSState {
     mutating func perform(_ number: UInt32, _ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        if run.minor > 0 { try checkPlace(number, run) }
-        try checkAccess(number, run)
+        // By its parts: for a look at the whole of it, it would be copied.
+        if run.minor > 0 { try Self.checkPlace(number, at: run.position, left: run.left, minor: run.minor) }
+        if run.caller.readsOnly { try Self.refuseChange(number) }
         try run.requireRoom(before: number)
         switch number {
         case 3: try access(&run, &arguments)
@@ -74,15 +75,17 @@ extension NFSState {
     }
 
     /// Which operations stand where (RFC 8881 §2.10.6.1, §18.46.3): SEQUENCE first, or one of those that need none, alone.
-    private func checkPlace(_ number: UInt32, _ run: CompoundRun) throws(Stop) {
+    private static func checkPlace(_ number: UInt32, at position: Int, left: Int, minor: UInt32) throws(Stop) {
         if number == 53 {
-            if run.position > 0 { throw .status(.sequencePos) }
+            if position > 0 { throw .status(.sequencePos) }
             return
         }
-        guard run.position == 0 else { return }
+        // §18.34.3.
+        if number == 41, position > 0 { throw .status(.notOnlyOp) }
+        guard position == 0 else { return }
         switch number {
-        case 41, 42, 43, 44, 57: if run.left > 1 { throw .status(.notOnlyOp) }
-        case 0...2, 59...: throw .status(run.minor > 1 && (59...75).contains(number) ? .opNotInSession : .opIllegal)
+        case 41, 42, 43, 44, 57: if left > 1 { throw .status(.notOnlyOp) }
+        case 0...2, 59...: throw .status(minor > 1 && (59...75).contains(number) ? .opNotInSession : .opIllegal)
         default: throw .status(.opNotInSession)
         }
     }

@@ -166,11 +166,7 @@ extension NFSState {
             return true
         }
         if let place = registrationCalls.unlocking.removeValue(forKey: call) {
-            if case .failed(let failure) = answer, failure.code != .badHandle, failure.code != .stale {
-                registrationCalls.unlockAgain.append(place)
-            } else {
-                askForWaiters(of: place.object)
-            }
+            gaveBack(place, answer)
             return true
         }
         return false
@@ -281,9 +277,21 @@ extension NFSState {
 
     /// All locks of an owner on a file are given back; what can not be given back now is later.
     mutating func giveBack(_ place: LockPlace) {
-        let all = LockRange(start: 0, length: .max)
-        let call = post(.file(own(place.object.filesystem), .client(.unlock(place.object.inode, all, place.name)), payload: []))
+        let call = post(unlocking(place))
         registrationCalls.unlocking[call] = place
+    }
+
+    func unlocking(_ place: LockPlace) -> SeamCall {
+        let all = LockRange(start: 0, length: .max)
+        return .file(own(place.object.filesystem), .client(.unlock(place.object.inode, all, place.name)), payload: [])
+    }
+
+    mutating func gaveBack(_ place: LockPlace, _ answer: SeamAnswer) {
+        if case .failed(let failure) = answer, failure.code != .badHandle, failure.code != .stale {
+            registrationCalls.unlockAgain.append(place)
+        } else {
+            askForWaiters(of: place.object)
+        }
     }
 }
 

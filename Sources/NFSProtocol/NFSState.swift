@@ -108,6 +108,7 @@ package struct NFSState: Sendable {
         case .connected(let id, let address):
             addresses[id] = address
             ruled[id] = rules.first { $0.network.contains(address) }
+            limitRefused(id)
         case .disconnected(let id):
             addresses[id] = nil
             ruled[id] = nil
@@ -206,7 +207,7 @@ package struct NFSState: Sendable {
                 run.begin(number, at: now)
             }
             let number = run.operation!
-            run.body = XDRWriter()
+            run.body.removeAll()
             var arguments = run.arguments
             do throws(Stop) {
                 try perform(number, &run, &arguments)

@@ -21,7 +21,7 @@ struct NFSStateRecord: Sendable {
     let number: UInt64
     var sequence: UInt32 = 1
     let client: ClientID
-    let kind: Kind
+    var kind: Kind
     let object: ObjectKey
     let owner: [UInt8]
     /// Of an open, and a delegation.
@@ -34,6 +34,13 @@ struct NFSStateRecord: Sendable {
     /// Of locks: what the cluster knows them by, and the ranges that are held.
     var lock: NFSLockName?
     var ranges = RangeSet()
+    /// The leader may have granted more than the client was told.
+    var isInDoubt = false
+    /// Of an open, and a delegation: of the machine that it was made for.
+    var standing = Caller.Standing(squash: .all, readsOnly: true)
+
+    /// What is to be given back when it ends.
+    var held: LockPlace? { isInDoubt || !ranges.isEmpty ? lock.map { LockPlace(object: object, name: $0) } : nil }
 
     var isLock: Bool { if case .lock = kind { true } else { false } }
 }
@@ -88,7 +95,7 @@ struct RangeSet: Hashable, Sendable {
         }
     }
 
-    private static func range(_ range: LockRange) -> Range<UInt64> {
+    static func range(_ range: LockRange) -> Range<UInt64> {
         let (end, over) = range.start.addingReportingOverflow(range.length)
         return range.start..<(over ? .max : max(range.start, end))
     }
@@ -108,7 +115,8 @@ extension NFSState {
 
     mutating func addState(_ run: inout CompoundRun, _ make: (UInt64) -> NFSStateRecord) throws(Stop) -> NFSStateRecord {
         guard states.count < limits.states else { throw .status(.resource) }
-        let state = make(stateNumber(&run))
+        var state = make(stateNumber(&run))
+        state.standing = run.caller.standing
         run.reserved = nil
         states[state.number] = state
         clients[state.client]?.add(state)
@@ -125,8 +133,11 @@ extension NFSState {
         return run.reserved!
     }
 
-    /// What a stateid names, checked as RFC 8881 §8.2.4 says; nil for those that name nothing.
-    mutating func state(_ given: StateID, _ object: ObjectKey?, _ run: inout CompoundRun) throws(Stop) -> NFSStateRecord? {
+    /// What a stateid names, checked as RFC 8881 §8.2.4 says; nil for those that name nothing. `wasCurrent`: the operation has found
+    /// it so and has done something by it; others may have counted it on while that was under way.
+    mutating func state(_ given: StateID, _ object: ObjectKey?, _ run: inout CompoundRun, wasCurrent: Bool = false) throws(Stop)
+        -> NFSStateRecord?
+    {
         var id = given
         if run.minor > 0, id == .current {
             guard let current = run.currentState else { throw .status(.badStateid) }
@@ -140,15 +151,19 @@ extension NFSState {
             throw .status(isRevoked ? .delegRevoked : .badStateid)
         }
         if let slot = run.slot, state.client != slot.session.client { throw .status(.badStateid) }
+        // Stateids can be guessed, and are rights: no machine gets by one what the rules keep from it.
+        let open = if case .lock(let open) = state.kind { states[open] ?? state } else { state }
+        guard run.caller.standing.covers(open.standing) else { throw .status(.badStateid) }
         // In 4.1 SEQUENCE has taken care of it.
         if run.minor == 0 {
+            guard clients[state.client]?.minor == 0 else { throw .status(.badStateid) }
             try confirmRegistrations(state.client, &run)
             guard states[id.number] != nil else { throw .status(.expired) }
         }
         if let object, state.object != object { throw .status(.badStateid) }
         // Until then an open is good for OPEN_CONFIRM only, and for that never again (RFC 7530 §16.18).
         guard state.isUnconfirmed == (run.operation == 20) else { throw .status(.badStateid) }
-        if run.minor == 0 || id.sequence != 0 {
+        if !wasCurrent, run.minor == 0 || id.sequence != 0 {
             guard id.sequence <= state.sequence else { throw .status(.badStateid) }
             guard id.sequence == state.sequence else { throw .status(.oldStateid) }
         }
@@ -170,7 +185,7 @@ extension NFSState {
         switch state.kind {
         case .lock(let open):
             lockStates[open]?.removeAll { $0 == number }
-            if let name = state.lock, !state.ranges.isEmpty { giveBack(LockPlace(object: state.object, name: name)) }
+            if let place = state.held { giveBack(place) }
         case .open, .delegation:
             if state.kind == .delegation { ended(delegation: state) }
             unreserve(state.reservations)

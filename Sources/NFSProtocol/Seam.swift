@@ -28,6 +28,14 @@ package enum SeamAnswer: Sendable {
     case failed(FileFailure)
 }
 
+extension FileFailure {
+    private static let opening = "open a session for NFS"
+
+    /// The answer to a call for which there is no such file system or version, and so no session: whoever has a handle of it has a stale one.
+    package var withoutSession: FileFailure { FileFailure(.stale, operation: Self.opening, object: object, cause: cause, hint: hint) }
+    var isWithoutSession: Bool { code == .stale && operation == Self.opening }
+}
+
 /// A file system as it is served: a volume as it is now, as it was at one of its versions, or as the clients of this server change it.
 package struct ExportID: Hashable, Comparable, Sendable {
     package let id: FilesystemID
@@ -50,6 +58,12 @@ package struct ExportID: Hashable, Comparable, Sendable {
     var numbers: (UInt64, UInt64) {
         if isWorkingCopy { return (id.high, id.low ^ SeededGenerator.mix(.max)) }
         return (id.high, version.map { id.low ^ SeededGenerator.mix($0.rawValue &+ 1) } ?? id.low)
+    }
+
+    /// By fewer words than it has: every request looks several up.
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(id.high)
+        hasher.combine(numbers.1)
     }
 
     package static func < (a: Self, b: Self) -> Bool {

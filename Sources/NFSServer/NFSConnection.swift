@@ -13,6 +13,7 @@ final class NFSConnection: ChannelInboundHandler {
     /// Requests, and bytes of replies, that are under way at once.
     private static let requestLimit = 128
     private static let replyLimit = 16 << 20
+    private static let ownRequests = 2
 
     private let owner: NFSLoop
     /// Requests that have come and wait for others to be answered: what one read brought.
@@ -42,6 +43,8 @@ final class NFSConnection: ChannelInboundHandler {
         self.context = context
         id = owner.connected(self, address: context.remoteAddress?.ipAddress ?? "")
         guard id != nil else { return context.close(promise: nil) }
+        // Turned away before it had its number.
+        guard self.context != nil else { return channelInactive(context: context) }
         context.read()
     }
 
@@ -77,7 +80,11 @@ final class NFSConnection: ChannelInboundHandler {
         readOn()
     }
 
-    private var hasRoom: Bool { requests < Self.requestLimit && replyBytes < Self.replyLimit && owner.hasRoom }
+    /// Where others have taken all room and do not read their replies, one that does goes on, if only with few requests at once.
+    private var hasRoom: Bool {
+        guard owner.hasRoom else { return owner.hasReserve && replyBytes == 0 && requests < Self.ownRequests }
+        return requests < Self.requestLimit && replyBytes < Self.replyLimit
+    }
 
     private func take(_ buffer: ByteBuffer) throws(RecordError) -> [[UInt8]] {
         var result = Result<[[UInt8]], RecordError>.success([])
@@ -150,6 +157,7 @@ final class NFSConnection: ChannelInboundHandler {
         let pieces = pieces(of: parts, length, context.channel.allocator)
         for piece in pieces.dropLast() { context.write(wrapOutboundOut(piece), promise: nil) }
         context.writeAndFlush(wrapOutboundOut(pieces[pieces.count - 1]), promise: promise)
+        owner.poller?.replied(bytes: length)
     }
 
     /// What the machine wrote is gathered. What was read stays where it is: the system takes all pieces with one call (writev).
@@ -157,7 +165,8 @@ final class NFSConnection: ChannelInboundHandler {
         var pieces = [allocator.buffer(capacity: 512)]
         pieces[0].writeInteger(RecordAssembler.mark(length))
         for part in parts where part.count > 0 {
-            if let read = part as? ReadBuffer {
+            // To compare types takes a tenth of the time of a cast that fails.
+            if type(of: part) == ReadBuffer.self, let read = part as? ReadBuffer {
                 pieces += [read.buffer, ByteBuffer()]
             } else {
                 pieces[pieces.count - 1].writeBytes(part.array)

@@ -24,14 +24,20 @@ final class NFSLoop: @unchecked Sendable {
     private var isStopped = false
     /// Of all connections, on their way to clients.
     var replyBytes = 0 {
-        didSet { if oldValue >= Self.replyLimit, replyBytes < Self.replyLimit { wakeAll() } }
+        didSet {
+            let reserved = replyLimit + Self.reserveBytes
+            if oldValue >= replyLimit && hasRoom || oldValue >= reserved && hasReserve { wakeAll() }
+        }
     }
-    private static let replyLimit = 256 << 20
+    private let replyLimit: Int
+    private static let reserveBytes = 256 << 20
     /// Connections whose handshake is over.
     private var secured: Set<ConnectionID> = []
 
     let loop: any EventLoop
     let tls: StreamTLS?
+    /// Nil where the loop shall sleep whenever it can.
+    let poller: Poller?
     private let seam: SeamSessions
     private let limit: Int
     private let logger: Logger
@@ -40,17 +46,21 @@ final class NFSLoop: @unchecked Sendable {
     /// As of the last tick.
     private let toldFigures = Mutex<NFSFigures>(NFSFigures())
 
-    init(state: NFSState, seam: SeamSessions, loop: any EventLoop, tls: StreamTLS?, connections: Int, logger: Logger) {
+    init(state: NFSState, seam: SeamSessions, loop: any EventLoop, configuration: NFSServerConfiguration, logger: Logger) {
         self.state = state
         self.seam = seam
         self.loop = loop
-        self.tls = tls
-        limit = connections
+        tls = configuration.tls
+        poller = configuration.pollWindow > .zero ? Poller(window: configuration.pollWindow) : nil
+        limit = configuration.connections
+        replyLimit = configuration.replyBytes
         self.logger = logger
     }
 
     /// For more replies. Clients that are slow to take theirs must not cost the node its memory.
-    var hasRoom: Bool { replyBytes < Self.replyLimit }
+    var hasRoom: Bool { replyBytes < replyLimit }
+    /// For those of clients that have taken all theirs.
+    var hasReserve: Bool { replyBytes < replyLimit + Self.reserveBytes }
 
     /// Connections that wait for room, once the one that gave some is done.
     private func wakeAll() {
@@ -60,7 +70,10 @@ final class NFSLoop: @unchecked Sendable {
     var counts: NFSCounts { told.withLock { $0 } }
     var figures: NFSFigures { toldFigures.withLock { $0 } }
 
-    func start() {
+    func start() async {
+        do { try await poller?.start(on: loop) } catch {
+            logger.warning("the NFS server does not poll; near clients wait a little longer", metadata: ["cause": "\(error)"])
+        }
         loop.execute {
             self.tick = self.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in self.handle(.tick) }
         }
@@ -71,6 +84,7 @@ final class NFSLoop: @unchecked Sendable {
             loop.execute {
                 self.isStopped = true
                 self.tick?.cancel()
+                self.poller?.stop()
                 for (_, handler) in self.handlers { handler.close() }
                 for (_, channel) in self.dialled { channel.close(promise: nil) }
                 continuation.resume()
@@ -89,7 +103,10 @@ final class NFSLoop: @unchecked Sendable {
     }
 
     /// `isLast`: no other has come behind it.
-    func received(_ record: [UInt8], on id: ConnectionID, isLast: Bool) { handle(.record(id, record), isLast: isLast) }
+    func received(_ record: [UInt8], on id: ConnectionID, isLast: Bool) {
+        poller?.requested(bytes: record.count)
+        handle(.record(id, record), isLast: isLast)
+    }
 
     func disconnected(_ id: ConnectionID) {
         handlers[id] = nil
@@ -125,8 +142,10 @@ final class NFSLoop: @unchecked Sendable {
             $0.connections = handlers.count
             $0.delegations = delegations
             $0.secured = secured.count
+            $0.replyBytes = replyBytes
             if case .record = event { $0.calls += 1 }
         }
+        poller?.idle()
     }
 
     private func carryOut(_ event: NFSEvent, _ takesAnswers: Bool) {
@@ -188,7 +207,7 @@ final class NFSLoop: @unchecked Sendable {
     }
 
     /// CLOCK_BOOTTIME goes on while the machine is suspended: leases do not outlive that.
-    private static var now: Instant {
+    static var now: Instant {
         var time = timespec()
         clock_gettime(CLOCK_BOOTTIME, &time)
         return Instant(nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec))
@@ -206,6 +225,8 @@ package struct NFSCounts: Hashable, Sendable {
     package var connections = 0
     /// Those of them that are inside TLS.
     package var secured = 0
+    /// Of replies that their clients have not taken yet.
+    package var replyBytes = 0
     package var clients = 0
     package var sessions = 0
     /// Opens, and lock owners with their files.

@@ -16,6 +16,7 @@ extension NFSServer {
         var metrics = [
             gauge("connections", "Connections of NFS clients.", counts.connections),
             gauge("tls_connections", "Those of them that are inside TLS.", counts.secured),
+            gauge("reply_bytes", "Bytes of replies that their clients have not taken yet.", counts.replyBytes),
             gauge("clients", "NFS clients that have established themselves.", counts.clients),
             gauge("sessions", "Their sessions.", counts.sessions),
             gauge("states", "Their opens, lock owners with their files, and delegations.", counts.states),
@@ -24,6 +25,10 @@ extension NFSServer {
             counter("delegations_recalled_total", "Those that others wanted the file of.", counts.delegations.recalled),
             counter("delegations_revoked_total", "Those that a client did not give back in time.", counts.delegations.revoked),
             NodeStatus.Metric(name: "atoll_nfs_calls_total", help: "Records received.", kind: .counter, value: Double(counts.calls)),
+            NodeStatus.Metric(
+                name: "atoll_nfs_poll_seconds_total", help: "Time for which the server's thread stayed awake for near clients.",
+                kind: .counter,
+                value: Self.seconds(polled)),
         ]
         for (number, operation) in figures.operations.enumerated() where operation.count > 0 {
             metrics += Self.metrics(NFSFigures.name(number), operation)

@@ -36,8 +36,7 @@ package final class NFSServer: Sendable {
         let state = NFSState(
             limits: configuration.limits, squash: configuration.squash, rules: configuration.rules, security: configuration.security,
             identity: configuration.identity, scope: configuration.scope, started: NFSLoop.civil)
-        let loop = NFSLoop(
-            state: state, seam: seam, loop: place, tls: configuration.tls, connections: configuration.connections, logger: logger)
+        let loop = NFSLoop(state: state, seam: seam, loop: place, configuration: configuration, logger: logger)
         let (recordLimit, halfClosedLimit) = (configuration.limits.recordBytes, configuration.halfClosedLimit)
         do {
             let listener = try await ServerBootstrap(group: place)
@@ -48,6 +47,8 @@ package final class NFSServer: Sendable {
                 .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                 // A client whose machine is gone without a word.
                 .childChannelOption(.socketOption(.so_keepalive), value: 1)
+                // One that takes no replies any more, whose room others need (TCP_USER_TIMEOUT, tcp(7)).
+                .childChannelOption(.tcpOption(.init(rawValue: 18)), value: Int(configuration.stalledLimit.inNanoseconds / 1_000_000))
                 // A long WRITE comes among short requests: it is not read by kilobytes first.
                 .childChannelOption(
                     .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 16_384, initial: 65_536, maximum: 1 << 20)
@@ -59,7 +60,7 @@ package final class NFSServer: Sendable {
                     }
                 }
                 .bind(host: configuration.host, port: configuration.port).get()
-            loop.start()
+            await loop.start()
             copies.takeUp()
             return NFSServer(
                 port: listener.localAddress?.port ?? configuration.port, listener: listener, loop: loop, seam: seam, thread: thread)
@@ -81,6 +82,8 @@ package final class NFSServer: Sendable {
 
     package var counts: NFSCounts { loop.counts }
     package var figures: NFSFigures { loop.figures }
+    /// For how long its thread has stayed awake for near clients.
+    package var polled: Duration { loop.poller?.time ?? .zero }
 
     /// Takes no new connections and ends those that there are. Clients go on when the server is there again.
     package func stop() async {

@@ -1,3 +1,4 @@
+import Foundation
 package import NFSProtocol
 package import NodeRuntime
 package import Primitives
@@ -20,6 +21,11 @@ package struct NFSServerConfiguration: Sendable {
     package var limits = NFSLimits()
     /// How long a client that has closed its side of a connection has the other one for its answers.
     package var halfClosedLimit = Duration.seconds(60)
+    /// Bytes of replies of all connections on their way to clients, and for how long a client may take none of its own.
+    package var replyBytes = 256 << 20
+    package var stalledLimit = Duration.seconds(120)
+    /// For how long its thread stays awake for a near client (`PollPolicy`); zero: never.
+    package var pollWindow: Duration
     /// Where changes of volumes are kept until they are published, and how often that is.
     package var stagedDirectory: String
     package var commitEvery: Duration
@@ -49,6 +55,8 @@ package struct NFSServerConfiguration: Sendable {
             ? nil : try StreamTLS(certificate, applicationProtocol: "sunrpc", requiresCertificate: settings.requireCertificate)
         connections = settings.connections
         limits.delegations = settings.delegations
+        // On a single processor it would keep those from running whom it waits for.
+        pollWindow = .microseconds(ProcessInfo.processInfo.activeProcessorCount > 1 ? settings.pollMicroseconds : 0)
         stagedDirectory = DataDirectory.staged(dataDirectory)
         commitEvery = .seconds(Int64(settings.commitEvery))
         self.node = node

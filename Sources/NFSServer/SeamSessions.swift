@@ -131,9 +131,7 @@ final class SeamSessions: Sendable {
             guard let failure = error as? FileFailure else {
                 throw FileFailure(.ioError, operation: "open session", object: "\(user.filesystem.id)", cause: "\(error)")
             }
-            // Whoever has a handle of a file system that is gone has a stale one.
-            guard failure.code == .notFound else { throw failure }
-            throw FileFailure(.stale, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint)
+            throw failure.code == .notFound ? failure.withoutSession : failure
         }
     }
 

@@ -73,7 +73,7 @@ actor WorkingCopy {
         if let open { return open }
         guard !isOver else { throw ended }
         guard !isGone else {
-            throw FileFailure(.stale, operation: "change", object: "\(volume)", cause: "there is no such volume any more")
+            throw FileFailure(.stale, operation: "change", object: "\(volume)", cause: "there is no such volume any more").withoutSession
         }
         let task = opening ?? Task { try await self.begin() }
         opening = task
@@ -132,7 +132,7 @@ actor WorkingCopy {
         do throws(FileFailure) { try await onDisk { () throws(StorageError) in try journal.remove() } } catch {
             tell(error, "a journal could not be removed")
         }
-        return FileFailure(.stale, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint)
+        return failure.withoutSession
     }
 
     // MARK: The journal

@@ -161,10 +161,10 @@ extension NodeState {
     }
 
     /// Refused here rather than by every replica: results of this node's earlier changes are missing.
-    func tooManyProposals(_ group: GroupID, _ operation: String, _ object: String) -> FileFailure? {
+    func tooManyProposals(_ group: GroupID, _ operation: String, _ object: @autoclosure () -> String) -> FileFailure? {
         guard proposers[group]?.isFull == true else { return nil }
         return FileFailure(
-            .overloaded, operation: operation, object: object, cause: "\(Proposer.window) changes of this node are under way",
+            .overloaded, operation: operation, object: object(), cause: "\(Proposer.window) changes of this node are under way",
             hint: "try again")
     }
 

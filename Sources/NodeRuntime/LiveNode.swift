@@ -82,7 +82,8 @@ package final class LiveNode: Sendable {
         data = parts.data
         receiver = parts.receiver
         maintenance = Maintenance(
-            store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond, touchSpan: config.limits.touchSpan,
+            store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,
+            scrubPause: .seconds(config.limits.upkeepIntervalSeconds), touchSpan: config.limits.touchSpan,
             logger: logger, touchStages: { [data] in data.touchStages() }, decayed: { [loop] in loop.post(.chunks(.decayed)) },
             measured: { [loop] in loop.post(.disk(capacity: $0.capacity, free: $0.free)) })
         for finding in parts.data.store.openFindings { logger.warning("the chunk store was mended", metadata: ["where": "\(finding)"]) }

@@ -19,14 +19,17 @@ final class Maintenance: Sendable {
     private nonisolated(unsafe) let timers: [any DispatchSourceTimer]
 
     /// `decayed` is called after chunks were found that are to be fetched anew; `touchStages` once in each `touchSpan`, `measured` every 30 s.
+    /// `scrubPause` lies between two rounds of scrubbing: a small store would be read again every few seconds.
     init(
-        store: ChunkStore, scrubBytesPerSecond: UInt64, touchSpan: Duration, logger: Logger, touchStages: @escaping @Sendable () -> Void,
+        store: ChunkStore, scrubBytesPerSecond: UInt64, scrubPause: Duration, touchSpan: Duration, logger: Logger,
+        touchStages: @escaping @Sendable () -> Void,
         decayed: @escaping @Sendable () -> Void, measured: @escaping @Sendable (DiskSpace) -> Void
     ) {
         let queue = DispatchQueue(label: "atoll.maintenance", qos: .background)
         let budget = Int(clamping: scrubBytesPerSecond) * Self.period
         let steps = DispatchSource.makeTimerSource(queue: queue)
         nonisolated(unsafe) var count = 0
+        nonisolated(unsafe) var calmUntil = Self.calm
         steps.schedule(deadline: .now() + .seconds(Self.period), repeating: .seconds(Self.period), leeway: .seconds(1))
         steps.setEventHandler {
             count += 1
@@ -34,8 +37,9 @@ final class Maintenance: Sendable {
                 if count % Self.measuring == 0 { measured(try store.space()) }
                 let reclaimed = try store.compact(budget: Self.compactionBytes)
                 if reclaimed.removedPacks > 0 { logger.info("space given back", metadata: ["bytes": "\(reclaimed.freedBytes)"]) }
-                guard count > Self.calm else { return }
+                guard count > calmUntil else { return }
                 let step = try store.scrub(budget: budget)
+                if step.isRoundComplete { calmUntil = count + Int(scrubPause.components.seconds) / Self.period }
                 for finding in step.findings { logger.warning("decay found", metadata: ["where": "\(finding)"]) }
                 if !step.corrupt.isEmpty { decayed() }
             } catch {

@@ -50,6 +50,7 @@ extension NodeConfig {
             try range("nfs.connections", nfs.connections, 1...65_536)
             try range("nfs.delegations", nfs.delegations, 0...65_536)
             try range("nfs.commit_every_s", nfs.commitEvery, 1...3_600)
+            try range("nfs.poll_us", nfs.pollMicroseconds, 0...5_000)
             guard ["off", "allowed", "required"].contains(nfs.tls) else { throw fail("nfs.tls", "is off, allowed or required") }
             guard !nfs.requireCertificate || nfs.tls == "required" else {
                 throw fail("nfs.require_certificate", "needs nfs.tls: required; clients in the clear show no certificate")

@@ -49,6 +49,9 @@ package struct NFSSettings: Sendable, Hashable, Codable {
     /// Seconds after which what clients have changed in a volume is published as a version. Default 5, range 1 to 3,600. Advice: more where
     /// versions of every few seconds are of no use, for 1,000 are kept.
     package var commitEvery = 5
+    /// Microseconds for which the server's thread stays awake for the next request of clients that are near and ask at once. Default 500,
+    /// range 0 to 5,000. Advice: 0, never, where processor time is dearer than the time of such clients.
+    package var pollMicroseconds = 500
     /// TLS with the node's certificate: `off`, `allowed` to those who ask for it, or `required`. Default allowed. Advice: required, once
     /// all clients can.
     package var tls = "allowed"
@@ -72,6 +75,7 @@ package struct NFSSettings: Sendable, Hashable, Codable {
     package enum CodingKeys: String, CodingKey, CaseIterable {
         case port, squash, rules, connections, delegations, tls
         case commitEvery = "commit_every_s"
+        case pollMicroseconds = "poll_us"
         case requireCertificate = "require_certificate"
     }
 
@@ -83,6 +87,7 @@ package struct NFSSettings: Sendable, Hashable, Codable {
         connections = try values.decodeIfPresent(Int.self, forKey: .connections) ?? connections
         delegations = try values.decodeIfPresent(Int.self, forKey: .delegations) ?? delegations
         commitEvery = try values.decodeIfPresent(Int.self, forKey: .commitEvery) ?? commitEvery
+        pollMicroseconds = try values.decodeIfPresent(Int.self, forKey: .pollMicroseconds) ?? pollMicroseconds
         tls = try values.decodeIfPresent(String.self, forKey: .tls) ?? tls
         requireCertificate = try values.decodeIfPresent(Bool.self, forKey: .requireCertificate) ?? requireCertificate
     }
@@ -103,7 +108,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     package var weight: UInt32 = 100
     /// Bytes a second that scrubbing re-reads. Default 8 MiB, range 64 KiB to 10 GiB.
     package var scrubBytesPerSecond: UInt64 = 8 << 20
-    /// Seconds between two rounds over all names, in which missing chunks are found and garbage is swept.
+    /// Seconds between two rounds over all names, in which missing chunks are found and garbage is swept; and between two of scrubbing.
     /// Default 600, range 1 to 86,400.
     package var upkeepIntervalSeconds: UInt64 = 600
     /// Seconds for which nobody must have stored a chunk before it may be swept. Default 1,800, range 1 to

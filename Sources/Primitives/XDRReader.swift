@@ -64,14 +64,16 @@ package struct XDRReader: Sendable {
         return bytes[position..<position + count]
     }
 
-    package mutating func uint32() throws(XDRError) -> UInt32 {
-        let slice = try take(4)
-        return slice.withUnsafeBytes { UInt32(bigEndian: $0.loadUnaligned(as: UInt32.self)) }
+    /// Without a slice of its own, whose reference would have to be counted.
+    private mutating func word<Word: FixedWidthInteger & BitwiseCopyable>() throws(XDRError) -> Word {
+        let (offset, count) = (position - bytes.startIndex, MemoryLayout<Word>.size)
+        guard count <= remaining else { throw .truncated(needed: count, remaining: remaining) }
+        position += count
+        return bytes.withUnsafeBytes { Word(bigEndian: $0.loadUnaligned(fromByteOffset: offset, as: Word.self)) }
     }
-    package mutating func uint64() throws(XDRError) -> UInt64 {
-        let slice = try take(8)
-        return slice.withUnsafeBytes { UInt64(bigEndian: $0.loadUnaligned(as: UInt64.self)) }
-    }
+
+    package mutating func uint32() throws(XDRError) -> UInt32 { try word() }
+    package mutating func uint64() throws(XDRError) -> UInt64 { try word() }
     package mutating func int64() throws(XDRError) -> Int64 { Int64(bitPattern: try uint64()) }
 
     package mutating func bool() throws(XDRError) -> Bool {
@@ -101,7 +103,8 @@ package struct XDRReader: Sendable {
 
     package mutating func fixed(_ length: Int) throws(XDRError) -> ArraySlice<UInt8> {
         let data = try take(length)
-        for byte in try take((4 - length % 4) % 4) where byte != 0 { throw .badPadding }
+        guard length % 4 != 0 else { return data }
+        for byte in try take(4 - length % 4) where byte != 0 { throw .badPadding }
         return data
     }
 

@@ -3,7 +3,10 @@
 package struct XDRWriter: Sendable {
     package private(set) var bytes: [UInt8] = []
 
-    package init(reserving capacity: Int = 0) { bytes.reserveCapacity(capacity) }
+    package init(reserving capacity: Int = 0) { if capacity > 0 { bytes.reserveCapacity(capacity) } }
+
+    /// Begins anew, in the room that it has.
+    package mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 
     package mutating func write(_ value: UInt32) {
         withUnsafeBytes(of: value.bigEndian) { bytes.append(contentsOf: $0) }

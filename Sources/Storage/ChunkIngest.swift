@@ -25,7 +25,7 @@ package final class ChunkIngest: @unchecked Sendable {
 
     // Guarded by the monitor.
     private var idle: [IngestBuffer] = []
-    /// The first chunks of the stream, which are stored and not yet in the cache. They hold half of the buffers at most.
+    /// The first chunks of the stream, which hold half of the buffers at most, and the last: stored, and not yet in the cache.
     private var unkept: [(chunk: ChunkReference, buffer: IngestBuffer)] = []
     private var buffers = 0
     private var running = 0
@@ -135,14 +135,14 @@ package final class ChunkIngest: @unchecked Sendable {
         monitor.unlock()
         let start = offset
         offset += UInt64(buffer.count)
-        guard toWorker else { return work(buffer, slot: slot, start: start) }
-        guard store.workers.submit({ self.work(buffer, slot: slot, start: start) }) else {
+        guard toWorker else { return work(buffer, slot: slot, start: start, isLast: true) }
+        guard store.workers.submit({ self.work(buffer, slot: slot, start: start, isLast: false) }) else {
             monitor.withLock { running -= 1 }
             throw .closed(path: store.directory)
         }
     }
 
-    private func work(_ buffer: IngestBuffer, slot: Int, start: UInt64) {
+    private func work(_ buffer: IngestBuffer, slot: Int, start: UInt64, isLast: Bool) {
         var staged: StagedChunk?
         var problem = monitor.withLock { failure }
         if problem == nil {
@@ -159,7 +159,7 @@ package final class ChunkIngest: @unchecked Sendable {
         if failure == nil { failure = problem }
         running -= 1
         let stays = start < keptEnd ? staged?.reference : nil
-        let isLater = stays != nil && slot < bufferLimit / 2
+        let isLater = stays != nil && (slot < bufferLimit / 2 || isLast)
         if let stays, isLater { unkept.append((stays, buffer)) }
         monitor.broadcast()
         monitor.unlock()

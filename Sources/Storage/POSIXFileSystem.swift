@@ -92,9 +92,13 @@ private final class POSIXFile: OpenFile {
     }
 
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError) {
+        // With one call, as a rule. What that leaves, or why it fails, is found part by part.
+        let vectors = parts.map { iovec(iov_base: UnsafeMutableRawPointer(mutating: $0.baseAddress), iov_len: $0.count) }
+        var written = parts.count > 1 ? max(0, pwritev(descriptor, vectors, Int32(vectors.count), off_t(offset))) : 0
         var position = off_t(offset)
         for part in parts {
-            var done = 0
+            var done = min(written, part.count)
+            written -= done
             while done < part.count {
                 let count = pwrite(descriptor, part.baseAddress! + done, part.count - done, position + off_t(done))
                 if count < 0 {

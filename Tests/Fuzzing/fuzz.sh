@@ -11,7 +11,8 @@ out=$(cd "$out" && pwd)
 
 options="-swift-version 6 -package-name atoll -parse-as-library -wmo -enable-testing -sanitize=fuzzer -g -I $out
     -enable-upcoming-feature ExistentialAny -enable-upcoming-feature MemberImportVisibility -enable-upcoming-feature InternalImportsByDefault
-    -Xcc -fmodule-map-file=$PWD/Sources/COpenSSL/module.modulemap -module-cache-path $out/cache"
+    -Xcc -fmodule-map-file=$PWD/Sources/COpenSSL/module.modulemap -Xcc -fmodule-map-file=$PWD/Sources/CISAL/module.modulemap
+    -module-cache-path $out/cache"
 objects=
 
 # module NAME OPTIMISATION FILE…: compiled again where a source is newer, or a module before it.
@@ -56,7 +57,7 @@ done
 module "Fuzzed_$target" "" $fuzzed
 program=$out/$target
 # shellcheck disable=SC2086
-[ -x "$program" ] && [ -z "$(find $objects -newer "$program")" ] || swiftc -sanitize=fuzzer -o "$program" $objects -lcrypto
+[ -x "$program" ] && [ -z "$(find $objects -newer "$program")" ] || swiftc -sanitize=fuzzer -o "$program" $objects -lcrypto -lisal
 
 # What is there already, and then as long as was said. Without the runtime's own report of a crash, which keeps the input from being written.
 rm -rf "$out/seeds/$target" && mkdir -p "$out/seeds/$target"

@@ -45,6 +45,8 @@ struct MemoryFiles {
     var now = Instant.zero
     /// The next operation of that name fails so.
     var failNext: [String: FileFailure.Code] = [:]
+    /// The next one of that name is done, and its answer lost.
+    var loseNext: String?
     /// File systems whose every operation fails, and does nothing.
     var refused: [ExportID: FileFailure.Code] = [:]
     var performed: [String] = []
@@ -101,6 +103,11 @@ struct MemoryFiles {
             performed.append(word)
             if let code = failNext.removeValue(forKey: word) {
                 return .failed(FileFailure(code, operation: operation.name, object: "test", cause: "wanted"))
+            }
+            if word == loseNext {
+                loseNext = nil
+                _ = try? perform(user, operation, Array(payload))
+                return .failed(refused(.timedOut, operation))
             }
             do throws(FileFailure) { return try perform(user, operation, Array(payload)) } catch { return .failed(error) }
         }
@@ -193,7 +200,7 @@ struct MemoryFiles {
     }
 
     private mutating func perform(_ user: SeamUser, _ operation: FileOperation, _ payload: [UInt8]) throws(FileFailure) -> SeamAnswer {
-        guard files[user.filesystem] != nil else { throw refused(.stale, operation) }
+        guard files[user.filesystem] != nil else { throw refused(.notFound, operation).withoutSession }
         guard operation.end <= Self.largest else { throw refused(.tooLarge, operation) }
         func tree() -> NamespaceTree { files[user.filesystem]!.namespace.tree }
         switch operation {

@@ -8,8 +8,9 @@ import TestSupport
 /// `server …` (`ScriptedSettings`), `share NAME [quota=BYTES] [environment=NAME]`, `volume NAME [version=N | working] [environment=NAME]
 /// files=A,B text=TEXT` (what it has then, in place of what it had), `age NAME` (modified at the first time that there is), `answer [count=N] [hold]`
 /// (what `hold` kept back from the server, the oldest first), `pass seconds=N`, `restart [node=N] [after=SECONDS]` (another server, or that of
-/// another node, and what the last one had open is gone), `sessions` (of the node, by file system and user), `holders` (locks, and clients that
-/// are registered), `performed` (what was asked of the file systems), `figures`, `fail OPERATION=CODE`, `refuse SHARE=CODE` (whatever is asked
+/// another node, and what the last one had open is gone), `sessions` (of the node, by file system and user), `handles` (how many files are open there), `holders` (locks, and clients that
+/// are registered), `performed` (what was asked of the file systems), `figures`, `fail OPERATION=CODE`, `lose OPERATION` (the next one is done, and times out),
+/// `refuse SHARE=CODE` (whatever is asked
 /// of it, until `SHARE=nothing`).
 final class MemoryServer: ScriptServer {
     private var state = MemoryServer.server(ScriptedSettings())
@@ -60,6 +61,7 @@ final class MemoryServer: ScriptServer {
             answer.text = "clients \(counts.clients), sessions \(counts.sessions), states \(counts.states)"
         case "fail":
             for (key, value) in command.arguments { memory.failNext[key] = FileFailure.Code.allCases.first { $0.word == value }! }
+        case "lose": memory.loseNext = command.arguments[0].key
         case "refuse":
             for (key, value) in command.arguments {
                 let share = memory.shares.first { $0.name == key }!.id
@@ -73,6 +75,7 @@ final class MemoryServer: ScriptServer {
     private func tell(_ command: ScriptCommand) throws -> String {
         switch command.name {
         case "holders": return holders()
+        case "handles": return "\(memory.handles.count) open"
         case "sessions":
             return seamUsers.sorted().map { user in
                 let name = memory.shares.first { $0.id.id == user.filesystem.id }?.name ?? "?"

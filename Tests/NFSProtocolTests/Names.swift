@@ -115,7 +115,7 @@ struct Names {
             writer.write(UInt32(words.number("max", 8_192)))
             Self.bitmap(Array(words.plain.dropFirst()), to: &writer)
         case "create":
-            writer.write(UInt32(words[1] == "dir" ? 2 : words[1] == "link" ? 5 : 7))
+            writer.write(UInt32(words[1]) ?? (words[1] == "dir" ? 2 : words[1] == "link" ? 5 : 7))
             if words[1] == "link" { writer.write(words[3]) }
             writer.write(words[2])
             Self.fattr(words, to: &writer)
@@ -179,6 +179,8 @@ struct Names {
             writer.write(fixed: sessions[words[1]] ?? [UInt8](repeating: 9, count: 16))
             writer.write(UInt32(words.number("direction", 3)))
             writer.write(UInt32(0))
+        // The program that is called already, with AUTH_NONE.
+        case "backchannel_ctl": for word: UInt32 in [0x4000_0000, 1, 0] { writer.write(word) }
         case "destroy_clientid", "renew": writer.write(client)
         case "release_lockowner":
             writer.write(client)
@@ -261,7 +263,8 @@ struct Names {
         ("access", 3), ("close", 4), ("commit", 5), ("create", 6), ("delegreturn", 8), ("getattr", 9), ("getfh", 10), ("link", 11),
         ("lock", 12), ("lockt", 13),
         ("locku", 14), ("lookup", 15), ("lookupp", 16), ("nverify", 17), ("open", 18), ("open_confirm", 20), ("open_downgrade", 21),
-        ("putfh", 22), ("putrootfh", 24), ("read", 25), ("readdir", 26), ("readlink", 27), ("remove", 28), ("rename", 29), ("renew", 30),
+        ("putfh", 22), ("putpubfh", 23), ("backchannel_ctl", 40), ("putrootfh", 24), ("read", 25), ("readdir", 26), ("readlink", 27),
+        ("remove", 28), ("rename", 29), ("renew", 30),
         ("restorefh", 31), ("savefh", 32), ("secinfo", 33), ("setattr", 34), ("verify", 37), ("write", 38), ("release_lockowner", 39),
         ("bind", 41), ("destroy_session", 44), ("free_stateid", 45), ("secinfo_no_name", 52), ("sequence", 53), ("test_stateid", 55),
         ("allocate", 59), ("copy", 60), ("clone", 71), ("deallocate", 62), ("seek", 69), ("getxattr", 72), ("setxattr", 73),

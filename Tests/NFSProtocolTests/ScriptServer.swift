@@ -21,7 +21,7 @@ struct ScriptAnswer {
 }
 
 /// `server [squash=…] [rules=NETWORK|ACCESS[|SQUASH],…] [tls=…] [delegations=N] [replies=N] [reply-bytes=N] [clients=N] [sessions=N]
-/// [states=N] [versions=N]`
+/// [states=N] [versions=N] [refused=N]`
 struct ScriptedSettings {
     var limits = NFSLimits()
     var squash = NFSSquash.none
@@ -43,6 +43,7 @@ struct ScriptedSettings {
         limits.sessionsPerClient = try command.integer("sessions", default: limits.sessionsPerClient)
         limits.states = try command.integer("states", default: limits.states)
         limits.versions = try command.integer("versions", default: limits.versions)
+        limits.refusedConnections = try command.integer("refused", default: limits.refusedConnections)
         squash = command.value("squash").flatMap(NFSSquash.init) ?? .none
         security = command.value("tls").flatMap(NFSTransportSecurity.init) ?? .off
         rules = command.list("rules").map { text in

@@ -11,7 +11,8 @@ import TestSupport
 /// `compound [client=NAME] [user=N] [minor=N] [slot=N] [high=N] [again] [keep] [hold] [renumbered]` with an
 /// operation a line (`renumbered`: with the RPC number of the one before, over another connection), `resend [same] [from=ADDRESS] [back=N]` (the
 /// record of the last compound, or of the Nth before it, over another connection unless `same`), `reply [sequence=STATUS] [recall=STATUS]` (to
-/// the oldest call), `reconnect [from=ADDRESS]` (all of them over another connection), `raw` (bytes of a record in hexadecimal). Other commands
+/// the oldest call), `reconnect [from=ADDRESS]` (all of them over another connection), `another from=ADDRESS` (a connection that says nothing),
+/// `raw` (bytes of a record in hexadecimal). Other commands
 /// are the server's.
 final class ServerDriver {
     private struct Client {
@@ -30,6 +31,7 @@ final class ServerDriver {
     private var callbacks: [(transaction: UInt32, session: [UInt8], numbers: [UInt32], operation: UInt32)] = []
 
     private var dialled = ConnectionID(0)
+    private var others: UInt64 = 0
 
     private var sent: [[UInt8]] = []
     /// To calls of 4.0, each with the count of what was sent before it.
@@ -65,6 +67,10 @@ final class ServerDriver {
             callbacks = []
             connectAgain(from: command.value("from"))
             return ""
+        case "another":
+            others += 1
+            return describe(server.handle(.connected(ConnectionID(1 << 32 + others), address: command.value("from") ?? "")))
+                .joined(separator: "\n")
         case "raw":
             let digits = command.input.filter { !$0.isWhitespace }
             let bytes = stride(from: 0, to: digits.count, by: 2).map { place in

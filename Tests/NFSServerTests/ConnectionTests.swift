@@ -1,4 +1,7 @@
+import Foundation
 import NIOCore
+import NIOPosix
+import NodeRuntime
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ConnectionTests {
@@ -28,7 +31,9 @@ import Testing
     }
 
     @Test func butNotForEver() async throws {
-        try await Fixture.run(halfClosedLimit: .milliseconds(50)) { fixture in
+        try await Fixture.run {
+            $0.halfClosedLimit = .milliseconds(50)
+        } _: { fixture in
             fixture.node.hold()
             try await fixture.connect { answers, calls in
                 try await calls.write(Call.lookup(1))
@@ -65,7 +70,9 @@ import Testing
 
     /// Who is there is served on, and makes room by going.
     @Test func oneTooManyIsClosed() async throws {
-        try await Fixture.run(connections: 1) { fixture in
+        try await Fixture.run {
+            $0.connections = 1
+        } _: { fixture in
             func ask(_ number: UInt32) async -> UInt32? {
                 try? await fixture.connect { answers, calls in
                     try await calls.write(Call.null(number))
@@ -83,6 +90,66 @@ import Testing
             try await fixture.eventually("no connection") { fixture.server.counts.connections == 0 }
             let answered = await ask(3)
             #expect(answered == 3)
+        }
+    }
+
+    @Test func whoIsTurnedAwayLeavesNothing() async throws {
+        let rule = try JSONDecoder().decode(NFSSettings.Rule.self, from: Data(#"{"network": "127.0.0.1", "access": "none"}"#.utf8))
+        try await Fixture.run(rules: [rule]) {
+            $0.limits.refusedConnections = 1
+        } _: { fixture in
+            try await fixture.connect { answers, calls in
+                try await fixture.eventually("one connection") { fixture.server.counts.connections == 1 }
+                let heard = try? await fixture.connect { answers, _ in try await answers.next() }
+                #expect(heard == nil)
+                try await calls.write(Call.null(1))
+                let answered = try await answers.next()
+                #expect(answered == 1)
+            }
+            try await fixture.eventually("no connection") { fixture.server.counts.connections == 0 }
+        }
+    }
+
+    /// A client that asks and asks, and takes no reply: the system's buffers fill, and then the server's room.
+    private func stall(_ fixture: Fixture) async throws -> any Channel {
+        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .channelOption(.autoRead, value: false).channelOption(.socketOption(.so_rcvbuf), value: 4_096)
+            .connect(host: "127.0.0.1", port: fixture.server.port).get()
+        // A compound of nothing but a tag, which comes back.
+        let call = Call.record([1, 0, 2, 100_003, 4, 1, 0, 0, 0, 0, 1_024] + [UInt32](repeating: 0, count: 256) + [1, 0])
+        var calls = ByteBuffer()
+        for _ in 0..<32_768 { calls.writeImmutableBuffer(call) }
+        channel.writeAndFlush(calls, promise: nil)
+        return channel
+    }
+
+    @Test func aClientThatTakesNoRepliesKeepsNobodyElseWaiting() async throws {
+        try await Fixture.run {
+            $0.replyBytes = 16 << 10
+        } _: { fixture in
+            let stalled = try await stall(fixture)
+            defer { stalled.close(promise: nil) }
+            try await fixture.eventually("no room") { fixture.server.counts.replyBytes >= 16 << 10 }
+            try await fixture.connect { answers, calls in
+                for number: UInt32 in 1...5 { try await calls.write(Call.null(number)) }
+                for number: UInt32 in 1...5 {
+                    let answered = try await answers.next()
+                    #expect(answered == number)
+                }
+            }
+        }
+    }
+
+    @Test func andIsLetGoInTheEnd() async throws {
+        try await Fixture.run {
+            $0.stalledLimit = .milliseconds(500)
+        } _: { fixture in
+            let stalled = try await stall(fixture)
+            defer { stalled.close(promise: nil) }
+            try await fixture.eventually("its end") {
+                let counts = fixture.server.counts
+                return counts.calls > 0 && counts.connections == 0 && counts.replyBytes == 0
+            }
         }
     }
 

@@ -14,16 +14,18 @@ struct Fixture {
     let node: HeldNode
     let server: NFSServer
 
-    static func run(halfClosedLimit: Duration = .seconds(60), connections: Int = 1_024, _ body: (Fixture) async throws -> Void) async throws
-    {
+    static func run(
+        rules: [NFSSettings.Rule] = [], with change: (inout NFSServerConfiguration) -> Void = { _ in },
+        _ body: (Fixture) async throws -> Void
+    ) async throws {
         var settings = NFSSettings(port: 0)
         settings.tls = "off"
-        settings.connections = connections
+        settings.rules = rules
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("nfs-server-\(UUID())").path
         var configuration = try NFSServerConfiguration(
             host: "127.0.0.1", settings: settings, node: NodeID(1), dataDirectory: folder, identity: "test", scope: "test",
             certificate: try ClusterAuthority.create(clusterID: "test").issue(node: NodeID(1)))
-        configuration.halfClosedLimit = halfClosedLimit
+        change(&configuration)
         let node = HeldNode()
         let server = try await NFSServer.start(service: node, configuration: configuration, logger: Logger(label: "nfs"))
         let result: Result<Void, any Error>

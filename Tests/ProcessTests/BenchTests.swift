@@ -154,6 +154,8 @@ extension Processes {
                 #expect(servers.count == (hasGanesha ? 3 : 1))
                 for server in servers { figures(server, ["speed"] + (name == "write" ? [] : ["p50_ms", "p99_ms"]), name) }
                 if hasGanesha { figures(row, ["ratio"], name) }
+                // Where the disk has a cache, it is written out for each change.
+                if let flushes = servers[0]["flushes_per_call"] as? NSNumber { #expect(flushes.doubleValue >= 0.5, "\(name)") }
             }
             let distances = try #require(report["distances"] as? [[String: Any]])
             #expect(distances.count == 8)

@@ -7,7 +7,7 @@ import Testing
     /// What each target may import of the project's own; a target that is missing here is a fault.
     static let table: [String: Set<String>] = [
         "Primitives": ["COpenSSL"],
-        "Chunks": ["Primitives"],
+        "Chunks": ["Primitives", "CISAL"],
         "Namespace": ["Primitives"],
         "Consensus": ["Primitives"],
         "Membership": ["Primitives"],
@@ -103,7 +103,7 @@ import Testing
     /// A table that says nothing of a target would let it import anything.
     @Test func everyTargetIsInTheTable() throws {
         let folders = try FileManager.default.contentsOfDirectory(atPath: Self.root.appendingPathComponent("Sources").path)
-        for name in folders where !["atoll", "COpenSSL", "CSQLite", "CZstd", "CLinux", "CFuse", "PythonSDK"].contains(name) {
+        for name in folders where !["atoll", "COpenSSL", "CSQLite", "CZstd", "CISAL", "CLinux", "CFuse", "PythonSDK"].contains(name) {
             #expect(Self.table[name] != nil, "Sources/\(name) is in no row of the table of imports")
         }
     }

@@ -22,6 +22,8 @@ struct BenchCluster: Sendable {
         var mapText: String?
         /// The region whose nodes give NFS clients no delegations.
         var withoutDelegations: String?
+        /// Whether NFS servers stay awake for near clients.
+        var polls = true
     }
 
     static func start(in path: String, _ layout: Layout = Layout()) async throws -> BenchCluster {
@@ -29,10 +31,11 @@ struct BenchCluster: Sendable {
         let file = try ClusterMaker(
             directory: directory, regions: layout.regions, nodesPerRegion: layout.nodesPerRegion, mapText: layout.mapText
         ).make()
-        for node in file.nodes where node.region == layout.withoutDelegations {
+        for node in file.nodes where node.region == layout.withoutDelegations || !layout.polls {
             let path = directory.configuration(node.name)
             var configuration = try YAMLDecoder().decode(NodeConfig.self, from: try LocalFiles.text(path))
-            configuration.nfs?.delegations = 0
+            if node.region == layout.withoutDelegations { configuration.nfs?.delegations = 0 }
+            if !layout.polls { configuration.nfs?.pollMicroseconds = 0 }
             try LocalFiles.write(try YAMLEncoder().encode(configuration), to: path)
         }
         let launcher = try NodeLauncher(directory: directory, leash: .hold)

@@ -12,6 +12,7 @@ import Transport
 /// Runs a node with its HTTP server until it is told to end, then stops taking requests, hands over
 /// what it leads and leaves. Errors at the start end it at once, with one line.
 func runNode(_ config: NodeConfig, readyFile: String? = nil, endsWithInput: Bool = false) async throws {
+    Allocator.keepBuffers()
     var logger = Logger(label: "atoll")
     logger[metadataKey: "node"] = "\(config.node.name)"
     logger[metadataKey: "region"] = "\(config.node.region)"

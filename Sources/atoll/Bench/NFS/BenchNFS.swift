@@ -8,7 +8,7 @@ struct BenchNFS: AsyncParsableCommand {
         commandName: "nfs", abstract: "Measure the NFS server next to NFS-Ganesha, and count what a far client pays.",
         discussion: """
             Clusters of its own in a temporary directory, taken down afterwards; the client is a Linux kernel that runs as a process. First one node \
-            beside NFS-Ganesha on the same disk, in turns: both make everything durable before they answer; what Ganesha does with changes of \
+            beside NFS-Ganesha on the same disk, in turns: both sync everything before they answer, and the disk's flushes are counted; what Ganesha does with changes of \
             names as it comes is told too. Then regions at several distances: requests, round trips and times of the same work by a client with a \
             long way to its server, by one beside a node of the far region, and by the client that `atoll compare` models. Last, how long a client \
             with a lock and uncommitted writes waits where its server is killed, and where the leader is. Needs root and the \
@@ -29,6 +29,8 @@ struct BenchNFS: AsyncParsableCommand {
     var calls = 20
     @Option(parsing: .upToNextOption, help: "Round trips to the far regions, up to four of 0 to 500 ms, each once (default: 0 20 80).")
     var ways = [0, 20, 80]
+    @Flag(help: "The node beside Ganesha sleeps between requests (nfs.poll_us: 0).")
+    var withoutPolling = false
     @Option(help: "Where the files go that are written (default: TMPDIR, else /var/tmp).")
     var scratch: String?
     @OptionGroup var output: OutputOptions
@@ -45,6 +47,7 @@ struct BenchNFS: AsyncParsableCommand {
 
     func run() async throws {
         try ClientKernel.check()
+        try BenchNetwork.enter()
         let isJSON = output.json
         if !isJSON {
             if let note = Bench.buildNote { Terminal.error(note) }
@@ -62,7 +65,8 @@ struct BenchNFS: AsyncParsableCommand {
 
     private func measure(in directory: BenchDirectory) async throws -> NFSFigures {
         let others = OtherWork()
-        var figures = NFSFigures(disk: directory.disk, note: directory.note, rounds: rounds, bytes: bytes, files: files, calls: calls)
+        var figures = NFSFigures(
+            disk: directory.disk, note: directory.note, rounds: rounds, bytes: bytes, files: files, calls: calls, polls: !withoutPolling)
         if parts.contains(.servers) {
             figures.obstacle = try Ganesha.prepare(in: directory.path + "/ganesha")
             figures.servers = try await compareServers(in: directory.path, hasGanesha: figures.obstacle == nil)
@@ -77,7 +81,7 @@ struct BenchNFS: AsyncParsableCommand {
     }
 
     private func compareServers(in folder: String, hasGanesha: Bool) async throws -> [ServerComparison.Row] {
-        try await BenchCluster.run(in: folder + "/near", BenchCluster.Layout(nodesPerRegion: 1)) { cluster in
+        try await BenchCluster.run(in: folder + "/near", BenchCluster.Layout(nodesPerRegion: 1, polls: !withoutPolling)) { cluster in
             try await cluster.make(.nfs, "bench")
             let own = cluster.file.nodes[0].nfs
             guard hasGanesha else { return try await compare([("Atoll", own, 0, "bench")], folder) }
@@ -101,7 +105,9 @@ struct BenchNFS: AsyncParsableCommand {
                 try await kernel.mount(one.export, of: one.server, at: root)
                 servers.append(ServerComparison.Server(name: one.name, root: root))
             }
-            return try await ServerComparison(servers: servers, rounds: rounds, bytes: bytes, count: files).run(kernel)
+            return try await ServerComparison(
+                servers: servers, rounds: rounds, bytes: bytes, count: files, flushes: DiskFlushes(of: folder)
+            ).run(kernel)
         }
     }
 }

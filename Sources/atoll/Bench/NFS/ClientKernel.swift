@@ -4,13 +4,15 @@ import Foundation
 /// Its root is this machine's, read-only, so that it runs the programs that are here, and its network has no way out but to the servers that
 /// are named. What is asked of it goes through files.
 final class ClientKernel: Sendable {
-    /// Where it finds the first server; the others are at the ports that follow.
+    /// Where it finds the first server that is not near; the others are at the ports that follow.
     static let (serverAddress, firstPort) = ("10.99.0.1", 2_049)
     private static let (startBound, stepBound) = (Duration.seconds(60), Duration.seconds(600))
 
     let folder: String
     private let shell: LeashedShell
     private let steps = StepCounter()
+    /// Where it finds the servers.
+    private let servers: [(host: String, port: String)]
 
     /// Fails where the machine lacks something, and names the packages.
     static func check() throws {
@@ -30,7 +32,8 @@ final class ClientKernel: Sendable {
         }
     }
 
-    /// Runs `body` with such a kernel, which ends with it. `servers` are addresses of this machine; `isNear`: no round trip will be set.
+    /// Runs `body` with such a kernel, which ends with it. `servers` are addresses of this machine; `isNear`: they are of loopback in a
+    /// `BenchNetwork`, and it reaches them with nothing between.
     static func run<Result: Sendable>(
         in folder: String, servers: [String], isNear: Bool = false, _ body: (ClientKernel) async throws -> Result
     ) async throws -> Result {
@@ -44,10 +47,13 @@ final class ClientKernel: Sendable {
         self.folder = folder
         try LocalFiles.makeDirectory(folder + "/steps")
         try ClientScripts(folder: folder, servers: servers, isNear: isNear).write()
+        self.servers = servers.enumerated().map { place, server in
+            isNear ? ("127.0.0.1", String(server.split(separator: ":").last ?? "")) : (Self.serverAddress, "\(Self.firstPort + place)")
+        }
         // By sockets of the file system, which pass from one network into the other.
         let ways = servers.enumerated().map { place, server in "socat UNIX-LISTEN:s\(place),fork TCP:\(server),nodelay" }
-        let kernel = "TMPDIR=/dev/shm unshare -n -m -p -f --mount-proc --kill-child bash ./namespace"
-        shell = try LeashedShell(ways + [kernel], in: folder)
+        let kernel = "TMPDIR=/dev/shm unshare \(isNear ? "" : "-n") -m -p -f --mount-proc --kill-child bash ./namespace"
+        shell = try LeashedShell((isNear ? [] : ways) + [kernel], in: folder)
     }
 
     /// Has a script of bash run there and answers what it printed.
@@ -81,8 +87,8 @@ final class ClientKernel: Sendable {
 
     /// Mounts what the server of that place exports.
     func mount(_ export: String, of server: Int, at path: String) async throws {
-        let options = "vers=4.2,port=\(Self.firstPort + server),proto=tcp,sec=sys,hard,timeo=600,nosharecache"
-        let mount = "mount.nfs4 '\(Self.serverAddress):/\(export)' '\(path)' -o '\(options)'"
+        let options = "vers=4.2,port=\(servers[server].port),proto=tcp,sec=sys,hard,timeo=600,nosharecache"
+        let mount = "mount.nfs4 '\(servers[server].host):/\(export)' '\(path)' -o '\(options)'"
         // A far node may hear of a new file system a moment later.
         try await ask("mkdir -p '\(path)'; for _ in {1..50}; do \(mount) && exit; sleep 0.1; done; exit 1", within: .seconds(60))
     }
@@ -97,8 +103,14 @@ final class ClientKernel: Sendable {
 
     /// Has this program do that there.
     func measure(_ measure: NFSMeasure, in root: String, count: Int, bytes: Int = 0, seed: UInt64) async throws -> NFSLap {
+        try await self.measure(measure, in: [root], count: count, bytes: bytes, seed: seed)[0]
+    }
+
+    /// In several directories, in turns.
+    func measure(_ measure: NFSMeasure, in roots: [String], count: Int, bytes: Int, seed: UInt64) async throws -> [NFSLap] {
+        let places = roots.map { "'\($0)'" }.joined(separator: " ")
         let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
-        let words = "bench nfs-probe \(measure.rawValue) '\(root)' --count \(count) --bytes \(bytes) --seed \(seed)"
+        let words = "bench nfs-probe \(measure.rawValue) \(places) --count \(count) --bytes \(bytes) --seed \(seed)"
         return try NFSLap.parse(try await ask("'\(program)' \(words)"))
     }
 }

@@ -7,12 +7,16 @@ struct ClientScripts {
 
     let folder: String
     let servers: [String]
-    /// No distance will be set.
+    /// The servers are reached at their addresses of loopback, with nothing between.
     let isNear: Bool
 
+    /// Lets addresses of loopback pass the device (the kernel's Documentation/networking/ip-sysctl.rst).
+    ///
     /// Now and then such a kernel overlooks a packet until the next one comes, which is its repetition: 200 ms later as TCP comes, and as long as
     /// 400 calls take. Far away so short a time would have packets repeated that are on their way.
-    private func route(_ device: String) -> String { isNear ? "ip route replace 10.99.0.0/30 dev \(device) rto_min 5ms" : "" }
+    private func nearRoute(_ device: String, to destination: String) -> String {
+        "echo 1 > /proc/sys/net/ipv4/conf/\(device)/route_localnet; ip route replace \(destination) dev \(device) rto_min 5ms"
+    }
 
     func write() throws {
         let links = """
@@ -37,8 +41,8 @@ struct ClientScripts {
         hostname bench; mount -t proc proc /proc; mount -t sysfs sys /sys; mountpoint -q /dev || mount -t devtmpfs dev /dev
         mkdir -p /dev/shm; mount -t tmpfs shm /dev/shm; ln -sf /proc/self/fd /dev/fd
         mount -t tmpfs run /run; mount -t tmpfs mnt /mnt; mkdir -p /mnt/w; mount -t hostfs none -o '\(folder)' /mnt/w
-        ip link set lo up; ip addr add 10.99.0.2/30 dev vec0; ip link set vec0 up
-        \(route("vec0"))
+        ip addr add 10.99.0.2/30 dev vec0; ip link set vec0 up
+        \(isNear ? nearRoute("vec0", to: "127.0.0.1 via \(ClientKernel.serverAddress)") : "ip link set lo up")
         while read -r module; do insmod "$module"; done < /mnt/w/modules
         for ((n = 1; ; n++)); do
             step=/mnt/w/steps/$n
@@ -63,8 +67,7 @@ struct ClientScripts {
         return """
             #!/bin/bash
             ip link set lo up; ip tuntap add dev tapk mode tap; ip addr add \(address)/30 dev tapk; ip link set tapk up
-            \(route("tapk"))
-            \(ways.joined(separator: "\n"))
+            \(isNear ? nearRoute("tapk", to: "10.99.0.0/30") : ways.joined(separator: "\n"))
             \(words.joined(separator: " "))
             : > ended
 

@@ -9,6 +9,8 @@ struct NFSFigures: Sendable, JSONEncodable {
     var bytes: Int
     var files: Int
     var calls: Int
+    /// Whether the node beside Ganesha stays awake for its client.
+    var polls: Bool
     /// Why there is no other server.
     var obstacle: String?
     var servers: [ServerComparison.Row] = []
@@ -19,7 +21,8 @@ struct NFSFigures: Sendable, JSONEncodable {
 
     /// Said beside the comparison: speeds of different promises can not be compared.
     static let durability =
-        "Before they answer, Atoll and Ganesha have synced what fsync was asked for, and every change of names; Ganesha as it comes, not the names."
+        "Before they answer, Atoll and Ganesha have synced what fsync was asked for, and every change of names; Ganesha as it comes, not the names. "
+        + "How often the disk's cache was written out for it is counted, where there is one."
 
     func show() {
         if let note { Terminal.error(note) }
@@ -35,16 +38,23 @@ struct NFSFigures: Sendable, JSONEncodable {
     private func showServers() {
         Terminal.line(
             "One node; \(disk); a file of \(Show.bytes(UInt64(bytes))), \(files) files. Median of \(rounds) "
-                + "\(rounds == 1 ? "round" : "rounds") (lowest–highest); times of single calls in ms, p50 and p99. \(Self.durability)")
-        var table = Table("What", "Server", ">", ">Speed", ">p50", ">p99", ">Atoll ÷ Ganesha")
+                + "\(rounds == 1 ? "round" : "rounds") (lowest–highest); times of single calls in ms, p50 and p99. \(Self.durability) "
+                + (polls ? "Between short requests Atoll stays awake (nfs.poll_us), and Ganesha sleeps." : "Both sleep between requests."))
+        var table = Table("What", "Server", ">", ">Speed", ">p50", ">p99", ">Flushes", ">Atoll ÷ Ganesha")
         for row in servers {
             for (place, one) in row.figures.enumerated() {
                 table.add(
                     row.measure.words, one.server, row.measure.unit, one.speed.text, Latencies.text(one.latencies.milliseconds(0.5)),
-                    Latencies.text(one.latencies.milliseconds(0.99)), place == 0 ? row.ratio?.precise ?? "-" : "")
+                    Latencies.text(one.latencies.milliseconds(0.99)), one.flushes.map(Self.short) ?? "-",
+                    place == 0 ? row.ratio?.precise ?? "-" : "")
             }
         }
         table.show()
+        let unequal = servers.filter(\.isUnequal).map(\.measure.words)
+        guard !unequal.isEmpty else { return }
+        Terminal.line(
+            "Durability is not equal in: \(unequal.joined(separator: "; ")). Ganesha has answered while the change was in the disk's cache, as on "
+                + "ext4 without a journal: name a directory on one with a journal by --scratch.")
     }
 
     private func showDistances(_ distances: DistanceBench.Figures) {
@@ -90,6 +100,7 @@ struct NFSFigures: Sendable, JSONEncodable {
             $0.field("files", files)
             $0.field("calls", calls)
             $0.field("no_other_server", obstacle)
+            $0.field("polling", polls)
             $0.field("durability", Self.durability)
             $0.field("cores_used_by_others", cores)
             $0.field("comparison", servers)

@@ -11,10 +11,13 @@ struct NFSProbe: Sendable {
     let bytes: Int
     /// Tells contents apart, so that no server has stored them before.
     let seed: UInt64
+    /// Which of them are done now; nil: all.
+    var part: Range<Int>?
 
     static let block = 4_096
     private static let piece = 1 << 20
     static let filesPerDirectory = 10
+    private static let callsInTurn = 100
 
     private var large: String { root + "/large" }
     private func file(_ number: Int) -> String { "\(root)/files/\(number)" }
@@ -54,14 +57,30 @@ struct NFSProbe: Sendable {
         }
     }
 
+    /// The same in several directories, which take turns every hundred calls: a machine that is shared changes its pace within a second.
+    static func inTurns(_ measure: NFSMeasure, _ probes: [NFSProbe]) throws -> [NFSLap] {
+        var laps = probes.map { _ in NFSLap() }
+        for (turn, first) in stride(from: 0, to: probes.map(\.count).max() ?? 0, by: callsInTurn).enumerated() {
+            for place in probes.indices.map({ ($0 + turn) % probes.count }) {
+                var probe = probes[place]
+                probe.part = first..<first + callsInTurn
+                let lap = try probe.run(measure)
+                laps[place].seconds += lap.seconds
+                laps[place].nanoseconds += lap.nanoseconds
+            }
+        }
+        return laps
+    }
+
     /// The time of each of `count` calls, or of so many, and of all.
     private func each(_ times: Int? = nil, _ body: (Int) throws -> Void) throws -> NFSLap {
-        let count = times ?? count
+        let all = 0..<(times ?? count)
+        let numbers = part?.clamped(to: all) ?? all
         var lap = NFSLap()
-        lap.nanoseconds.reserveCapacity(count)
+        lap.nanoseconds.reserveCapacity(numbers.count)
         let began = BenchClock.nanoseconds
         var last = began
-        for number in 0..<count {
+        for number in numbers {
             try body(number)
             let now = BenchClock.nanoseconds
             lap.nanoseconds.append(now - last)
@@ -220,10 +239,11 @@ struct NFSLap: Sendable, JSONEncodable {
         }
     }
 
-    static func parse(_ text: String) throws -> NFSLap {
-        let json = try JSONParser.parse(Array(text.utf8))
-        return NFSLap(
-            seconds: try json.real("seconds"), bytes: Int(try json.unsigned("bytes")),
-            nanoseconds: try json.array("nanoseconds").map { $0.int64 ?? 0 })
+    static func parse(_ text: String) throws -> [NFSLap] {
+        try JSONParser.parse(Array(text.utf8)).array("laps").map { json in
+            NFSLap(
+                seconds: try json.real("seconds"), bytes: Int(try json.unsigned("bytes")),
+                nanoseconds: try json.array("nanoseconds").map { $0.int64 ?? 0 })
+        }
     }
 }

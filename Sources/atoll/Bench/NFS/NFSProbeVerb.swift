@@ -1,3 +1,4 @@
+import APISchema
 import ArgumentParser
 
 /// `atoll bench nfs-probe`: what `bench nfs` runs in its client's kernel.
@@ -6,13 +7,14 @@ struct NFSProbeVerb: ParsableCommand {
         commandName: "nfs-probe", abstract: "Work in a mount for `bench nfs`.", shouldDisplay: false)
 
     @Argument var measure: NFSMeasure
-    @Argument var directory: String
+    @Argument var directories: [String]
     @Option var count = 1
     @Option var bytes = 0
     @Option var seed: UInt64 = 1
 
     func run() throws {
-        let lap = try NFSProbe(root: directory, count: count, bytes: bytes, seed: seed).run(measure)
-        Show.json { lap.write(to: &$0) }
+        let probes = directories.map { NFSProbe(root: $0, count: count, bytes: bytes, seed: seed) }
+        let laps = probes.count == 1 ? [try probes[0].run(measure)] : try NFSProbe.inTurns(measure, probes)
+        Show.json { $0.object { $0.field("laps", laps) } }
     }
 }

@@ -15,6 +15,8 @@ struct ServerComparison: Sendable {
         var speed: Spread
         /// Of the single calls of all rounds, where they are timed.
         var latencies: Latencies
+        /// How often the disk's cache was written out for a call that changes something; nil where that is not known.
+        var flushes: Double?
 
         func write(to writer: inout JSONWriter) {
             writer.object {
@@ -22,6 +24,7 @@ struct ServerComparison: Sendable {
                 $0.field("speed", speed)
                 $0.field("p50_ms", latencies.milliseconds(0.5))
                 $0.field("p99_ms", latencies.milliseconds(0.99))
+                $0.field("flushes_per_call", flushes)
             }
         }
     }
@@ -33,12 +36,19 @@ struct ServerComparison: Sendable {
         /// The first server's speed by the second one's, of the same round each; nil where there is one server.
         var ratio: Spread?
 
+        /// The first server waits for the disk's cache to be written out, and the second does not.
+        var isUnequal: Bool {
+            guard figures.count > 1, let first = figures[0].flushes, let second = figures[1].flushes else { return false }
+            return first >= 0.5 && second < 0.5
+        }
+
         func write(to writer: inout JSONWriter) {
             writer.object {
                 $0.field("measure", measure.rawValue)
                 $0.field("unit", measure.isThroughput ? "mb_per_s" : "per_s")
                 $0.field("servers", figures)
                 if let ratio { $0.field("ratio", ratio) }
+                $0.field("durability_differs", isUnequal)
             }
         }
     }
@@ -50,30 +60,55 @@ struct ServerComparison: Sendable {
     let rounds: Int
     let bytes: Int
     let count: Int
+    /// Of the disk that all servers write to.
+    let flushes: DiskFlushes?
 
     func run(_ kernel: ClientKernel) async throws -> [Row] {
-        var speeds = Self.measures.map { _ in servers.map { _ in [Double]() } }
-        var times = Self.measures.map { _ in servers.map { _ in [Int64]() } }
-        // A round that is not counted comes first: connections are made, programs are read.
-        for round in 0...rounds {
+        let flushed = try await rehearse(kernel)
+        var laps = Self.measures.map { _ in servers.map { _ in [NFSLap]() } }
+        for round in 1...rounds {
+            let order = servers.indices.map { ($0 + round) % servers.count }
             for (number, measure) in Self.measures.enumerated() {
-                for turn in servers.indices {
-                    let place = (turn + round) % servers.count
-                    let seed = UInt64((round * 100 + number) * 100 + place + 1)
-                    try await kernel.forget()
-                    let lap = try await kernel.measure(measure, in: servers[place].root, count: count, bytes: bytes, seed: seed)
-                    guard round > 0 else { continue }
-                    speeds[number][place].append(measure.isThroughput ? lap.megabytesPerSecond : lap.perSecond)
-                    times[number][place] += lap.nanoseconds
+                // A file is read or written at a stretch: what a server does behind its answers must not fall into another's time.
+                // Nor what the third leaves for the next one to sync.
+                let inTurns = [order.filter { $0 < 2 }] + order.filter { $0 >= 2 }.map { [$0] }
+                for places in measure.isThroughput ? order.map({ [$0] }) : inTurns {
+                    for (place, lap) in zip(places, try await self.measure(number, at: places, round, kernel)) {
+                        laps[number][place].append(lap)
+                    }
                 }
             }
         }
         return Self.measures.enumerated().map { number, measure in
+            let speeds = laps[number].map { $0.map { measure.isThroughput ? $0.megabytesPerSecond : $0.perSecond } }
             let figures = servers.indices.map {
-                Figure(server: servers[$0].name, speed: Spread(speeds[number][$0]), latencies: Latencies(times[number][$0]))
+                Figure(
+                    server: servers[$0].name, speed: Spread(speeds[$0]), latencies: Latencies(laps[number][$0].flatMap(\.nanoseconds)),
+                    flushes: flushed[number][$0])
             }
-            let ratios = servers.count > 1 ? zip(speeds[number][0], speeds[number][1]).map { $0 / max($1, 1e-9) } : nil
+            let ratios = servers.count > 1 ? zip(speeds[0], speeds[1]).map { $0 / max($1, 1e-9) } : nil
             return Row(measure: measure, figures: figures, ratio: ratios.map(Spread.init))
         }
+    }
+
+    /// A round that is not timed: connections are made, programs are read. Each server has the disk to itself, so that its flushes can be
+    /// counted: by measure and server, for a call that changes something.
+    private func rehearse(_ kernel: ClientKernel) async throws -> [[Double?]] {
+        var flushed = Self.measures.map { _ in [Double?]() }
+        for (number, measure) in Self.measures.enumerated() {
+            for place in servers.indices {
+                let before = flushes?.count
+                let calls = try await self.measure(number, at: [place], 0, kernel)[0].nanoseconds.count
+                let counted = flushes.map { Double($0.count - (before ?? 0)) / Double(max(1, calls)) }
+                flushed[number].append([.writeSynced, .create, .remove].contains(measure) ? counted : nil)
+            }
+        }
+        return flushed
+    }
+
+    private func measure(_ number: Int, at places: [Int], _ round: Int, _ kernel: ClientKernel) async throws -> [NFSLap] {
+        try await kernel.forget()
+        let seed = UInt64((round * 100 + number) * 100 + places[0] + 1)
+        return try await kernel.measure(Self.measures[number], in: places.map { servers[$0].root }, count: count, bytes: bytes, seed: seed)
     }
 }
