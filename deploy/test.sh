@@ -10,7 +10,7 @@ ATOLL_BINARY=$(./deploy/binary-path.sh "$scratch" debug)
 ATOLL_NEWER_PYTHON=$(./deploy/newer-python.sh "$scratch/python")
 export ATOLL_BINARY ATOLL_NEWER_PYTHON
 run() { SWIFT_DETERMINISTIC_HASHING=1 swift test --scratch-path "$scratch" --skip-build "$@"; }
-sockets='^(ControlPlaneTests|TransportTests)\.'
+sockets='^(ControlPlaneTests|NFSServerTests|TransportTests)\.'
 processes='^ProcessTests\.'
 alone="$processes.*/(FailoverTests/|RegionsTests/|StartTests/nineNodesStartAndIdle)"
 run --filter "$sockets"

@@ -38,7 +38,7 @@ module DequeModule "$fast" Tests/Fuzzing/Deque.swift
 case $target in
 nfs)
     modules="Primitives Namespace Filesystem NFSProtocol TestSupport"
-    fuzzed="Tests/Fuzzing/EntryNFS.swift $(find Tests/NFSProtocolTests -name '*.swift' ! -name '*Tests.swift' | sort)"
+    fuzzed="Tests/Fuzzing/EntryNFS.swift $(find Tests/NFSProtocolTests -name '*.swift' ! -name '*Tests.swift' ! -name ClusterServer.swift | sort)"
     ;;
 wire)
     modules="Primitives Namespace Filesystem Chunks Consensus Membership Replication NodeCore TestSupport"

@@ -108,6 +108,19 @@ import Testing
         }
     }
 
+    /// The fuzzer is built apart from the tests, of their helpers and a few modules.
+    @Test func theFuzzerHasWhatItsFilesImport() throws {
+        let script = try Self.lines(Self.root.appendingPathComponent("Tests/Fuzzing/fuzz.sh"))
+        let built = try #require(script.first { $0.contains("modules=") && $0.contains("NFSProtocol") })
+        let folder = Self.root.appendingPathComponent("Tests/NFSProtocolTests")
+        for name in try FileManager.default.contentsOfDirectory(atPath: folder.path) where name.hasSuffix(".swift") {
+            guard !name.hasSuffix("Tests.swift"), !script.contains(where: { $0.contains("! -name \(name)") }) else { continue }
+            for module in Self.imports(try Self.lines(folder.appendingPathComponent(name))) where module != "Foundation" {
+                #expect(built.contains(module), "\(name) imports \(module), which fuzz.sh does not build: leave the file out there")
+            }
+        }
+    }
+
     @Test func filesStaySmall() throws {
         let walk = FileManager.default.enumerator(at: Self.root.appendingPathComponent("Sources"), includingPropertiesForKeys: nil)
         for case let file as URL in walk! where file.pathExtension == "swift" {
