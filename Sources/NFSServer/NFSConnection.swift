@@ -165,7 +165,7 @@ final class NFSConnection: ChannelInboundHandler {
         var pieces = [allocator.buffer(capacity: 512)]
         pieces[0].writeInteger(RecordAssembler.mark(length))
         for part in parts where part.count > 0 {
-            // To compare types takes a tenth of the time of a cast that fails.
+            // The types are compared first: a cast that fails is dear.
             if type(of: part) == ReadBuffer.self, let read = part as? ReadBuffer {
                 pieces += [read.buffer, ByteBuffer()]
             } else {
