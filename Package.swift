@@ -81,8 +81,10 @@ let package = Package(
         .systemLibrary(name: "CISAL"),
         .systemLibrary(name: "CLinux"),
         .systemLibrary(name: "CFuse"),
+        // Optimised in debug builds too, like the cores that call it.
+        .target(name: "CVector", cSettings: [.unsafeFlags(["-O2"])], linkerSettings: [.linkedLibrary("crypto")]),
         core("Primitives", ["COpenSSL", deque]),
-        core("Chunks", ["Primitives", "CISAL"]),
+        core("Chunks", ["Primitives", "CISAL", "CVector"]),
         core("Namespace", ["Primitives"]),
         core("Consensus", ["Primitives"]),
         core("Membership", ["Primitives"]),
@@ -97,7 +99,7 @@ let package = Package(
                 "Primitives", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "NFSProtocol", "Workloads",
             ]),
         // Everything above is pure; everything below does I/O.
-        core("Storage", ["Primitives", "Chunks", "CSQLite", "CZstd", "COpenSSL"]),
+        core("Storage", ["Primitives", "Chunks", "CSQLite", "CZstd", "COpenSSL", "CLinux"]),
         core("ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
         core(
             "StorageSimulation",

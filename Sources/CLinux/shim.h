@@ -31,6 +31,14 @@ static inline int atoll_fallocate(int file, int mode, int64_t offset, int64_t le
     return (int)syscall(SYS_fallocate, file, mode, offset, length);
 }
 
+// O_DIRECT of open(2), which differs between processors.
+static const int atoll_open_direct = __O_DIRECT;
+
+// sync_file_range(2) that begins to write and waits for nothing (SYNC_FILE_RANGE_WRITE): errors are left for the next fsync to tell.
+static inline int atoll_start_writeback(int file, int64_t offset, int64_t length) {
+    return (int)syscall(SYS_sync_file_range, file, offset, length, 2);
+}
+
 // statx(2) of an open file that asks its file system, whatever the kernel knows (AT_EMPTY_PATH, AT_STATX_FORCE_SYNC).
 static inline int atoll_stat_anew(int file) {
     uint64_t status[32];

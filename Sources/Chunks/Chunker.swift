@@ -1,3 +1,5 @@
+internal import CVector
+
 /// Finds the ends of chunks in a stream of bytes, whatever the pieces in which they come.
 ///
 /// FastCDC: Xia et al., "FastCDC: a Fast and Efficient Content-Defined Chunking Approach for Data
@@ -108,6 +110,8 @@ package struct Chunker: Sendable {
         let start = position
         var index = position
         var rolling = hash
+        // Up to the block in which a chunk ends, where the processor can.
+        index += atoll_gear_skip(bytes + index, end - index, &rolling, mask, Gear.planes)
         let ended = Gear.pairs.withUnsafeBufferPointer { words in
             Self.roll(bytes, &index, end, &rolling, mask, words.baseAddress!)
         }

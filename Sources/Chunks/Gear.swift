@@ -14,4 +14,7 @@ package enum Gear {
 
     /// `words`, then each of them shifted left by one: for rolling two bytes a step.
     static let pairs: [UInt64] = words + words.map { $0 << 1 }
+
+    /// The lowest byte of each word, then the next of each, and so on: for looking up 64 bytes at once.
+    static let planes: [UInt8] = (0..<8).flatMap { plane in words.map { UInt8(truncatingIfNeeded: $0 >> (8 * plane)) } }
 }

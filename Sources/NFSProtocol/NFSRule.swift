@@ -29,6 +29,9 @@ extension NFSState {
         return Caller(credential, rule?.squash ?? squash, readsOnly: rule?.access == .readOnly)
     }
 
+    /// Whether the rules let the machine of an address see anything.
+    package func admits(_ address: String) -> Bool { rules.first { $0.network.contains(address) }?.access != NFSRule.Access.none }
+
     /// False where the call is refused here: its machine may see nothing, not even sessions and what they keep.
     mutating func isAdmitted(_ call: RPCCall, on connection: ConnectionID) -> Bool {
         // RFC 5531 §12.1: procedure 0 needs no authentication.

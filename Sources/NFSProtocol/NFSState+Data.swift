@@ -118,7 +118,9 @@ extension NFSState {
         if data.isEmpty { return wrote(0, 2, told, &run) }
         let handle = try writeHandle(key, &run)
         let operation = FileOperation.write(handle: handle.handle, offset: offset)
-        switch try attempt(&run, 3, handle.user, operation, payload: run.answers[3] == nil ? data : []) {
+        // The bytes stay in memory for a while, and a part of the request keeps all of it there.
+        let payload = run.answers[3] != nil ? [] : 2 * data.count < run.requestBytes ? Array(data)[...] : data
+        switch try attempt(&run, 3, handle.user, operation, payload: payload) {
         case .success: break
         case .failure(let failure):
             guard run.opened == handle else { throw .status(failed(handle, key, failure)) }

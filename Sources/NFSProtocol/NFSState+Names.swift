@@ -152,7 +152,7 @@ extension NFSState {
             case 6: .makeNode(path: path, mode: mode, type: .socket, device: 0)
             default: .makeNode(path: path, mode: mode, type: .fifo, device: 0)
             }
-        guard run.caller.isRoot || type != 3 && type != 4 else { throw .status(.perm) }
+        guard run.caller.isRoot || type != 3 && type != 4, try mayGive(wanted, in: directory, &run) else { throw .status(.perm) }
         let told = try change(&run, 2, directory.filesystem, operation, telling: [path, directory.path]).told
         guard let made = told.first else { throw .status(.stale) }
         run.known[.object(directory.filesystem, made.inode)] = made
@@ -162,6 +162,16 @@ extension NFSState {
         if wanted.changes.mode != nil, type != 5 { set.insert(wanted.named.contains(.modeAndUmask) ? .modeAndUmask : .mode) }
         set.encode(to: &run.body)
         setCurrent(&run, .object(directory.filesystem, made.inode))
+    }
+
+    /// Whether the caller may have a new object of a directory belong to those who are named. It is asked before the object is made, which
+    /// would stay.
+    mutating func mayGive(_ wanted: SettableAttributes, in directory: ObjectKey, _ run: inout CompoundRun) throws(Stop) -> Bool {
+        guard run.caller.isRoot || wanted.changes.owner ?? run.caller.user == run.caller.user else { return false }
+        if run.caller.mayGive(to: wanted.changes.group) { return true }
+        // With the set-group-id bit it gets the directory's group anyway.
+        let parent = try attributes(&run, 30, of: .object(directory.filesystem, directory.inode))
+        return parent.mode & 0o2000 != 0 && parent.group == wanted.changes.group
     }
 
     /// What could not be set in the making. Returns what was.

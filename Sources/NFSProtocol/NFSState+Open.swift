@@ -87,23 +87,25 @@ extension NFSState {
     ) throws(Stop) {
         try requireDirectory(run.known[.object(directory.filesystem, directory.inode)])
         guard asked.isPlain || hasRoom(for: client) else { throw .status(.resource) }
-        if case .exclusive(let verifier, _) = asked.creation, !run.isReadOnly(directory.filesystem) {
+        // Owner and group count only where the file is not there yet (RFC 8881 §18.16.3).
+        let isRefused = run.isReadOnly(directory.filesystem) ? false : try !mayGive(asked.wanted, in: directory, &run)
+        if case .exclusive(let verifier, _) = asked.creation, !run.isReadOnly(directory.filesystem), !isRefused {
             return try openExclusive(asked, verifier, name, directory, client, &run)
         }
-        let opening = opening(asked, directory.filesystem, run)
+        let opening = opening(asked, directory.filesystem, mayMake: !isRefused, run)
         let user = opening.makes || opening.writes ? changer(directory.filesystem, run) : own(directory.filesystem)
         let found = try find(&run, 2, name, of: directory, opening, as: user)
-        guard let attributes = found.object else { throw .status(asked.isPlain ? .noent : .rofs) }
+        guard let attributes = found.object else { throw .status(asked.isPlain ? .noent : isRefused ? .perm : .rofs) }
         if found.isNew { return try openNew(asked, attributes, directory, found.directory, client, &run) }
         guard asked.takesExisting else { throw .status(.exist) }
         let key = ObjectKey(filesystem: directory.filesystem, inode: attributes.inode)
         try openExisting(asked, key, attributes, client, found.directory, &run)
     }
 
-    private func opening(_ asked: OpenArguments, _ filesystem: ExportID, _ run: CompoundRun) -> Opening {
+    private func opening(_ asked: OpenArguments, _ filesystem: ExportID, mayMake: Bool, _ run: CompoundRun) -> Opening {
         let isReadOnly = run.isReadOnly(filesystem)
         let writes = asked.access & NFSShare.write != 0 && !isReadOnly
-        guard !asked.isPlain, !isReadOnly else { return .file(write: writes) }
+        guard !asked.isPlain, !isReadOnly, mayMake else { return .file(write: writes) }
         // What is there and is not wanted need not be given back by those who may keep it.
         return .making(newFile(asked, verifier: 0, run), by: run.caller.acting, write: writes && asked.takesExisting)
     }

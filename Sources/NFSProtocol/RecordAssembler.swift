@@ -71,10 +71,10 @@ package struct RecordAssembler: Sendable {
         }
     }
 
-    /// A record of which a sixteenth has come gets the room for the whole: growing bit by bit, a long one would be copied again and again.
+    /// A record of which a thirty-second has come gets the room for the whole: growing bit by bit, a long one would be copied again and again.
     private mutating func makeRoom(for count: Int) {
         let (known, whole) = (record.count + count, record.count + missing!)
-        if known < whole, whole > record.capacity, whole / 16 <= known { record.reserveCapacity(whole) }
+        if known < whole, whole > record.capacity, whole / 32 <= known { record.reserveCapacity(whole) }
     }
 
     /// The mark before a record that goes out as one fragment.

@@ -15,6 +15,10 @@ final class NFSConnection: ChannelInboundHandler {
     private static let replyLimit = 16 << 20
     private static let ownRequests = 2
 
+    private(set) var address = ""
+    /// When it was made, or its last whole record came.
+    private var lastHeard = NIODeadline.now()
+
     private let owner: NFSLoop
     /// Requests that have come and wait for others to be answered: what one read brought.
     private var waiting = Deque<[UInt8]>()
@@ -41,7 +45,8 @@ final class NFSConnection: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         self.context = context
-        id = owner.connected(self, address: context.remoteAddress?.ipAddress ?? "")
+        address = context.remoteAddress?.ipAddress ?? ""
+        id = owner.connected(self, address: address)
         guard id != nil else { return context.close(promise: nil) }
         // Turned away before it had its number.
         guard self.context != nil else { return channelInactive(context: context) }
@@ -59,6 +64,7 @@ final class NFSConnection: ChannelInboundHandler {
         guard let id, !isClosing else { return }
         do throws(RecordError) {
             for record in try take(unwrapInboundIn(data)) {
+                lastHeard = .now()
                 // What answers a call of the server's is not answered itself, and what waits may wait for it.
                 if RPCCall.isAnswer(record) { owner.received(record, on: id, isLast: false) } else { waiting.append(record) }
             }
@@ -100,7 +106,7 @@ final class NFSConnection: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if isShakingHands { owner.refused(context.remoteAddress?.ipAddress ?? "", error) }
+        if isShakingHands { owner.refused(address, error) }
         isShakingHands = false
         close()
     }
@@ -108,7 +114,7 @@ final class NFSConnection: ChannelInboundHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .handshakeCompleted? = event as? TLSUserEvent, let id {
             isShakingHands = false
-            owner.secured(id, address: context.remoteAddress?.ipAddress ?? "", by: StreamTLS.client(context.pipeline.syncOperations))
+            owner.secured(id, address: address, by: StreamTLS.client(context.pipeline.syncOperations))
         }
         // The client has closed its side (shutdown(2)), and waits for the answers to what it has sent.
         if case .inputClosed? = event as? ChannelEvent, end == nil {
@@ -123,6 +129,9 @@ final class NFSConnection: ChannelInboundHandler {
         isPaused = false
         context.read()
     }
+
+    /// Where one has to make room.
+    func goesBefore(_ other: NFSConnection) -> Bool { (min(requests, 1), lastHeard) < (min(other.requests, 1), other.lastHeard) }
 
     func close() {
         isClosing = true

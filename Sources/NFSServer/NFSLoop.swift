@@ -13,6 +13,8 @@ final class NFSLoop: @unchecked Sendable {
     // Everything below but `told` is touched on `loop` only.
     private var state: NFSState
     private var handlers: [ConnectionID: NFSConnection] = [:]
+    /// How many of them each address has.
+    private var machines: [String: Int] = [:]
     /// Those that the server has made.
     private var dialled: [ConnectionID: any Channel] = [:]
     private var nextConnection: UInt64 = 1
@@ -94,12 +96,31 @@ final class NFSLoop: @unchecked Sendable {
 
     /// Nil where there are too many already.
     func connected(_ handler: NFSConnection, address: String) -> ConnectionID? {
-        guard !isStopped, handlers.count < limit else { return nil }
+        guard !isStopped, handlers.count < limit || makeRoom(for: address) else { return nil }
         let id = ConnectionID(nextConnection)
         nextConnection += 1
         handlers[id] = handler
+        machines[address, default: 0] += 1
         handle(.connected(id, address: address))
         return id
+    }
+
+    /// No machine keeps others out: of the one that has most connections, and at least two more than this one, one is closed: that which has been
+    /// silent for longest, and one without requests under way before others. Its client connects and asks again (RFC 8881 §2.9.2).
+    private func makeRoom(for address: String) -> Bool {
+        guard state.admits(address), let most = machines.max(by: { $0.value < $1.value }), most.value >= (machines[address] ?? 0) + 2,
+            let (id, handler) = handlers.filter({ $0.value.address == most.key }).min(by: { $0.value.goesBefore($1.value) })
+        else { return false }
+        logger.debug(
+            "an NFS connection was closed", metadata: ["cause": "\(handler.address) has most of \(limit), and another machine wants one"])
+        forget(id)
+        handler.close()
+        return true
+    }
+
+    private func forget(_ id: ConnectionID) {
+        guard let address = handlers.removeValue(forKey: id)?.address, let count = machines[address] else { return }
+        machines[address] = count > 1 ? count - 1 : nil
     }
 
     /// `isLast`: no other has come behind it.
@@ -109,7 +130,7 @@ final class NFSLoop: @unchecked Sendable {
     }
 
     func disconnected(_ id: ConnectionID) {
-        handlers[id] = nil
+        forget(id)
         secured.remove(id)
         handle(.disconnected(id))
     }

@@ -38,8 +38,7 @@ final class SeamSessions: Sendable {
             Task { then(await carryOut(call)) }
             return
         }
-        service.submit(operation, session: session, payload: Self.buffer(operation, payload), within: SeamCall.limit(operation)) {
-            [self] result in
+        let answered: @Sendable (FileAnswer) -> Void = { [self] result in
             switch result {
             case .success(let answer): then(SeamAnswer(answer))
             // The node has ended the session; what names no open file of it may go through a new one.
@@ -50,6 +49,11 @@ final class SeamSessions: Sendable {
                 }
             case .failure(let failure): then(.failed(failure))
             }
+        }
+        if case .write = operation {
+            service.submit(operation, session: session, bytes: payload, within: SeamCall.limit(operation), then: answered)
+        } else {
+            service.submit(operation, session: session, payload: nil, within: SeamCall.limit(operation), then: answered)
         }
     }
 

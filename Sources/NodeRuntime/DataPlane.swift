@@ -58,7 +58,7 @@ final class DataPlane: Sendable {
     }
 
     func write(_ id: StageID, offset: UInt64, _ buffer: BufferID, overwrites: Bool, _ token: WaitToken) {
-        guard let bytes = buffers[buffer] else {
+        guard let bytes = buffers.shared(buffer) else {
             post(.stageWritten(token, ok: false, reason: "its bytes are gone"))
             return
         }
@@ -73,15 +73,19 @@ final class DataPlane: Sendable {
         }
     }
 
+    /// For so long after its content is stored a write has the processors and the disk for its entry in the log and its answer.
+    private static let answerTime = DispatchTimeInterval.milliseconds(1)
+
     func store(_ id: StageID, inPlace: Bool, inlineLimit: UInt32, _ token: WaitToken) {
         let entry = stage(id)
         stages.withLock { $0[id] = nil }
         entry.queue.async { [post, store] in
             do throws(StorageError) {
                 post(.stageStored(token, try entry.stage.finish(inPlace: inPlace, inlineLimit: inlineLimit)))
-                // Whoever waits for the content need not wait for this.
-                store.settleIndex()
-                entry.stage.keepStored()
+                entry.queue.asyncAfter(deadline: .now() + Self.answerTime) {
+                    store.settleIndex()
+                    entry.stage.keepStored()
+                }
             } catch {
                 post(.stageFailed(token, error.failure(operation: "store")))
             }

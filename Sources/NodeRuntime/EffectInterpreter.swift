@@ -79,7 +79,7 @@ final class EffectInterpreter: Sendable {
         case .fetchChunks(let chunks, let from, let token, let isBackground):
             data.exchange.fetch(chunks, from: from, token, isBackground: isBackground)
         case .chunks(let work): data.perform(work)
-        case .dropBuffer(let buffer): data.buffers.remove(buffer)
+        case .dropBuffer(let buffer): data.buffers.drop(buffer)
         case .reply(let request, let reply): answer(request, reply)
         case .publish(let notice): publish(notice)
         }
@@ -131,7 +131,7 @@ final class EffectInterpreter: Sendable {
 
     private func answer(_ request: RequestID, _ reply: Reply) {
         if waiters.resume(request, reply) { return }
-        if case .outcome(_, let buffer?) = reply { data.buffers.remove(buffer) }
+        if case .outcome(_, let buffer?) = reply { data.buffers.drop(buffer) }
     }
 
     private func publish(_ notice: NodeNotice) {

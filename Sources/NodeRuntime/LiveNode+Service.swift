@@ -60,8 +60,27 @@ extension LiveNode: NodeService {
         guard !operation.isChange || !isDiskFull else {
             return performInTask(operation, session: session, payload: payload, within: within, then: then)
         }
-        let end = deadline(within)
         let bytes = payload.map { Payload(buffer: data.buffers.insert($0), length: UInt32($0.readableBytes)) }
+        return post(operation, session, bytes, within, then)
+    }
+
+    package func submit(
+        _ write: FileOperation, session: SessionID, bytes: ArraySlice<UInt8>, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void
+    ) {
+        if isDiskFull {
+            submit(write, session: session, payload: ByteBuffer(bytes: bytes), within: within, then: then)
+        } else {
+            _ = post(write, session, Payload(buffer: data.buffers.insert(bytes), length: UInt32(bytes.count)), within, then)
+        }
+    }
+
+    /// What is returned gives the operation up.
+    private func post(
+        _ operation: FileOperation, _ session: SessionID, _ bytes: Payload?, _ within: Duration,
+        _ then: @escaping @Sendable (FileAnswer) -> Void
+    ) -> @Sendable () -> Void {
+        let end = deadline(within)
         let id = waiters.ask({ loop.post($0) }, { .operation($0, session, operation, payload: bytes, deadline: end) }) { [self] reply in
             switch reply {
             case .outcome(let outcome, let buffer): then(.success((outcome, buffer.flatMap { data.buffers.remove($0) })))

@@ -101,6 +101,9 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     /// Bytes of the disk that stay free: writes are refused with ENOSPC before that, reads go on.
     /// Default 1 GiB, range 64 MiB to 1 PiB. Advice: enough for a day of logs and a compaction.
     package var diskReserveBytes: UInt64 = 1 << 30
+    /// Whether new chunks that stay in the node's cache and do not compress are written past the kernel's. Default yes. Advice: no on disks
+    /// that take milliseconds for each request, where short writes would wait behind long ones.
+    package var directWrites = true
     /// Sessions open at once. Default 4,096, range 16 to 1,000,000.
     package var sessions = 4_096
     /// Share of chunks and replicas that the node gets, next to the others of its region. Default 100,
@@ -131,6 +134,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
         case replicaGraceSeconds = "replica_grace_s"
         case cacheBytes = "cache_bytes"
         case diskReserveBytes = "disk_reserve_bytes"
+        case directWrites = "direct_writes"
         case scrubBytesPerSecond = "scrub_bytes_per_s"
         case upkeepIntervalSeconds = "upkeep_interval_s"
         case garbageGraceSeconds = "garbage_grace_s"
@@ -141,6 +145,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
         let values = try decoder.container(keyedBy: CodingKeys.self)
         cacheBytes = try values.decodeIfPresent(UInt64.self, forKey: .cacheBytes) ?? cacheBytes
         diskReserveBytes = try values.decodeIfPresent(UInt64.self, forKey: .diskReserveBytes) ?? diskReserveBytes
+        directWrites = try values.decodeIfPresent(Bool.self, forKey: .directWrites) ?? directWrites
         sessions = try values.decodeIfPresent(Int.self, forKey: .sessions) ?? sessions
         weight = try values.decodeIfPresent(UInt32.self, forKey: .weight) ?? weight
         replicaGraceSeconds = try values.decodeIfPresent(Int.self, forKey: .replicaGraceSeconds) ?? replicaGraceSeconds

@@ -45,6 +45,7 @@ struct NodeParts {
         var options = ChunkStoreOptions()
         options.cacheBytes = Int(clamping: config.limits.cacheBytes)
         options.reserveBytes = config.limits.diskReserveBytes
+        if !config.limits.directWrites { options.directBytes = nil }
         options.touchSpan = config.limits.touchSpan
         let store = try ChunkStore(directory.chunks, options: options)
         let snapshotStore = try SnapshotStore(directory.snapshots)

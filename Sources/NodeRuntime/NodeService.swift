@@ -29,6 +29,11 @@ package protocol NodeService: Sendable {
         then: @escaping @Sendable (FileAnswer) -> Void
     ) -> @Sendable () -> Void
 
+    /// The same for a write whose bytes are a part of the request that brought them, and need no copy.
+    func submit(
+        _ write: FileOperation, session: SessionID, bytes: ArraySlice<UInt8>, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void)
+
     /// What the journal of a session has beyond `place` (`SessionOptions.journal`), and all of it where it has begun anew since. Nil where
     /// there is no such session any more.
     func journal(of session: SessionID, after place: JournalPart.Place?) async -> JournalPart?
@@ -66,6 +71,11 @@ extension NodeService {
     ) -> @Sendable () -> Void {
         performInTask(operation, session: session, payload: payload, within: within, then: then)
     }
+
+    package func submit(
+        _ write: FileOperation, session: SessionID, bytes: ArraySlice<UInt8>, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void
+    ) { submit(write, session: session, payload: ByteBuffer(bytes: bytes), within: within, then: then) }
 
     func performInTask(
         _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,

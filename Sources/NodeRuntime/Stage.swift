@@ -1,6 +1,5 @@
 import Chunks
 import Filesystem
-import NIOCore
 import NodeCore
 import Primitives
 import Storage
@@ -28,13 +27,13 @@ final class Stage {
 
     private struct Held {
         var offset: UInt64
-        var bytes: ByteBuffer
+        var bytes: SharedBytes
         var overwrites: Bool
-        var end: UInt64 { offset + UInt64(bytes.readableBytes) }
+        var end: UInt64 { offset + UInt64(bytes.count) }
 
         /// The bytes from one place of the file to another, which it has.
-        func part(from start: UInt64, to stop: UInt64) -> ByteBuffer {
-            bytes.getSlice(at: bytes.readerIndex + Int(start - offset), length: Int(stop - start))!
+        func part(from start: UInt64, to stop: UInt64) -> SharedBytes {
+            bytes[Int(start - offset)..<Int(stop - offset)]
         }
     }
 
@@ -50,7 +49,7 @@ final class Stage {
     private var held: [Held] = []
     /// Streams that ended, in order and without overlaps.
     private var extents: [Extent] = []
-    /// The last of them, whose chunks are not all in the cache yet.
+    /// The last of them, whose chunks are only lent to the cache so far.
     private var ended: ChunkIngest?
     /// They lie over all streams: a stream that goes over one takes it away, and none is over a stream that is
     /// still in memory.
@@ -64,8 +63,8 @@ final class Stage {
     init(store: ChunkStore) { self.store = store }
 
     /// `overwrites`: it begins within what the file has already, written here or before.
-    func write(_ bytes: ByteBuffer, at offset: UInt64, overwrites: Bool) throws(StorageError) {
-        guard bytes.readableBytes > 0 else { return }
+    func write(_ bytes: SharedBytes, at offset: UInt64, overwrites: Bool) throws(StorageError) {
+        guard bytes.count > 0 else { return }
         if let failure { throw failure }
         do { try take(Held(offset: offset, bytes: bytes, overwrites: overwrites)) } catch {
             failure = error
@@ -99,14 +98,14 @@ final class Stage {
 
     private func patch(_ piece: Held) throws(StorageError) {
         guard let open = stream, open.ingest == nil, piece.offset < open.end, open.start < piece.end else {
-            return try insert(Array(buffer: piece.bytes), at: piece.offset)
+            return try insert(piece.bytes.array, at: piece.offset)
         }
         // Within what the stream still has in memory it goes into that, and behind it the stream goes on.
         let low = max(piece.offset, open.start)
         let high = min(piece.end, open.end)
-        if piece.offset < low { try insert(Array(buffer: piece.part(from: piece.offset, to: low)), at: piece.offset) }
+        if piece.offset < low { try insert(piece.part(from: piece.offset, to: low).array, at: piece.offset) }
         stream!.head.replaceSubrange(
-            Int(low - open.start)..<Int(high - open.start), with: piece.part(from: low, to: high).readableBytesView)
+            Int(low - open.start)..<Int(high - open.start), with: piece.part(from: low, to: high).array)
         guard high < piece.end else { return }
         patches.remove(from: high, to: piece.end)
         try feed(piece.part(from: high, to: piece.end))
@@ -117,26 +116,18 @@ final class Stage {
         if patches.isFull { ticket = try ticket.merged(with: patches.spill(into: store)) }
     }
 
-    private func feed(_ bytes: ByteBuffer) throws(StorageError) {
-        stream!.end += UInt64(bytes.readableBytes)
-        if let ingest = stream!.ingest { return try Self.feed(bytes, to: ingest) }
-        guard stream!.head.count + bytes.readableBytes > Self.headLimit else {
-            stream!.head.append(contentsOf: bytes.readableBytesView)
+    private func feed(_ bytes: SharedBytes) throws(StorageError) {
+        stream!.end += UInt64(bytes.count)
+        if let ingest = stream!.ingest { return try ingest.feed(bytes) }
+        guard stream!.head.count + bytes.count > Self.headLimit else {
+            bytes.withMemory { stream!.head += $0 }
             return
         }
         let ingest = ChunkIngest(store, offset: stream!.start, keeps: true)
         stream!.ingest = ingest
         try ingest.feed(stream!.head)
         stream!.head = []
-        try Self.feed(bytes, to: ingest)
-    }
-
-    private static func feed(_ bytes: ByteBuffer, to ingest: ChunkIngest) throws(StorageError) {
-        var failure: StorageError?
-        bytes.withUnsafeReadableBytes { bytes in
-            do throws(StorageError) { try ingest.feed(bytes) } catch { failure = error }
-        }
-        if let failure { throw failure }
+        try ingest.feed(bytes)
     }
 
     /// Another stream begins elsewhere. A short one becomes a patch, so that many of them cost little.
@@ -174,7 +165,7 @@ final class Stage {
         return .extents(all, size: end)
     }
 
-    /// What was written is likely to be read soon, and is copied into the store's cache: for a moment when nobody waits.
+    /// What was written is likely to be read soon. The store's cache copies what it has been lent: for a moment when nobody waits.
     func keepStored() {
         ended?.keepStored()
         ended = nil

@@ -3,32 +3,47 @@ package import Primitives
 
 /// Stores a stream of bytes: feed it in any pieces, then `finish` for the extents of the file.
 ///
-/// The feeding thread finds the cuts and copies each chunk into a buffer; the store's workers hash, look up,
-/// compress and append; one sync at the end makes all of it durable. At most `ingestBytes` are in
+/// The feeding thread finds the cuts; the store's workers take a few chunks at a time, which are hashed and appended faster
+/// together, and look them up and compress them; one sync at the end makes all of it durable. At most `ingestBytes` are in
 /// flight: a feed that is faster than the disk waits. One thread feeds at a time.
 package final class ChunkIngest: @unchecked Sendable {
     /// Of a long stream the beginning alone stays in the cache: it must not drive out all that others read.
     private static let keptBytes: UInt64 = 32 << 20
+    /// Shorter feeds are copied together: each would keep alive whatever it came in.
+    private static let shortFeed = 64 << 10
+    /// Chunks that a worker takes at once.
+    private static let batch = 2...8
+
+    /// A chunk as it was fed.
+    private struct Cut: Sendable {
+        let slot: Int
+        let offset: UInt64
+        let parts: [SharedBytes]
+        let count: Int
+    }
 
     private let store: ChunkStore
+    private let start: UInt64
     /// What lies before this offset stays in the store's cache.
     private let keptEnd: UInt64
     private let monitor = Monitor()
     private var chunker: Chunker
-    private let bufferSize: Int
-    private let bufferLimit: Int
 
     // Touched by the feeding thread only.
-    private var current: IngestBuffer?
+    /// Of the chunk under way; `gathered` comes behind them.
+    private var parts: [SharedBytes] = []
+    private var gathered: [UInt8] = []
     private var offset: UInt64
     private var isFinished = false
 
     // Guarded by the monitor.
-    private var idle: [IngestBuffer] = []
-    /// The first chunks of the stream, which hold half of the buffers at most, and the last: stored, and not yet in the cache.
-    private var unkept: [(chunk: ChunkReference, buffer: IngestBuffer)] = []
-    private var buffers = 0
-    private var running = 0
+    private var waiting: [Cut] = []
+    /// The workers have a job of this stream that none has begun. It takes what waits then.
+    private var isCalled = false
+    /// Bytes that wait or are being stored.
+    private var flying = 0
+    /// What the cache has been lent.
+    private var lent: [ChunkID] = []
     private var results: [Extent?] = []
     private var ticket = StageTicket.durable
     private var failure: StorageError?
@@ -37,37 +52,37 @@ package final class ChunkIngest: @unchecked Sendable {
     /// `offset` is where the stream begins in its file; `keeps`, whether its bytes stay in the store's cache, for whoever reads them soon.
     package init(_ store: ChunkStore, policy: ChunkPolicy = .standard, offset: UInt64 = 0, keeps: Bool = false) {
         self.store = store
+        start = offset
         keptEnd = keeps ? offset + Self.keptBytes : 0
         self.offset = offset
         chunker = Chunker(policy)
-        bufferSize = policy.maximumLength
-        bufferLimit = max(2, store.options.ingestBytes / policy.maximumLength)
     }
 
-    deinit { store.ingestBuffers.giveBack(idle) }
+    deinit { store.cache.giveBack(lent) }
 
     /// Takes bytes in; waits where too much is in flight. Throws what went wrong with earlier ones.
-    package func feed(_ bytes: UnsafeRawBufferPointer) throws(StorageError) {
+    package func feed(_ bytes: SharedBytes) throws(StorageError) {
         precondition(!isFinished, "an ingest that has finished takes no bytes")
         var rest = bytes
-        while !rest.isEmpty {
-            let buffer = try takeBuffer()
-            let cut = chunker.next(in: rest)
-            let taken = cut ?? rest.count
-            buffer.memory.baseAddress!.advanced(by: buffer.count).copyMemory(from: rest.baseAddress!, byteCount: taken)
-            buffer.count += taken
-            rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
-            if cut != nil { try dispatch() }
+        while rest.count > 0 {
+            let end = rest.withMemory { chunker.next(in: $0) }
+            let taken = rest[0..<(end ?? rest.count)]
+            rest = rest[taken.count..<rest.count]
+            if bytes.count < Self.shortFeed {
+                taken.withMemory { gathered += $0 }
+            } else {
+                endGathering()
+                parts.append(taken)
+            }
+            if end != nil { try endChunk() }
         }
     }
 
-    package func feed(_ bytes: [UInt8]) throws(StorageError) {
-        try bytes.withBytes { buffer throws(StorageError) in try feed(buffer) }
-    }
+    package func feed(_ bytes: [UInt8]) throws(StorageError) { try feed(SharedBytes(bytes)) }
 
     /// The next byte lies at this offset of the file: the chunk under way ends here.
     package func seek(to offset: UInt64) throws(StorageError) {
-        if chunker.finish() > 0 { try dispatch() }
+        if chunker.finish() > 0 { try endChunk() }
         self.offset = offset
     }
 
@@ -84,9 +99,11 @@ package final class ChunkIngest: @unchecked Sendable {
     package func end() throws(StorageError) -> (extents: [Extent], ticket: StageTicket) {
         precondition(!isFinished, "an ingest finishes once")
         isFinished = true
-        if chunker.finish() > 0 { try dispatch(toWorker: false) }
+        if chunker.finish() > 0 { cut() }
+        // Who waits for the last chunks need not wake another thread for them.
+        while let cuts = monitor.withLock({ take(isLast: true) }) { work(cuts) }
         monitor.lock()
-        while running > 0 { monitor.wait() }
+        while flying > 0 { monitor.wait() }
         let (failure, ticket, results) = (failure, ticket, results)
         monitor.unlock()
         if let failure { throw failure }
@@ -97,8 +114,11 @@ package final class ChunkIngest: @unchecked Sendable {
     package func cancel() {
         isFinished = true
         monitor.lock()
-        while running > 0 { monitor.wait() }
+        flying -= waiting.reduce(0) { $0 + $1.count }
+        waiting = []
+        while flying > 0 { monitor.wait() }
         monitor.unlock()
+        store.cache.giveBack(takeLent())
     }
 
     /// Chunks that have been stored so far; nothing names them yet.
@@ -107,81 +127,114 @@ package final class ChunkIngest: @unchecked Sendable {
     /// Raw bytes that were new to the store, so far.
     package var newByteCount: UInt64 { monitor.withLock { newBytes } }
 
-    private func takeBuffer() throws(StorageError) -> IngestBuffer {
-        if let current { return current }
-        monitor.lock()
-        defer { monitor.unlock() }
-        while idle.isEmpty, buffers >= bufferLimit, failure == nil { monitor.wait() }
-        if let failure { throw failure }
-        let buffer: IngestBuffer
-        if let reused = idle.popLast() {
-            buffer = reused
-        } else {
-            buffer = store.ingestBuffers.borrow(bufferSize)
-            buffers += 1
-        }
-        current = buffer
-        return buffer
-    }
+    /// Copies into the cache what it has been lent: for a moment when nobody waits.
+    package func keepStored() { store.cache.adopt(takeLent()) }
 
-    /// Hands the filled buffer to a worker, or stores it here: who waits for the last chunk need not wake another thread for it.
-    private func dispatch(toWorker: Bool = true) throws(StorageError) {
-        guard let buffer = current else { return }
-        current = nil
-        monitor.lock()
-        let slot = results.count
-        results.append(nil)
-        running += 1
-        monitor.unlock()
-        let start = offset
-        offset += UInt64(buffer.count)
-        guard toWorker else { return work(buffer, slot: slot, start: start, isLast: true) }
-        guard store.workers.submit({ self.work(buffer, slot: slot, start: start, isLast: false) }) else {
-            monitor.withLock { running -= 1 }
-            throw .closed(path: store.directory)
-        }
-    }
-
-    private func work(_ buffer: IngestBuffer, slot: Int, start: UInt64, isLast: Bool) {
-        var staged: StagedChunk?
-        var problem = monitor.withLock { failure }
-        if problem == nil {
-            do throws(StorageError) { staged = try store.stage(buffer.filled) } catch { problem = error }
-        }
-        monitor.lock()
-        if let staged {
-            do throws(StorageError) {
-                ticket = try ticket.merged(with: staged.ticket)
-                if staged.isNew { newBytes += UInt64(buffer.count) }
-                results[slot] = Extent(offset: start, length: UInt64(buffer.count), chunk: staged.reference, chunkOffset: 0)
-            } catch { problem = error }
-        }
-        if failure == nil { failure = problem }
-        running -= 1
-        let stays = start < keptEnd ? staged?.reference : nil
-        let isLater = stays != nil && (slot < bufferLimit / 2 || isLast)
-        if let stays, isLater { unkept.append((stays, buffer)) }
-        monitor.broadcast()
-        monitor.unlock()
-        if !isLater { keep(stays, buffer) }
-    }
-
-    /// Copies into the cache what shall stay there, for a moment when nobody waits: the system has to clear the copies' pages first, which
-    /// takes as long as hashing them, and the kernel wants the processors while it syncs.
-    package func keepStored() {
-        let stored = monitor.withLock {
-            defer { unkept = [] }
-            return unkept
-        }
-        for (chunk, buffer) in stored { keep(chunk, buffer) }
-    }
-
-    private func keep(_ chunk: ChunkReference?, _ buffer: IngestBuffer) {
-        if let chunk { store.keep(chunk, buffer.filled) }
+    private func takeLent() -> [ChunkID] {
         monitor.withLock {
-            buffer.count = 0
-            idle.append(buffer)
+            defer { lent = [] }
+            return lent
+        }
+    }
+
+    // MARK: The feeding thread
+
+    private func endGathering() {
+        guard !gathered.isEmpty else { return }
+        parts.append(SharedBytes(gathered))
+        gathered = []
+    }
+
+    private func cut() {
+        endGathering()
+        let count = parts.byteCount
+        monitor.withLock {
+            waiting.append(Cut(slot: results.count, offset: offset, parts: parts, count: count))
+            results.append(nil)
+            flying += count
+        }
+        parts = []
+        offset += UInt64(count)
+    }
+
+    private func endChunk() throws(StorageError) {
+        cut()
+        callWorker()
+        try monitor.withLock { () throws(StorageError) in
+            // A chunk that waits alone is taken by nobody.
+            while flying > store.options.ingestBytes, waiting.count > 1 || flying > waiting.last?.count ?? 0, failure == nil {
+                monitor.wait()
+            }
+            if let failure { throw failure }
+        }
+    }
+
+    // MARK: Workers
+
+    /// Where a batch waits for which none has been called.
+    private func callWorker() {
+        let isDue = monitor.withLock {
+            guard waiting.count >= Self.batch.lowerBound, !isCalled else { return false }
+            isCalled = true
+            return true
+        }
+        guard isDue, !store.workers.submit({ self.job() }) else { return }
+        monitor.withLock {
+            if failure == nil { failure = .closed(path: store.directory) }
             monitor.broadcast()
         }
+    }
+
+    /// One batch, so that other streams have their turns.
+    private func job() {
+        let cuts = monitor.withLock {
+            isCalled = false
+            return take(isLast: false)
+        }
+        guard let cuts else { return }
+        callWorker()
+        work(cuts)
+    }
+
+    /// A worker's share of what waits. `isLast`: no more will come. The monitor must be held.
+    private func take(isLast: Bool) -> [Cut]? {
+        guard waiting.count >= (isLast ? 1 : Self.batch.lowerBound) else { return nil }
+        var share = min(max(waiting.count / store.options.workers, Self.batch.lowerBound), Self.batch.upperBound, waiting.count)
+        // The last one of all is not worth an append of its own.
+        if isLast, waiting.count == share + 1 { share += 1 }
+        defer { waiting.removeFirst(share) }
+        return Array(waiting[..<share])
+    }
+
+    private func work(_ cuts: [Cut]) {
+        if let failure = monitor.withLock({ failure }) { return land(cuts, .failure(failure)) }
+        let bytes = cuts.map { $0.parts.count > 1 ? SharedBytes($0.parts.joined()) : $0.parts[0] }
+        let last = cuts[cuts.count - 1]
+        let isLong = store.options.directBytes.map { last.offset + UInt64(last.count) >= start + $0 } ?? false
+        let mayBeDirect = isLong && last.offset < keptEnd
+        let outcome = Result { () throws(StorageError) in try store.stage(bytes, mayBeDirect: mayBeDirect) }
+        if case .success(let staged) = outcome {
+            for (cut, chunk) in zip(cuts, staged) where cut.offset < keptEnd {
+                store.cache.lend(chunk.reference.id, cut.parts)
+                monitor.withLock { lent.append(chunk.reference.id) }
+            }
+        }
+        land(cuts, outcome)
+    }
+
+    private func land(_ cuts: [Cut], _ outcome: Result<[StagedChunk], StorageError>) {
+        monitor.lock()
+        defer { monitor.unlock() }
+        do throws(StorageError) {
+            for (cut, staged) in zip(cuts, try outcome.get()) {
+                ticket = try ticket.merged(with: staged.ticket)
+                if staged.isNew { newBytes += UInt64(cut.count) }
+                results[cut.slot] = Extent(offset: cut.offset, length: UInt64(cut.count), chunk: staged.reference, chunkOffset: 0)
+            }
+        } catch {
+            if failure == nil { failure = error }
+        }
+        flying -= cuts.reduce(0) { $0 + $1.count }
+        monitor.broadcast()
     }
 }

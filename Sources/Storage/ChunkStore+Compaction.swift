@@ -95,16 +95,15 @@ extension ChunkStore {
                 try setApart(entry.id, at: from)
                 continue
             }
-            let (to, ticket) = try bytes.withBytes { buffer throws(StorageError) in
+            let ticket = try bytes.withBytes { buffer throws(StorageError) in
+                let frame = NewFrame(
+                    id: entry.id, head: Array(bytes[..<ChunkFrame.headerSize]),
+                    payload: buffer.part(ChunkFrame.headerSize, Int(entry.storedLength)))
                 writer.lock()
                 defer { writer.unlock() }
-                return try write(
-                    head: buffer.part(0, ChunkFrame.headerSize), payload: buffer.part(ChunkFrame.headerSize, Int(entry.storedLength)),
-                    usingReserve: true
-                ) { _ in }
+                return try write([frame], usingReserve: true) { id, to in moves.append((id, from, to)) }
             }
             last = try last.merged(with: ticket)
-            moves.append((entry.id, from, to))
             copied += entry.frameSize
         }
         try sync(through: last)

@@ -2,23 +2,65 @@ import Chunks
 import Primitives
 
 extension ChunkStore {
+    /// A chunk on its way into a pack. Its bytes are the caller's.
+    struct NewFrame {
+        let id: ChunkID
+        let head: [UInt8]
+        let payload: UnsafeRawBufferPointer
+
+        init(id: ChunkID, codec: ChunkCodec, rawLength: Int, payload: UnsafeRawBufferPointer) {
+            var head = [UInt8](repeating: 0, count: ChunkFrame.headerSize)
+            head.withUnsafeMutableBytes { ChunkFrame.writeHeader(into: $0, codec: codec, rawLength: rawLength, id: id, payload: payload) }
+            self.init(id: id, head: head, payload: payload)
+        }
+
+        init(id: ChunkID, head: [UInt8], payload: UnsafeRawBufferPointer) {
+            self.id = id
+            self.head = head
+            self.payload = payload
+        }
+    }
+
     package func stage(_ bytes: UnsafeRawBufferPointer) throws(StorageError) -> StagedChunk {
         guard bytes.count <= ChunkPolicy.largestChunk else {
             throw .tooLarge(what: "a chunk", size: bytes.count, limit: ChunkPolicy.largestChunk)
         }
-        let reference = ChunkReference(id: SHA256.hash(bytes), length: UInt32(bytes.count))
-        if let ticket = try known(reference.id) { return StagedChunk(reference: reference, ticket: ticket, isNew: false) }
-        let compressor = compressors.borrow()
-        defer { compressors.giveBack(compressor) }
-        let compressed = compressor.compress(bytes)
-        let (ticket, isNew) = try append(
-            id: reference.id, codec: compressed == nil ? .stored : .zstd, rawLength: bytes.count, payload: compressed ?? bytes)
-        return StagedChunk(reference: reference, ticket: ticket, isNew: isNew)
+        return try stage([bytes], mayBeDirect: false)[0]
     }
 
-    /// What was staged is likely to be read soon, and stays in the cache as it is.
-    func keep(_ chunk: ChunkReference, _ bytes: UnsafeRawBufferPointer) {
-        if cache.takes(bytes.count) { cache.put(chunk.id, Array(bytes)) }
+    /// A few chunks with one append, each of a length that a policy allows. `mayBeDirect`: the caller lends them to the cache, and they are
+    /// part of something long enough to be written past the system's.
+    package func stage(_ chunks: [SharedBytes], mayBeDirect: Bool) throws(StorageError) -> [StagedChunk] {
+        try chunks.withMemories { chunks in Result { () throws(StorageError) in try stage(chunks, mayBeDirect: mayBeDirect) } }.get()
+    }
+
+    private func stage(_ all: [UnsafeRawBufferPointer], mayBeDirect: Bool) throws(StorageError) -> [StagedChunk] {
+        let chunks = zip(SHA256.hash(each: all), all)
+        var tickets: [ChunkID: StageTicket] = [:]  // looked up only
+        var frames: [NewFrame] = []
+        // Each but the last holds what it has compressed.
+        var borrowed = [compressors.borrow()]
+        defer { borrowed.forEach(compressors.giveBack) }
+        for (id, bytes) in chunks where !frames.contains(where: { $0.id == id }) {
+            tickets[id] = try known(id)
+            guard tickets[id] == nil else { continue }
+            let compressed = borrowed[borrowed.count - 1].compress(bytes)
+            frames.append(
+                NewFrame(id: id, codec: compressed == nil ? .stored : .zstd, rawLength: bytes.count, payload: compressed ?? bytes))
+            if compressed != nil { borrowed.append(compressors.borrow()) }
+        }
+        // The system need not keep what the cache has as it is, for readers and for other nodes.
+        let isDirect = mayBeDirect && borrowed.count == 1 && frames.allSatisfy { cache.takes($0.payload.count) }
+        var new: [ChunkID] = []
+        for (frame, appended) in zip(frames, try append(frames, isDirect: isDirect)) {
+            tickets[frame.id] = appended.ticket
+            if appended.isNew { new.append(frame.id) }
+        }
+        return chunks.map { id, bytes in
+            defer { new.removeAll { $0 == id } }
+            return StagedChunk(
+                reference: ChunkReference(id: id, length: UInt32(bytes.count)), ticket: tickets[id]!, isNew: new.contains(id))
+        }
     }
 
     /// The ticket of a chunk that is in the store; nil where it is not.
@@ -42,61 +84,69 @@ extension ChunkStore {
         return .durable
     }
 
-    /// Appends a frame to the active pack, unless another thread was faster.
-    func append(
-        id: ChunkID, codec: ChunkCodec, rawLength: Int, payload: UnsafeRawBufferPointer
-    ) throws(StorageError) -> (ticket: StageTicket, isNew: Bool) {
-        var header = [UInt8](repeating: 0, count: ChunkFrame.headerSize)
-        header.withUnsafeMutableBytes {
-            ChunkFrame.writeHeader(into: $0, codec: codec, rawLength: rawLength, id: id, payload: payload)
-        }
+    /// Appends the frames of different chunks to the active pack, but for those with which another thread was faster.
+    func append(_ frames: [NewFrame], isDirect: Bool = false) throws(StorageError) -> [(ticket: StageTicket, isNew: Bool)] {
+        guard !frames.isEmpty else { return [] }
         writer.lock()
-        defer { writer.unlock() }
-        if let ticket = try known(id) { return (ticket, false) }
-        let (_, ticket) = try header.withBytes { head throws(StorageError) in
-            try write(head: head, payload: payload) { location in
-                self.pending[id] = PendingChunk(location: location, sequence: self.appended)
-                self.unindexed.append(UnindexedRow(id: id, location: location, sequence: self.appended))
-            }
+        defer {
+            let due = active?.takeWriteback()
+            writer.unlock()
+            // It may wait for room in the disk's queue, and others append meanwhile.
+            if let due { due.file.startWriteback(at: due.offset, count: due.count) }
         }
-        return (ticket, true)
+        let found = try frames.map { frame throws(StorageError) in try known(frame.id) }
+        let new = zip(frames, found).filter { $1 == nil }.map(\.0)
+        guard !new.isEmpty else { return found.map { ($0!, false) } }
+        let ticket = try write(new, isDirect: isDirect) { id, location in
+            pending[id] = PendingChunk(location: location, sequence: appended)
+            unindexed.append(UnindexedRow(id: id, location: location, sequence: appended))
+        }
+        return found.map { ($0 ?? ticket, $0 == nil) }
     }
 
-    /// Writes one frame at the tail of the active pack; the writer lock must be held. `register` runs
-    /// under the state lock, once the frame has its place and sequence. Compaction may use the reserve: it gives back more.
+    /// Writes frames at the tail of the active pack; the writer lock must be held. `register` runs
+    /// under the state lock, once a frame has its place and sequence. Compaction may use the reserve: it gives back more.
     func write(
-        head: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer, usingReserve: Bool = false, register: (ChunkLocation) -> Void
-    ) throws(StorageError) -> (location: ChunkLocation, ticket: StageTicket) {
+        _ new: [NewFrame], isDirect: Bool = false, usingReserve: Bool = false, register: (ChunkID, ChunkLocation) -> Void
+    ) throws(StorageError) -> StageTicket {
         if let failure = state.withLock({ unindexed.count >= Self.unindexedLimit ? indexFailure : nil }) { throw failure }
-        let frame: ChunkFrame
-        do { frame = try ChunkFrame(header: head) } catch { preconditionFailure("a frame that was just made is bad: \(error)") }
-        if options.reserveBytes > 0, !usingReserve, try system.space(directory).free < options.reserveBytes + UInt64(frame.frameSize) {
+        let frames = new.map { one in
+            do { return try one.head.withUnsafeBytes { try ChunkFrame(header: $0) } } catch {
+                preconditionFailure("a frame that was just made is bad: \(error)")
+            }
+        }
+        let size = frames.reduce(0) { $0 + $1.frameSize }
+        if options.reserveBytes > 0, !usingReserve, try system.space(directory).free < options.reserveBytes + UInt64(size) {
             throw .noSpace(operation: "put", path: directory)
         }
-        let pack = try packForAppending(frame.frameSize)
-        let padding = [UInt8](repeating: 0, count: frame.frameSize - ChunkFrame.headerSize - payload.count)
-        do throws(StorageError) {
-            try padding.withBytes { padding throws(StorageError) in try pack.file.write([head, payload, padding], at: pack.tail) }
-        } catch {
-            // Half a frame lies behind the tail. The next append overwrites it; cutting it gives its space back.
-            try? pack.file.truncate(to: pack.tail)
-            throw error
+        let pack = try packForAppending(size)
+        // The headers, and zeros for padding behind them.
+        try (new.flatMap(\.head) + repeatElement(0, count: ChunkFrame.alignment)).withBytes { small throws(StorageError) in
+            let parts = zip(new, frames).enumerated().flatMap { place, one in
+                let padding = one.1.frameSize - ChunkFrame.headerSize - one.0.payload.count
+                return [
+                    small.part(place * ChunkFrame.headerSize, ChunkFrame.headerSize), one.0.payload,
+                    small.part(small.count - padding, padding),
+                ]
+            }
+            do throws(StorageError) { try pack.write(parts, through: isDirect ? blocks : nil) } catch {
+                // Its first block has the end of earlier frames too, and no sync would tell that these have suffered.
+                if isDirect, case .io = error { breakOff(pack) }
+                throw error
+            }
         }
-        let entry = PackEntry(offset: pack.tail, frame: frame)
-        let location = ChunkLocation(pack: pack.number, entry: entry)
         state.lock()
         defer { state.unlock() }
         guard !pack.isBroken else { throw .lostBeforeSync(path: pack.file.path) }
-        pack.tail += UInt64(frame.frameSize)
-        pack.appendedTail = pack.tail
-        pack.entries.append(entry)
-        appended += 1
-        register(location)
-        if pack.tail - pack.writebackFrom >= 8 << 20 {
-            pack.file.startWriteback(at: pack.writebackFrom, count: Int(pack.tail - pack.writebackFrom))
-            pack.writebackFrom = pack.tail
+        for frame in frames {
+            let entry = PackEntry(offset: pack.tail, frame: frame)
+            pack.tail += UInt64(frame.frameSize)
+            pack.entries.append(entry)
+            appended += 1
+            register(frame.id, ChunkLocation(pack: pack.number, entry: entry))
         }
-        return (location, StageTicket(epoch: epoch, sequence: appended))
+        pack.appendedTail = pack.tail
+        return StageTicket(epoch: epoch, sequence: appended)
     }
 
     /// The pack to append to: the active one, or a new one where that is full, broken or missing.
@@ -132,6 +182,7 @@ extension ChunkStore {
         settleIndex()
         let footer = PackFooter.bytes(at: pack.tail, entries: pack.entries)
         do throws(StorageError) {
+            try pack.cutPadding()
             try pack.file.write(footer, at: pack.tail)
             try pack.file.sync()
             // Where rows wait for a failing index, the pack must be scanned again after a crash.

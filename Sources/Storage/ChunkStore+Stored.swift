@@ -31,7 +31,7 @@ package struct StoredChunk: Hashable, Sendable, XDRCodable {
 
 extension ChunkStore {
     /// A chunk in its stored form, proved: compressed bytes by the checksum of their frame, as whoever takes them in proves
-    /// the name after decompressing; others by their name.
+    /// the name after decompressing; others by their name, as they came into the cache or are read.
     package func getStored(_ id: ChunkID) throws(StorageError) -> StoredChunk {
         for _ in 0..<4 {
             guard let location = try locate(id), location.codec == .zstd, options.mutant != .packChecksumIgnored else { break }
@@ -41,8 +41,10 @@ extension ChunkStore {
             let reference = ChunkReference(id: id, length: frame.rawLength)
             return StoredChunk(reference: reference, codec: .zstd, payload: Array(bytes[ChunkFrame.headerSize...]))
         }
+        // What was just written is in the cache, and not in the system's.
+        let kept = try locate(id)?.codec == .stored ? cache.look(id) : nil
         // Not compressed, not there, or decayed: then it is set apart.
-        let raw = try load(id)
+        let raw = if let kept { kept } else { try load(id) }
         return StoredChunk(reference: ChunkReference(id: id, length: UInt32(raw.count)), codec: .stored, payload: raw)
     }
 
@@ -55,7 +57,7 @@ extension ChunkStore {
 
     private func stage(proved chunk: StoredChunk) throws(StorageError) -> StagedChunk {
         let (ticket, isNew) = try chunk.payload.withBytes { payload throws(StorageError) in
-            try append(id: chunk.reference.id, codec: chunk.codec, rawLength: Int(chunk.reference.length), payload: payload)
+            try append([NewFrame(id: chunk.reference.id, codec: chunk.codec, rawLength: Int(chunk.reference.length), payload: payload)])[0]
         }
         return StagedChunk(reference: chunk.reference, ticket: ticket, isNew: isNew)
     }

@@ -92,6 +92,14 @@ extension ChunkStore {
         state.withLock { unindexed.prefix { $0.sequence <= sequence }.map { ($0.id, $0.location) } }
     }
 
+    /// As after a failed sync, for a failure that no sync would show.
+    func breakOff(_ pack: ActivePack) {
+        state.lock()
+        defer { state.unlock() }
+        while isSyncing { state.wait() }
+        if !pack.isBroken { loseUnsynced(of: pack) }
+    }
+
     /// After a failed sync the pages may be gone, whatever a later sync says: whatever was not synced before
     /// is lost, its owners are told by the epoch, and the pack takes nothing more.
     private func loseUnsynced(of pack: ActivePack) {

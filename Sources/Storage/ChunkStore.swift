@@ -14,9 +14,9 @@ import Primitives
 /// *A failed append* (a full disk) leaves the pack's tail where it was. *A failed sync* is worse: the
 /// system may have dropped the pages, and a second sync that succeeds would prove nothing. So everything
 /// not yet synced is declared lost to its callers, the pack is left for a new one, and whoever staged
-/// something stages it again (`StageTicket`).
+/// something stages it again (`StageTicket`). So too where the disk fails a direct write, which goes over the end of earlier frames.
 ///
-/// *A crash* leaves the index behind and perhaps half a frame at the tail: open scans from the last
+/// *A crash* leaves the index behind and perhaps half a frame, or the zeros that fill up a direct write, at the tail: open scans from the last
 /// covered offset, adds what is sound and cuts what is not.
 ///
 /// *Garbage* is chosen by others (`ChunkStore+Sweep.swift`); the store knows which chunks were touched of
@@ -44,7 +44,6 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
     var index: ChunkIndex
     let cache: ChunkCache
     let compressors: CompressorPool
-    let ingestBuffers = IngestBuffers()
     let workers: WorkerPool
 
     /// A chunk that is appended, but not yet in the index.
@@ -60,6 +59,7 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
 
     let writer = Monitor()
     var active: ActivePack?
+    let blocks = DirectBlocks()
     var nextPack: UInt64 = 1
     /// Whether all that the index said when the store was opened is durable.
     var isIndexSettled = false
@@ -126,7 +126,12 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
         let alreadyClosed = isClosed
         state.unlock()
         guard !alreadyClosed else { return }
-        defer { state.withLock { isClosed = true } }
+        defer {
+            writer.withLock {
+                try? active?.cutPadding()
+                state.withLock { isClosed = true }
+            }
+        }
         try flush()
         try index.checkpoint()
     }

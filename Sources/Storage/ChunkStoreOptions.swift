@@ -7,8 +7,9 @@ package import Primitives
 /// | packSize | bytes | 256 MiB | 4 KiB … 64 GiB | larger packs mean fewer files and longer compaction steps |
 /// | compressionLevel | zstd level | 1 | 0 (off) … 19 | 1 unless the network is dearer than the processor |
 /// | cacheBytes | bytes | 64 MiB | 0 … | raw chunks in memory; at most half of it for one chunk |
-/// | workers | threads | 2 | 1 … 64 | threads that hash and compress ingested files |
+/// | workers | threads | 3 | 1 … 64 | threads that hash and compress ingested files; one of them may be waiting for the disk |
 /// | ingestBytes | bytes | 8 MiB | 2 chunks … | memory of one ingest in flight |
+/// | directBytes | bytes | 128 KiB | 0 …, nil (never) | of a stream that is so long, what stays in the cache and does not compress is written past the system's |
 /// | reserveBytes | bytes | 64 MiB | 0 … | puts are refused when less is free, so that log, index and compaction can go on |
 /// | fragmentationThreshold | share | 0.5 | 0 … 1 | packs with a smaller share of live bytes are compacted |
 /// | hollowBytes | bytes | 4 MiB | 0 … | dead bytes from which on a fragmented pack is closed though it is being written |
@@ -17,8 +18,9 @@ package struct ChunkStoreOptions: Sendable {
     package var packSize: UInt64 = 256 << 20
     package var compressionLevel: Int32 = 1
     package var cacheBytes = 64 << 20
-    package var workers = 2
+    package var workers = 3
     package var ingestBytes = 8 << 20
+    package var directBytes: UInt64? = 128 << 10
     package var reserveBytes: UInt64 = 64 << 20
     package var fragmentationThreshold = 0.5
     package var hollowBytes: UInt64 = 4 << 20

@@ -91,10 +91,15 @@ private final class FaultyFile: OpenFile {
         return try file.read(at: offset, into: out)
     }
 
-    func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError) {
+    func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError) { try write(parts, at: offset, isDirect: false) }
+    func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {
+        try write([blocks], at: offset, isDirect: true)
+    }
+
+    private func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64, isDirect: Bool) throws(StorageError) {
         let total = parts.reduce(0) { $0 + $1.count }
         switch decide(.write(path: path, offset: offset, count: total)) {
-        case .proceed: try file.write(parts, at: offset)
+        case .proceed: if isDirect { try file.writeDirect(parts[0], at: offset) } else { try file.write(parts, at: offset) }
         case .fail(let errno): throw SystemCall.error("write", path, errno)
         case .tear(let after, let errno):
             var left = after

@@ -50,11 +50,17 @@ package protocol OpenFile: AnyObject, Sendable {
     /// Writes all the parts one after the other from `offset` on. After an error any number of bytes
     /// may have been written.
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError)
+    /// The same, past the system's cache where it can. Address, length and offset are multiples of `DirectBlocks.size`.
+    func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError)
     /// Makes everything written so far durable, with the size that is needed to read it.
     func sync() throws(StorageError)
     func truncate(to length: UInt64) throws(StorageError)
     /// Starts writing a range to the disk, without waiting, so that a later sync finds little to do.
     func startWriteback(at offset: UInt64, count: Int)
+}
+
+extension OpenFile {
+    package func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) { try write([blocks], at: offset) }
 }
 
 /// A directory taken for this process alone, until `release` or the process ends.
@@ -116,6 +122,9 @@ final class File: Sendable {
         try handle.read(at: offset, into: out)
     }
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError) { try handle.write(parts, at: offset) }
+    func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {
+        try handle.writeDirect(blocks, at: offset)
+    }
     func sync() throws(StorageError) { try handle.sync() }
     func truncate(to length: UInt64) throws(StorageError) { try handle.truncate(to: length) }
     func startWriteback(at offset: UInt64, count: Int) { handle.startWriteback(at: offset, count: count) }

@@ -1,4 +1,6 @@
+import CLinux
 import Glibc
+import Synchronization
 
 /// The file system of this machine, by its system calls.
 package struct POSIXFileSystem: FileSystem {
@@ -56,6 +58,8 @@ package struct POSIXFileSystem: FileSystem {
 private final class POSIXFile: OpenFile {
     private let path: String
     private let descriptor: Int32
+    /// The same file with O_DIRECT, once that was wanted; negative where the file system does not take it.
+    private let direct = Mutex<Int32?>(nil)
 
     init(_ path: String, _ mode: FileMode) throws(StorageError) {
         let flags: Int32 =
@@ -69,7 +73,10 @@ private final class POSIXFile: OpenFile {
         self.path = path
     }
 
-    deinit { Glibc.close(descriptor) }
+    deinit {
+        Glibc.close(descriptor)
+        if let direct = direct.withLock({ $0 }), direct >= 0 { Glibc.close(direct) }
+    }
 
     func size() throws(StorageError) -> UInt64 {
         var status = stat()
@@ -111,15 +118,31 @@ private final class POSIXFile: OpenFile {
         }
     }
 
+    func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {
+        let direct = direct.withLock { direct -> Int32 in
+            if let direct { return direct }
+            // A larger page would be shared with blocks that are being read.
+            guard getpagesize() == DirectBlocks.size else { return -1 }
+            let opened = Glibc.open("/proc/self/fd/\(descriptor)", O_WRONLY | O_CLOEXEC | atoll_open_direct)
+            // Where descriptors are short there may be one the next time.
+            if opened >= 0 || errno != EMFILE && errno != ENFILE { direct = opened }
+            return opened
+        }
+        let written = direct < 0 ? 0 : pwrite(direct, blocks.baseAddress, blocks.count, off_t(offset))
+        // EINVAL: the disk wants larger blocks.
+        guard written >= 0 || errno == EINVAL || errno == EINTR else { throw SystemCall.error("write", path, errno) }
+        let done = max(0, written)
+        if done < blocks.count { try write([UnsafeRawBufferPointer(rebasing: blocks[done...])], at: offset + UInt64(done)) }
+    }
+
     func sync() throws(StorageError) {
         while fdatasync(descriptor) != 0 {
             guard errno == EINTR else { throw SystemCall.error("fdatasync", path, errno) }
         }
     }
 
-    /// (Linux does that for pages which it is told are not needed; those still dirty stay in memory.)
     func startWriteback(at offset: UInt64, count: Int) {
-        _ = posix_fadvise(descriptor, off_t(offset), off_t(count), POSIX_FADV_DONTNEED)
+        _ = atoll_start_writeback(descriptor, Int64(offset), Int64(count))
     }
 
     func truncate(to length: UInt64) throws(StorageError) {

@@ -41,6 +41,7 @@ struct PackScanner {
             offset = end
             return .footer(offset: here)
         }
+        if try isPadding(at: here) { return nil }
         do {
             let frame = try header(at: here)
             let entry = PackEntry(offset: here, frame: frame)
@@ -95,6 +96,13 @@ struct PackScanner {
         let trailer = try file.read(at: end - UInt64(PackFooter.trailerSize), count: PackFooter.trailerSize)
         guard let found = trailer.withUnsafeBytes({ try? PackFooter.locate(trailer: $0, fileSize: end) }) else { return false }
         return found.offset == offset
+    }
+
+    /// The zeros with which a direct write has filled up the file's last block, and that nobody has cut off.
+    private func isPadding(at offset: UInt64) throws(StorageError) -> Bool {
+        let block = UInt64(DirectBlocks.size)
+        guard end % block == 0, end - offset < block else { return false }
+        return try file.read(at: offset, count: Int(end - offset)).allSatisfy { $0 == 0 }
     }
 
     /// The first sound frame or footer at or behind an offset.

@@ -205,6 +205,8 @@ struct PackRun {
         let batch = (0...chance.below(6)).map { _ in drawChunk() }
         var staged: [StagedChunk] = []
         let failure = RunRecorder.failure { () throws(StorageError) in
+            // As a stream does, with one append that fills up its last block.
+            guard batch.count % 2 == 1 else { return staged = try store.stage(batch.map { SharedBytes($0.1) }, mayBeDirect: true) }
             for (_, bytes) in batch {
                 staged.append(try bytes.withUnsafeBytes { buffer in Result { () throws(StorageError) in try store.stage(buffer) } }.get())
             }

@@ -30,6 +30,31 @@ import Testing
         #expect(ChunkScriptTests.lengths(of: bytes, Self.small) == Self.plain(bytes, minimum: 64, average: 256, maximum: 1_024))
     }
 
+    /// Where the processor rolls 64 bytes at once: cuts at each place of a block, and hashes that are carried over many.
+    @Test(arguments: [256, 4_096]) func agreesOverManyBlocks(average: Int) {
+        let bytes = ChunkScriptTests.random(seed: UInt64(average), count: 400_000)
+        let lengths = ChunkScriptTests.lengths(of: bytes, .contentDefined(minimum: 64, average: average, maximum: 4 * average))
+        #expect(lengths == Self.plain(bytes, minimum: 64, average: average, maximum: 4 * average))
+        if average == 256 { #expect(Set(lengths.map { $0 % 64 }).count == 64) }
+    }
+
+    /// Lengths around the ends of blocks and of the padding, at any address.
+    @Test func manyDigestsAreThoseOfEachAlone() {
+        var chance = SeededGenerator(seed: 5)
+        ChunkScriptTests.random(seed: 5, count: 80_000).withUnsafeBytes { bytes in
+            for round in 0..<330 {
+                let messages = (0..<round % 33).map { _ in
+                    let length =
+                        [0, 0, 64, 128, 4_096, 65_536][chance.below(6)] + [0, 1, 55, 56, 63, chance.below(3_000)][chance.below(6)]
+                    return bytes.part(chance.below(1_000), length)
+                }
+                #expect(SHA256.hash(each: messages) == messages.map { SHA256.hash($0) })
+            }
+        }
+        let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
+        #expect(SHA256.hash(each: [nothing, nothing]) == [SHA256.hash(nothing), SHA256.hash(nothing)])
+    }
+
     @Test(arguments: 0..<20 as Range<UInt64>) func piecesDoNotMatter(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         let policy: ChunkPolicy = seed % 5 == 4 ? .fixed(512) : Self.small

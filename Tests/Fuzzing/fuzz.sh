@@ -12,7 +12,7 @@ out=$(cd "$out" && pwd)
 options="-swift-version 6 -package-name atoll -parse-as-library -wmo -enable-testing -sanitize=fuzzer -g -I $out
     -enable-upcoming-feature ExistentialAny -enable-upcoming-feature MemberImportVisibility -enable-upcoming-feature InternalImportsByDefault
     -Xcc -fmodule-map-file=$PWD/Sources/COpenSSL/module.modulemap -Xcc -fmodule-map-file=$PWD/Sources/CISAL/module.modulemap
-    -module-cache-path $out/cache"
+    -Xcc -fmodule-map-file=$PWD/Sources/CVector/include/module.modulemap -module-cache-path $out/cache"
 objects=
 
 # module NAME OPTIMISATION FILE…: compiled again where a source is newer, or a module before it.
@@ -41,6 +41,11 @@ nfs)
     fuzzed="Tests/Fuzzing/EntryNFS.swift $(find Tests/NFSProtocolTests -name '*.swift' ! -name '*Tests.swift' ! -name ClusterServer.swift | sort)"
     ;;
 wire)
+    for file in Sources/CVector/*.c; do
+        object=$out/$(basename "$file").o
+        [ -e "$object" ] && [ -z "$(find "$file" -newer "$object")" ] || clang -O2 -fPIC -I Sources/CVector/include -c "$file" -o "$object"
+        objects="$objects $object"
+    done
     modules="Primitives Namespace Filesystem Chunks Consensus Membership Replication NodeCore TestSupport"
     fuzzed="Tests/Fuzzing/EntryWire.swift Tests/NodeCoreTests/FuzzedBytes.swift Tests/NodeCoreTests/MessageSamples.swift
         Tests/MembershipTests/PacketSamples.swift"

@@ -93,6 +93,39 @@ import Testing
         }
     }
 
+    /// The one that has been silent for longest makes room, but not for a machine that is turned away, nor for one that has as many.
+    @Test func oneMachineDoesNotKeepOthersOut() async throws {
+        let rule = try JSONDecoder().decode(NFSSettings.Rule.self, from: Data(#"{"network": "127.0.0.9", "access": "none"}"#.utf8))
+        try await Fixture.run(rules: [rule]) {
+            $0.connections = 2
+        } _: { fixture in
+            func ask(from machine: String) async -> UInt32? {
+                try? await fixture.connect(from: machine) { answers, calls in
+                    try await calls.write(Call.null(7))
+                    return try await answers.next()
+                }
+            }
+            try await fixture.connect { older, olderCalls in
+                try await fixture.connect { silent, _ in
+                    try await fixture.eventually("two connections") { fixture.server.counts.connections == 2 }
+                    try await olderCalls.write(Call.null(1))
+                    let first = try await older.next()
+                    let (same, forbidden) = (await ask(from: "127.0.0.1"), await ask(from: "127.0.0.9"))
+                    #expect(first == 1 && same == nil && forbidden == nil && fixture.server.counts.connections == 2)
+                    try await fixture.connect(from: "127.0.0.2") { other, otherCalls in
+                        try await otherCalls.write(Call.null(2))
+                        let (second, end, third) = (try await other.next(), try await silent.next(), await ask(from: "127.0.0.3"))
+                        #expect(second == 2 && end == nil && third == nil)
+                    }
+                }
+                try await olderCalls.write(Call.null(3))
+                let last = try await older.next()
+                #expect(last == 3)
+            }
+            try await fixture.eventually("no connection") { fixture.server.counts.connections == 0 }
+        }
+    }
+
     @Test func whoIsTurnedAwayLeavesNothing() async throws {
         let rule = try JSONDecoder().decode(NFSSettings.Rule.self, from: Data(#"{"network": "127.0.0.1", "access": "none"}"#.utf8))
         try await Fixture.run(rules: [rule]) {

@@ -35,8 +35,11 @@ struct Fixture {
         try result.get()
     }
 
-    func connect<Value>(_ body: (inout Answers, NIOAsyncChannelOutboundWriter<ByteBuffer>) async throws -> Value) async throws -> Value {
+    func connect<Value>(
+        from machine: String = "127.0.0.1", _ body: (inout Answers, NIOAsyncChannelOutboundWriter<ByteBuffer>) async throws -> Value
+    ) async throws -> Value {
         let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .bind(to: SocketAddress(ipAddress: machine, port: 0))
             .channelOption(.allowRemoteHalfClosure, value: true)
             .connect(host: "127.0.0.1", port: server.port) { channel in
                 channel.eventLoop.makeCompletedFuture {

@@ -86,7 +86,7 @@ import Testing
         var generator = SeededGenerator(seed: 3)
         let content = bytes(&generator, 1 << 20)
         let stage = Stage(store: store)
-        try stage.write(ByteBuffer(bytes: content), at: 0, overwrites: false)
+        try stage.write(SharedBytes(content), at: 0, overwrites: false)
         guard case .extents(let extents, _) = try stage.finish(inPlace: false, inlineLimit: 0) else {
             Issue.record("it is not in chunks")
             return

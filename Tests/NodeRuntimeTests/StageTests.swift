@@ -33,7 +33,8 @@ import Testing
             let stage = Stage(store: store)
             var end = size
             for write in writes {
-                try stage.write(ByteBuffer(bytes: write.bytes), at: UInt64(write.offset), overwrites: UInt64(write.offset) < end)
+                try stage.write(
+                    SharedBytes(ByteBuffer(bytes: write.bytes)), at: UInt64(write.offset), overwrites: UInt64(write.offset) < end)
                 end = max(end, UInt64(write.offset + write.bytes.count))
             }
             switch try stage.finish(inPlace: size > 0, inlineLimit: extents.isEmpty ? inlineLimit : 0) {
@@ -92,15 +93,15 @@ import Testing
         var refused = 0
         for piece in 0..<24 {
             do {
-                try stage.write(ByteBuffer(bytes: bytes(UInt64(piece), 256 << 10)), at: UInt64(piece) * (256 << 10), overwrites: false)
+                try stage.write(SharedBytes(bytes(UInt64(piece), 256 << 10)), at: UInt64(piece) * (256 << 10), overwrites: false)
             } catch {
                 refused += 1
             }
         }
-        do { try stage.write(ByteBuffer(bytes: [1, 2, 3]), at: 0, overwrites: false) } catch { refused += 1 }
+        do { try stage.write(SharedBytes([1, 2, 3]), at: 0, overwrites: false) } catch { refused += 1 }
         #expect(refused > 0)
         isFull.withLock { $0 = false }
-        #expect(throws: StorageError.self) { try stage.write(ByteBuffer(bytes: [4, 5, 6]), at: 0, overwrites: false) }
+        #expect(throws: StorageError.self) { try stage.write(SharedBytes([4, 5, 6]), at: 0, overwrites: false) }
         #expect(throws: StorageError.self) { try stage.finish(inPlace: false, inlineLimit: 0) }
         stage.cancel()
         try store.close()

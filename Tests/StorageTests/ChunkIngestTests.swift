@@ -13,7 +13,7 @@ import Testing
         var position = 0
         while position < bytes.count {
             let count = min(pieces, bytes.count - position)
-            try bytes[position..<position + count].withUnsafeBytes { try ingest.feed($0) }
+            try ingest.feed(SharedBytes(bytes[position..<position + count]))
             position += count
         }
         return try ingest.finish()
@@ -42,7 +42,7 @@ import Testing
         #expect(try StoreCheck.run(scratch.path).isSound)
     }
 
-    /// The first chunks are copied into the cache last of all: with few buffers too the stream must go on, and all of them arrive there.
+    /// With little room for what is in flight too the stream must go on, and all of them arrive there.
     @Test(arguments: [0, 20_000, 64_000]) func whatIsKeptIsInTheCache(ingestBytes: Int) throws {
         let scratch = try Scratch()
         var options = Sample.smallStore
@@ -54,12 +54,49 @@ import Testing
             let ingest = ChunkIngest(store, policy: Self.policy, keeps: true)
             try ingest.feed(Sample.random(UInt64(round), count))
             #expect(try ingest.finish().reduce(0) { $0 + $1.length } == UInt64(count))
-            // A worker may still be copying the last one of a long stream.
-            let end = ContinuousClock.now + .seconds(20)
-            while try store.statistics().cacheBytes < before + count, ContinuousClock.now < end { usleep(1_000) }
             #expect(try store.statistics().cacheBytes == before + count)
         }
         try store.close()
+    }
+
+    /// Feeds that are copied together and feeds that are not, in any mixture; equal chunks side by side are stored once.
+    @Test(arguments: 1...4 as ClosedRange<UInt64>) func longAndShortFeedsMakeTheSameChunks(seed: UInt64) throws {
+        let scratch = try Scratch()
+        let store = try ChunkStore(scratch.path)
+        let bytes = Sample.random(seed, 1_500_000) + [UInt8](repeating: 7, count: 4 << 20) + Sample.text(seed, 900_000)
+        var chance = SeededGenerator(seed: seed)
+        let ingest = ChunkIngest(store, keeps: seed % 2 == 0)
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let piece = rest.prefix(1 + chance.below([100, 70_000, 900_000][chance.below(3)]))
+            try ingest.feed(SharedBytes(piece))
+            rest = rest.dropFirst(piece.count)
+        }
+        let extents = try ingest.finish()
+        var chunker = Chunker()
+        #expect(extents.map { Int($0.length) } == bytes.withUnsafeBytes { chunker.feed($0) } + [chunker.finish()])
+        for extent in extents {
+            let own = Array(bytes[Int(extent.offset)..<Int(extent.end)])
+            #expect(try extent.chunk.id == SHA256.hash(own) && store.get(extent.chunk.id) == own)
+        }
+        let different = Set(extents.map(\.chunk))
+        #expect(different.count < extents.count && ingest.newByteCount == different.reduce(0) { $0 + UInt64($1.length) })
+        try store.close()
+        let check = try StoreCheck.run(scratch.path)
+        #expect(check.isSound && check.frames == different.count)
+    }
+
+    @Test func aClosedStoreEndsTheIngest() throws {
+        let scratch = try Scratch()
+        var options = Sample.smallStore
+        options.ingestBytes = 0
+        let store = try ChunkStore(scratch.path, options: options)
+        try store.close()
+        for count in [100, 200_000] {
+            guard case .closed = storageError({ _ = try self.ingest(store, Sample.random(1, count), pieces: 5_000) }) else {
+                return #expect(Bool(false))
+            }
+        }
     }
 
     @Test func manyIngestsShareSyncs() throws {

@@ -7,7 +7,7 @@ import Testing
     /// What each target may import of the project's own; a target that is missing here is a fault.
     static let table: [String: Set<String>] = [
         "Primitives": ["COpenSSL"],
-        "Chunks": ["Primitives", "CISAL"],
+        "Chunks": ["Primitives", "CISAL", "CVector"],
         "Namespace": ["Primitives"],
         "Consensus": ["Primitives"],
         "Membership": ["Primitives"],
@@ -19,7 +19,7 @@ import Testing
         "Simulation": [
             "Primitives", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "NFSProtocol", "Workloads",
         ],
-        "Storage": ["Primitives", "Chunks", "CSQLite", "CZstd", "COpenSSL"],
+        "Storage": ["Primitives", "Chunks", "CSQLite", "CZstd", "COpenSSL", "CLinux"],
         "ReplicaStorage": ["Primitives", "Consensus", "NodeCore", "Storage"],
         "StorageSimulation": ["Primitives", "Chunks", "Consensus", "NodeCore", "ReplicaStorage", "Simulation", "Storage", "CSQLite"],
         "Transport": ["Primitives", "COpenSSL"],
@@ -103,7 +103,8 @@ import Testing
     /// A table that says nothing of a target would let it import anything.
     @Test func everyTargetIsInTheTable() throws {
         let folders = try FileManager.default.contentsOfDirectory(atPath: Self.root.appendingPathComponent("Sources").path)
-        for name in folders where !["atoll", "COpenSSL", "CSQLite", "CZstd", "CISAL", "CLinux", "CFuse", "PythonSDK"].contains(name) {
+        for name in folders
+        where !["atoll", "COpenSSL", "CSQLite", "CZstd", "CISAL", "CLinux", "CFuse", "CVector", "PythonSDK"].contains(name) {
             #expect(Self.table[name] != nil, "Sources/\(name) is in no row of the table of imports")
         }
     }

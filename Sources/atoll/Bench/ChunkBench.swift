@@ -70,13 +70,19 @@ struct ChunkBench {
         }
     }
 
+    /// Memory that outlives the ingest.
+    private struct Lent: ByteSource, @unchecked Sendable {
+        let memory: UnsafeRawBufferPointer
+        func withMemory<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result { body(memory) }
+    }
+
     /// As a node takes a file in: durable on return. The count of its chunks.
     private func ingest(_ store: ChunkStore, _ bytes: UnsafeRawBufferPointer) throws -> Int {
         let ingest = ChunkIngest(store)
         do {
             for start in stride(from: 0, to: bytes.count, by: 1 << 20) {
                 try stop.check()
-                try ingest.feed(UnsafeRawBufferPointer(rebasing: bytes[start..<min(start + 1 << 20, bytes.count)]))
+                try ingest.feed(SharedBytes(Lent(memory: bytes))[start..<min(start + 1 << 20, bytes.count)])
             }
         } catch {
             ingest.cancel()

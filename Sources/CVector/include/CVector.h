@@ -1,0 +1,14 @@
+// The two loops that look at every byte of what is stored, with the vector instructions of x86-64 (docs/rfcs/2026-12-26-the-way-of-a-write.md).
+// Pure functions. Each asks the processor what it has, and gives the same results without it.
+#pragma once
+#include <stddef.h>
+#include <stdint.h>
+
+// Rolls the Gear hash `*hash` over whole blocks of 64 bytes, up to the first block in which its bits under `mask` are all zero after some
+// byte. Returns the count of bytes that it has rolled over: 0 without AVX-512 VBMI. `planes` is the table byte by byte: 256 times the lowest
+// byte of each word, then the next, 2,048 in all.
+size_t atoll_gear_skip(const uint8_t *bytes, size_t count, uint64_t *hash, uint64_t mask, const uint8_t *planes);
+
+// SHA-256 of up to ATOLL_SHA256_MANY messages, which should come the longest first; `digests` takes 32 bytes for each.
+#define ATOLL_SHA256_MANY 32
+void atoll_sha256_many(const uint8_t *const *messages, const size_t *lengths, size_t count, uint8_t *digests);
