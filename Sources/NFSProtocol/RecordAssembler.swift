@@ -41,6 +41,11 @@ package struct RecordAssembler: Sendable {
     }
 
     package mutating func append(_ bytes: UnsafeRawBufferPointer) throws(RecordError) -> [[UInt8]] {
+        var none = RecordRing(limit: 0)
+        return try append(bytes, ring: &none)
+    }
+
+    package mutating func append(_ bytes: UnsafeRawBufferPointer, ring: inout RecordRing) throws(RecordError) -> [[UInt8]] {
         var bytes = bytes[...]
         var whole: [[UInt8]] = []
         while true {
@@ -58,7 +63,7 @@ package struct RecordAssembler: Sendable {
                 guard missing! <= limit - record.count else { throw .tooLong(limit: limit) }
             }
             let taken = bytes.prefix(missing!)
-            makeRoom(for: taken.count)
+            makeRoom(for: taken.count, &ring)
             record.append(contentsOf: UnsafeRawBufferPointer(rebasing: taken))
             bytes = bytes.dropFirst(taken.count)
             missing! -= taken.count
@@ -66,15 +71,19 @@ package struct RecordAssembler: Sendable {
             missing = nil
             guard isLast else { continue }
             whole.append(record)
+            ring.keep(record)
             record = []
             fragments = 0
         }
     }
 
     /// A record of which a thirty-second has come gets the room for the whole: growing bit by bit, a long one would be copied again and again.
-    private mutating func makeRoom(for count: Int) {
+    private mutating func makeRoom(for count: Int, _ ring: inout RecordRing) {
         let (known, whole) = (record.count + count, record.count + missing!)
-        if known < whole, whole > record.capacity, whole / 32 <= known { record.reserveCapacity(whole) }
+        guard whole > record.capacity, whole / 32 <= known else { return }
+        var room = ring.take(whole)
+        room += record
+        record = room
     }
 
     /// The mark before a record that goes out as one fragment.

@@ -95,7 +95,7 @@ final class NFSConnection: ChannelInboundHandler {
     private func take(_ buffer: ByteBuffer) throws(RecordError) -> [[UInt8]] {
         var result = Result<[[UInt8]], RecordError>.success([])
         buffer.withUnsafeReadableBytes { bytes in
-            do throws(RecordError) { result = .success(try assembler.append(bytes)) } catch { result = .failure(error) }
+            do throws(RecordError) { result = .success(try assembler.append(bytes, ring: &owner.ring)) } catch { result = .failure(error) }
         }
         return try result.get()
     }

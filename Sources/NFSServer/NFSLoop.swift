@@ -33,6 +33,8 @@ final class NFSLoop: @unchecked Sendable {
     }
     private let replyLimit: Int
     private static let reserveBytes = 256 << 20
+    /// As much as one stream lends to the store's cache, and has in flight.
+    var ring = RecordRing(limit: 40 << 20)
     /// Connections whose handshake is over.
     private var secured: Set<ConnectionID> = []
 
@@ -152,6 +154,7 @@ final class NFSLoop: @unchecked Sendable {
         carryOut(event, isLast)
         while let (id, answer) = answers.popFirst() { carryOut(.answered(id, answer), true) }
         if case .tick = event {
+            ring.tick()
             let figures = state.figures
             toldFigures.withLock { $0 = figures }
         }

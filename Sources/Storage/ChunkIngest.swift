@@ -127,8 +127,11 @@ package final class ChunkIngest: @unchecked Sendable {
     /// Raw bytes that were new to the store, so far.
     package var newByteCount: UInt64 { monitor.withLock { newBytes } }
 
-    /// Copies into the cache what it has been lent: for a moment when nobody waits.
-    package func keepStored() { store.cache.adopt(takeLent()) }
+    /// Has the cache copy what it has been lent, on a thread of the store: for a moment when nobody waits.
+    package func keepStored() {
+        let ids = takeLent()
+        if !ids.isEmpty { _ = store.keeper.submit { [cache = store.cache] in cache.adopt(ids) } }
+    }
 
     private func takeLent() -> [ChunkID] {
         monitor.withLock {

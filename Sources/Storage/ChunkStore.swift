@@ -45,6 +45,9 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
     let cache: ChunkCache
     let compressors: CompressorPool
     let workers: WorkerPool
+    /// Copies what the cache has been lent. Always the same thread: the allocator gives what is freed only to threads of the same arena, so that
+    /// the cache would take its size in each of them.
+    let keeper = WorkerPool(threads: 1)
 
     /// A chunk that is appended, but not yet in the index.
     struct PendingChunk {
@@ -120,6 +123,7 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
     package func close() throws(StorageError) {
         defer {
             workers.stop()
+            keeper.stop()
             lock.release()
         }
         state.lock()

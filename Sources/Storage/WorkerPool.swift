@@ -1,5 +1,5 @@
-/// A few threads that run jobs in the order of their coming. Submitting never waits, so that a job may submit the next: who submits
-/// has one job at most in the queue, which is thus as long as there are streams under way.
+/// A few threads that run jobs in the order of their coming. Submitting never waits, so that a job may submit the next: a stream
+/// has one job at most in the queue, which is thus no longer than there are streams.
 final class WorkerPool: Sendable {
     /// What the threads share; they keep it, not the pool, alive.
     private final class Shared: @unchecked Sendable {
