@@ -19,6 +19,8 @@ struct LogModel: Equatable {
     private mutating func apply(_ record: LogRecord) {
         var group = groups[record.group] ?? Group()
         switch record.kind {
+        // Drawn to follow an append that found no room. A snapshot has what they speak of.
+        case .entry(let index, _, _) where index <= group.base, .compactedThrough(let index, _) where index < group.base: return
         case .entry(let index, let term, let payload):
             let place = Int(index - group.base - 1)
             let entry = LogEntry(index: index, term: term, payload: payload)
