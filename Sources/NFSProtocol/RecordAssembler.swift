@@ -80,7 +80,8 @@ package struct RecordAssembler: Sendable {
     /// A record of which a thirty-second has come gets the room for the whole: growing bit by bit, a long one would be copied again and again.
     private mutating func makeRoom(for count: Int, _ ring: inout RecordRing) {
         let (known, whole) = (record.count + count, record.count + missing!)
-        guard whole > record.capacity, whole / 32 <= known else { return }
+        // Before the last fragment the length is not known, and the array grows as arrays do.
+        guard isLast, whole > record.capacity, whole / 32 <= known else { return }
         var room = ring.take(whole)
         room += record
         record = room

@@ -107,7 +107,7 @@ final class NFSLoop: @unchecked Sendable {
         return id
     }
 
-    /// No machine keeps others out: of the one that has most connections, and at least two more than this one, one is closed: that which has been
+    /// No address keeps others out: of the one that has most connections, and at least two more than this one, one is closed: that which has been
     /// silent for longest, and one without requests under way before others. Its client connects and asks again (RFC 8881 §2.9.2).
     private func makeRoom(for address: String) -> Bool {
         guard state.admits(address), let most = machines.max(by: { $0.value < $1.value }), most.value >= (machines[address] ?? 0) + 2,

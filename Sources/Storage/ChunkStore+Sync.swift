@@ -62,6 +62,7 @@ extension ChunkStore {
                 if options.mutant != .packNotSynced { try pack.file.sync() }
             } catch { failure = error }
             state.lock()
+            if failure == nil, pack.isBroken { failure = .lostBeforeSync(path: pack.file.path) }
             if let failure {
                 loseUnsynced(of: pack)
                 throw failure
@@ -92,12 +93,14 @@ extension ChunkStore {
         state.withLock { unindexed.prefix { $0.sequence <= sequence }.map { ($0.id, $0.location) } }
     }
 
-    /// As after a failed sync, for a failure that no sync would show.
+    /// As after a failed sync, for a failure that no sync would show. The writer lock must be held.
     func breakOff(_ pack: ActivePack) {
         state.lock()
         defer { state.unlock() }
+        // For a sync that is under way.
+        pack.isBroken = true
         while isSyncing { state.wait() }
-        if !pack.isBroken { loseUnsynced(of: pack) }
+        loseUnsynced(of: pack)
     }
 
     /// After a failed sync the pages may be gone, whatever a later sync says: whatever was not synced before
