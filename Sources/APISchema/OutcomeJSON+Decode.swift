@@ -172,6 +172,7 @@ extension SessionStatus {
             latest: VersionID(try json.unsigned("latest")), staged: try json.unsigned("staged"), openFiles: try json.small("open_files"),
             readOnly: try json.bool("read_only"),
             lag: json["lag"] == nil ? [] : try json.rows("lag") { row throws(FileFailure) in try RegionLag(json: row) })
+        origin = try SnapshotOrigin(fieldsOf: json)
     }
 }
 

@@ -219,6 +219,7 @@ extension SessionStatus: JSONEncodable {
         writer.field("open_files", openFiles)
         writer.field("read_only", readOnly)
         if filesystem.kind == .volume { writer.field("lag", lag) }
+        origin?.writeFields(to: &writer)
     }
 }
 

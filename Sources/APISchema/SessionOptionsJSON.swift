@@ -13,6 +13,8 @@ extension SessionOptions: JSONEncodable {
             $0.field("attribute_cache_ms", attributeCache.inNanoseconds / 1_000_000)
             if requireLocal { $0.field("require_local", true) }
             if keepsNumbers { $0.field("keep_numbers", true) }
+            if keepsSnapshot { $0.field("keep_snapshot", true) }
+            origin?.writeFields(to: &$0)
             if asksOnce { $0.field("ask_once", true) }
             if waitsForCloses { $0.field("wait_for_closes", true) }
             if tellsWaits { $0.field("tell_waits", true) }
@@ -37,6 +39,8 @@ extension SessionOptions: JSONEncodable {
             idleLimit: .milliseconds(Int64(idle)), attributeCache: .milliseconds(Int64(cache)))
         requireLocal = try json.bool("require_local")
         keepsNumbers = try json.bool("keep_numbers")
+        keepsSnapshot = try json.bool("keep_snapshot")
+        origin = try SnapshotOrigin(fieldsOf: json)
         asksOnce = try json.bool("ask_once")
         waitsForCloses = try json.bool("wait_for_closes")
         tellsWaits = try json.bool("tell_waits")

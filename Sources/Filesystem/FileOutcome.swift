@@ -270,6 +270,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var readOnly: Bool
     /// Of a volume, how far each of its regions is behind the newest version known here, in order of name.
     package var lag: [RegionLag]
+    /// Of a session that keeps its snapshot. `version` is then the last one that it loaded or published.
+    package var origin: SnapshotOrigin?
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []
@@ -350,6 +352,11 @@ package struct SessionOptions: Hashable, Sendable {
     /// Volumes: an object that the session made keeps its number when a commit gives it one of the volume's, as long as
     /// the session lasts (of the last 262,144 of them). Mounts want it: programs tell files apart by their numbers.
     package var keepsNumbers = false
+    /// Volumes: a commit publishes and changes nothing that the session sees; only a reload brings in what others committed. Without it,
+    /// a commit that the client asks for moves the session to the committed version.
+    package var keepsSnapshot = false
+    /// Volumes, with `startsAt`: the session sees this, if the versions for it are still kept.
+    package var origin: SnapshotOrigin?
     /// Volumes: what is staged can be had as a journal (`JournalPart`), for a front end that keeps it on a disk, and the session begins
     /// with what such a journal holds; empty for a new one. Its objects keep their numbers, also in the session that comes after it, and files
     /// that are open for reading go on in each version that it moves to.

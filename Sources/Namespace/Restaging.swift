@@ -42,7 +42,7 @@ extension NamespaceState {
             !$0.isProvisional || real[$0.rawValue] != nil
         }
         let fingerprints = Fingerprints(published: published, base: base, now: tree, real: real)
-        rest.renumber(fingerprints)
+        rest.renumber(id: fingerprints.id, edit: fingerprints.edit)
         var fresh = session()
         // Numbers of the old session are never given to something else in the new one.
         fresh.nextInode = max(fresh.nextInode, staged.nextInode)
@@ -77,28 +77,29 @@ struct Fingerprints {
 }
 
 extension VolumeChanges {
-    fileprivate mutating func renumber(_ map: Fingerprints) {
-        func place(_ name: EntryName) -> EntryName { EntryName(directory: map.id(name.directory), name: name.name) }
-        func target(_ target: EntryTarget?) -> EntryTarget? { target.map { EntryTarget(inode: map.id($0.inode), type: $0.type) } }
+    /// Replaces inode numbers by `id`, and each fingerprint of the base by `edit`, which gets the inode's old number.
+    mutating func renumber(id number: (InodeID) -> InodeID, edit: (InodeID, UInt64) -> UInt64) {
+        func place(_ name: EntryName) -> EntryName { EntryName(directory: number(name.directory), name: name.name) }
+        func target(_ target: EntryTarget?) -> EntryTarget? { target.map { EntryTarget(inode: number($0.inode), type: $0.type) } }
         for index in entries.indices {
             let entry = entries[index]
             entries[index] = EntryChange(
                 name: place(entry.name), old: target(entry.old),
-                oldEdit: entry.old.map { map.edit($0.inode, staged: entry.oldEdit) } ?? entry.oldEdit, new: target(entry.new))
+                oldEdit: entry.old.map { edit($0.inode, entry.oldEdit) } ?? entry.oldEdit, new: target(entry.new))
         }
         for index in inodes.indices {
             let id = inodes[index].id
-            inodes[index].id = map.id(id)
+            inodes[index].id = number(id)
             inodes[index].names = inodes[index].names.map(place)
             guard let before = inodes[index].base else { continue }
             let isEdit = inodes[index].isEdit
-            inodes[index].base = .init(editID: map.edit(id, staged: before.editID), links: before.links)
+            inodes[index].base = .init(editID: edit(id, before.editID), links: before.links)
             // What was no edit must not look like one under the new fingerprint, nor the other way round.
             if !isEdit { inodes[index].inode.editID = inodes[index].base!.editID }
             if isEdit, inodes[index].inode.editID == inodes[index].base!.editID { inodes[index].inode.editID &+= 1 }
         }
         for index in directories.indices {
-            directories[index].id = map.id(directories[index].id)
+            directories[index].id = number(directories[index].id)
             directories[index].name = place(directories[index].name)
         }
         directories.sort { $0.id < $1.id }

@@ -30,6 +30,7 @@ extension NodeState {
     {
         guard let session = sessions[id], session.volume != nil else { return }
         progress.leavesOutOpenFiles = true
+        progress.isBackgroundCommit = true
         let options = CommitOptions(message: "background commit")
         _ = try volumeCommit(options, session.context, .commit(options), &progress, into: &effects)
     }

@@ -149,10 +149,12 @@ extension NodeState {
         guard let volume = sessions[session.id]?.volume else {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
         }
-        return SessionStatus(
+        var status = SessionStatus(
             session: session.id, filesystem: session.filesystem, version: volume.version, latest: try latest(session, operation).version,
             staged: volume.changes, openFiles: UInt32(volume.handles.count),
             readOnly: session.options.readOnly || session.options.version != nil, lag: lag(of: session.group))
+        if session.options.keepsSnapshot { status.origin = volume.origin }
+        return status
     }
 
     // MARK: Reload
@@ -239,6 +241,7 @@ extension VolumeSession {
     /// the inodes that this session had made. `isCarried`: what was staged beyond comes behind this, and `keepReaders` then.
     mutating func move(to state: NamespaceState, renumbering: [VolumeCommit.Renumbering] = [], isCarried: Bool = false) {
         let before = staged.tree
+        let renumbering = published.renumbering + renumbering
         for id in handles.keys {
             _ = handles.update(id) { handle in
                 guard handle.isWritable else {
@@ -254,6 +257,8 @@ extension VolumeSession {
         base = state.tree
         staged = state.session(after: staged)
         version = state.version
+        origin = SnapshotOrigin(version: version)
+        published = PublishedObjects()
         changes = 0
         placements = []
         guard !isCarried else { return }

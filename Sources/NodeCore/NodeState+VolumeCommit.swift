@@ -51,7 +51,7 @@ extension NodeState {
             let tree =
                 progress.leavesOutOpenFiles
                 ? volume.staged.tree(leavingOut: volume.unfinished, base: volume.base, time: civil) : volume.staged.tree
-            let changes = VolumeChanges.between(base: volume.base, staged: tree, version: volume.version)
+            let changes = volume.changeSet(to: tree, latest: latestTree(session))
             if changes.isEmpty { return .receipt(try nothingToCommit(options, session, operation, &progress)) }
             try refuseOvertaken(options, volume, session, operation)
             progress.publication = publication(
@@ -66,7 +66,7 @@ extension NodeState {
         if !progress.hasMoved {
             progress.overtaken = volume.overtaken
             _ = updateVolume(session.id) { $0.overtaken = [] }
-            finishCommit(pending, session, outcome)
+            finishCommit(pending, session, outcome, inBackground: progress.isBackgroundCommit)
         }
         progress.hasMoved = true
         progress.published = outcome.version
@@ -87,7 +87,7 @@ extension NodeState {
     ) throws(Interrupt) {
         if progress.offered == nil {
             var seen: Set<ChunkID> = []
-            let changes = VolumeChanges.between(base: volume.base, staged: pending.tree, version: volume.version)
+            let changes = volume.changeSet(to: pending.tree, latest: latestTree(session))
             let chunks = changes.chunks.filter { seen.insert($0.id).inserted }
             progress.offered = place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
         }
@@ -110,7 +110,7 @@ extension NodeState {
         do throws(Interrupt) {
             let place = Step(.propose, 9_000)
             let earlier = try settle(pending, session, operation, place, applied: Step(.applied, 9_000), &progress)
-            finishCommit(pending, session, earlier.commit)
+            finishCommit(pending, session, earlier.commit, inBackground: progress.isBackgroundCommit)
             return SettledCommit(commit: earlier.commit, index: earlier.index, placed: pending.placed)
         } catch {
             guard case .failure(let failure) = error, failure.code != .stale, sessions[session.id]?.volume?.pending == nil else {

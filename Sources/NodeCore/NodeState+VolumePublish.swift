@@ -168,15 +168,24 @@ extension NodeState {
         _ = updateVolume(session.id) { if $0.pending?.number == pending.number { $0.pending = nil } }
     }
 
-    /// The session moves on to what it has published, with what it staged meanwhile, and no further: what
-    /// others have published since is seen after a reload, or a later commit would count as having seen
-    /// it. Files open for reading keep the tree that they read.
-    mutating func finishCommit(_ pending: PendingCommit, _ session: SessionContext, _ commit: VolumeCommit) {
+    /// A session that keeps its snapshot, and any session after a background commit, sees what it saw before. Others move to the
+    /// committed version, with what they staged meanwhile, and no further: later versions are seen after a reload, or a later commit
+    /// would count as having seen them. Files open for reading keep the tree that they read.
+    mutating func finishCommit(_ pending: PendingCommit, _ session: SessionContext, _ commit: VolumeCommit, inBackground: Bool) {
         forget(pending, session, wasApplied: true)
-        guard let latest = groups[session.group]?.machine.files?.namespace else { return }
+        guard let result = groups[session.group]?.machine.files?.namespace.asOf(commit.version) else { return }
         let context = commandContext(session)
-        _ = updateVolume(session.id) { $0.move(past: pending, to: latest.asOf(commit.version), commit, context: context) }
+        let stays = inBackground || session.options.keepsSnapshot
+        _ = updateVolume(session.id) { volume in
+            let hasLeftovers = !volume.staged.tree.records.isIdentical(to: pending.tree.records)
+            // Leftovers are carried over only from a tree that has the volume's numbers and fingerprints.
+            let hasStayed = !volume.published.isEmpty || !volume.origin.ownVersions.isEmpty
+            if stays || hasLeftovers && hasStayed, volume.stay(after: pending, commit, result: result.tree) { return }
+            if !hasLeftovers || !hasStayed { volume.move(past: pending, to: result, commit, context: context) }
+        }
     }
+
+    func latestTree(_ session: SessionContext) -> NamespaceTree? { groups.with(session.group) { $0.machine.files?.namespace.tree } ?? nil }
 
     /// Tells the log that a session's parts will not be published.
     mutating func dropUploads(of session: SessionID, _ group: GroupID, into effects: inout [Effect]) {

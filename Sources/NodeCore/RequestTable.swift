@@ -100,6 +100,7 @@ struct RequestProgress {
     var clone: CloneWork?
     /// A background commit: files open for writing are left out.
     var leavesOutOpenFiles = false
+    var isBackgroundCommit = false
     /// No leader said which version is the newest.
     var isUnconfirmed = false
     /// When the leader was asked for the newest version.

@@ -6,11 +6,15 @@ import Replication
 /// A client's attachment to a volume: a snapshot of one version, and what it has staged on it.
 /// Reads and staged writes ask nobody; `commit` publishes the staged changes at once.
 struct VolumeSession {
-    /// The snapshot that was taken; changes are told against it.
+    /// The snapshot that was taken, with what the session has published since; changes are computed against it.
     var base: NamespaceTree
     /// The snapshot with what this session has changed.
     var staged: NamespaceState
+    /// The last version that the session loaded or published.
     var version: VersionID
+    /// What `base` is made of, and the volume's numbers for what the session has published without moving.
+    var origin: SnapshotOrigin
+    var published = PublishedObjects()
     /// Changes applied to `staged` since the snapshot.
     var changes: UInt64 = 0
     var handles = OrderedTable<HandleID, VolumeHandle>()
@@ -52,7 +56,13 @@ struct VolumeSession {
         if options.keepsNumbers { numbers = SessionNumbers() }
         guard let wanted = options.version else {
             version = options.startsAt ?? state.version
-            guard let tree = version == state.version ? state.tree : try? state.tree(at: version) else { return nil }
+            origin = SnapshotOrigin(version: version)
+            var rebuilt: NamespaceTree?
+            if let wanted = options.origin, wanted.last == version, !wanted.ownVersions.isEmpty {
+                rebuilt = try? state.tree(at: wanted.version, adding: wanted.ownVersions)
+                if rebuilt != nil { origin = wanted }
+            }
+            guard let tree = rebuilt ?? (version == state.version ? state.tree : try? state.tree(at: version)) else { return nil }
             base = tree
             staged = state.session(on: tree)
             return
@@ -61,7 +71,25 @@ struct VolumeSession {
         base = tree
         staged = state.session()
         version = wanted
+        origin = SnapshotOrigin(version: wanted)
         pinned = tree
+    }
+
+    /// The change set that publishes `tree`. `latest` is the newest tree of the volume on this node.
+    func changeSet(to tree: NamespaceTree, latest: NamespaceTree?) -> VolumeChanges {
+        guard !published.isEmpty || !origin.ownVersions.isEmpty else { return .between(base: base, staged: tree, version: version) }
+        return published.changes(base: base, staged: tree, version: version, latest: latest ?? base)
+    }
+
+    /// Takes note of its own commit and stays on its snapshot. False where it cannot stay (`PublishedObjects.record`).
+    mutating func stay(after pending: PendingCommit, _ commit: VolumeCommit, result: NamespaceTree) -> Bool {
+        guard published.record(commit, base: base, published: pending.tree, result: result) else { return false }
+        base = pending.tree
+        version = commit.version
+        origin.add(commit.version)
+        changes = staged.tree.records.isIdentical(to: base.records) ? 0 : 1
+        placements = changes == 0 ? [] : placements.filter { !pending.placed.contains($0) }
+        return true
     }
 }
 

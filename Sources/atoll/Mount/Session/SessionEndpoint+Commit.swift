@@ -66,14 +66,17 @@ extension SessionEndpoint {
                     try await insistently(.commit(options), nil, nil).value
                 }
         } catch {
-            guard let found = state.withLock({ $0.commit?.found }) else { throw error }
+            guard let found = state.withLock({ $0.commit?.found }) else {
+                state.withLock { $0.origin = nil }
+                throw error
+            }
             return found
         }
         guard case .receipt(let receipt) = value else {
             throw FileFailure(.ioError, operation: "commit", object: "session", cause: "the node gave another answer")
         }
         if let found = state.withLock({ $0.commit?.found }), receipt.changes == 0 || link.generation != generation { return found }
-        state.withLock { $0.committed(receipt.version, leavesOutOpenFiles: options.leavesOutOpenFiles, place) }
+        state.withLock { $0.committed(receipt, leavesOutOpenFiles: options.leavesOutOpenFiles, place) }
         return receipt
     }
 
@@ -118,9 +121,13 @@ extension SessionEndpoint {
 }
 
 extension SessionEndpoint.State {
-    /// The session stands on `newest` now, with what was left out.
-    mutating func committed(_ newest: VersionID, leavesOutOpenFiles: Bool, _ place: (InodeID) -> FilePath?) {
-        version = max(version, newest)
+    /// Everything is published except what was left out.
+    mutating func committed(_ receipt: CommitReceipt, leavesOutOpenFiles: Bool, _ place: (InodeID) -> FilePath?) {
+        // The receipt of an empty commit names the latest version, which the session may not have seen.
+        if receipt.changes > 0 {
+            version = max(version, receipt.version)
+            origin?.add(receipt.version)
+        }
         let left =
             leavesOutOpenFiles
             ? Set(files.values.filter { $0.writes && !$0.isSynced }.map(\.object)).subtracting(

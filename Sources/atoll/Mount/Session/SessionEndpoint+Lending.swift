@@ -54,6 +54,7 @@ extension SessionEndpoint.State {
             journal.tear()
             hasStaged = true
         }
+        if status.version >= version { origin = status.origin }
         version = max(version, status.version)
     }
 }

@@ -104,8 +104,8 @@ extension SessionEndpoint {
         let nodeID = try await node.probe.status().node
         if isVolume { try await lookForCommit(node) }
         var options = options
-        let (version, isTorn) = state.withLock { ($0.version, $0.journal.isTorn) }
-        if isVolume, options.version == nil { options.startsAt = version }
+        let (version, origin, isTorn) = state.withLock { ($0.version, $0.origin, $0.journal.isTorn) }
+        if isVolume, options.version == nil { (options.startsAt, options.origin) = (version, origin) }
         if !isVolume { options.succeeds = SessionPredecessor(node: lost.nodeID, session: lost.session) }
         let session = try await node.client.openSession(filesystem, options: options, within: .seconds(10))
         let link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
@@ -145,10 +145,10 @@ extension SessionEndpoint {
         try? await node.client.closeSession(session, isPatient: false)
         guard case .history(let versions) = answer, let found = versions.first(where: { $0.message.contains(token) }) else { return }
         let receipt = CommitReceipt(
-            version: found.version, digest: found.digest, conflicts: [], completeRegions: [], changes: found.changes)
+            version: found.version, digest: found.digest, conflicts: [], completeRegions: [], changes: max(1, found.changes))
         state.withLock { state in
             state.commit?.found = receipt
-            state.committed(receipt.version, leavesOutOpenFiles: state.commit?.leavesOutOpenFiles ?? false, place)
+            state.committed(receipt, leavesOutOpenFiles: state.commit?.leavesOutOpenFiles ?? false, place)
         }
     }
 

@@ -72,6 +72,8 @@ final class SessionEndpoint: FileEndpoint {
 
         // Volumes.
         var version: VersionID
+        /// What the session sees, for its successor. Nil until the node reports it, and after a commit whose outcome is unknown.
+        var origin: SnapshotOrigin?
         var journal = SessionJournal()
         var hasStaged = false
         var isAdopted = false

@@ -1,0 +1,133 @@
+import Namespace
+import Primitives
+import Testing
+
+/// Sessions that commit repeatedly without leaving their snapshot.
+@Suite struct PublishedObjectsTests {
+    private struct Session {
+        var staged: NamespaceState
+        var base: NamespaceTree
+        var version: VersionID
+        var published = PublishedObjects()
+        var own: [VersionID] = []
+        var writer: NamespaceMergeTests.Writer
+
+        init(_ volume: NamespaceState, _ name: String, seed: UInt64, on tree: NamespaceTree? = nil) {
+            staged = volume.session(on: tree)
+            (base, version) = (staged.tree, volume.version)
+            writer = NamespaceMergeTests.Writer(generator: SeededGenerator(seed: seed), name: name)
+        }
+
+        mutating func change(_ times: Int, _ now: inout Int64) {
+            for _ in 0..<times {
+                now += 1
+                writer.change(&staged, now)
+            }
+        }
+
+        mutating func put(_ path: String, _ text: String, _ now: Int64) {
+            let put = PutFile(path: Array(path.utf8), content: .inline(Array(text.utf8)), createParents: true)
+            #expect(staged.apply(.putFile(put), context: CommandContext(time: WallTime(nanoseconds: now))).error == nil)
+        }
+
+        mutating func remove(_ path: String, _ now: Int64) throws {
+            let place = try staged.tree.walkToParent(Array(path.utf8))
+            let remove = NamespaceOperation.removeTree(parent: place.directory, name: place.name, limit: 0)
+            #expect(staged.apply(remove, context: CommandContext(time: WallTime(nanoseconds: now))).error == nil)
+        }
+
+        /// Returns the conflicts, and whether the session could stay.
+        @discardableResult
+        mutating func commit(_ volume: inout NamespaceState, _ now: Int64) throws -> (conflicts: [ConflictRecord], stayed: Bool) {
+            let changes = published.changes(base: base, staged: staged.tree, version: version, latest: volume.tree)
+            if changes.isEmpty { return ([], true) }
+            let reply = try volume.apply(.commitChanges(changes, CommitInfo()), context: CommandContext(time: WallTime(nanoseconds: now)))
+                .get()
+            guard case .committed(let commit) = reply else { throw NamespaceError(.invalid, object: "", cause: "no commit") }
+            volume.checkInvariants()
+            let stayed = published.record(commit, base: base, published: staged.tree, result: volume.tree)
+            if !stayed { (staged, published) = (volume.session(after: staged), PublishedObjects()) }
+            (base, version) = (staged.tree, commit.version)
+            own.append(commit.version)
+            return (commit.conflicts, stayed)
+        }
+    }
+
+    private func empty(_ seed: UInt64 = 1) -> NamespaceState {
+        NamespaceState(settings: NamespaceSettings(salt: seed), time: WallTime(nanoseconds: 0))
+    }
+
+    @Test(arguments: 0..<60) func aloneEveryCommitIsExactAndWithoutConflicts(seed: UInt64) throws {
+        var (volume, now) = (empty(seed), Int64(0))
+        var session = Session(volume, "x", seed: seed)
+        for round in 0..<12 {
+            session.change(8, &now)
+            let (conflicts, stayed) = try session.commit(&volume, now)
+            #expect(conflicts.isEmpty && stayed, "round \(round): \(conflicts)")
+            #expect(NamespaceMergeTests.listing(volume.tree) == NamespaceMergeTests.listing(session.staged.tree), "round \(round)")
+        }
+    }
+
+    /// Three sessions work on the same few names and never reload. What one has written since its last commit is in the volume after the
+    /// next, and what it displaces of the others' newer work is in a conflict.
+    @Test(arguments: 0..<200) func nothingIsLostSilently(seed: UInt64) throws {
+        var (volume, now) = (empty(seed), Int64(0))
+        var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0)) }
+        for round in 0..<18 {
+            let index = round % 3
+            let seen = NamespaceMergeTests.tokens(sessions[index].base)
+            sessions[index].change(6, &now)
+            let written = NamespaceMergeTests.tokens(sessions[index].staged.tree).filter { !seen.contains($0) }
+            let before = volume
+            let conflicts = try sessions[index].commit(&volume, now).conflicts
+            let after = NamespaceMergeTests.tokens(volume.tree)
+            #expect(written.filter { !after.contains($0) } == [], "round \(round)")
+            let kept = conflicts.compactMap(\.losing).flatMap { NamespaceMergeTests.tokens(before.tree, below: $0.id) }
+            let lost = NamespaceMergeTests.tokens(before.tree).filter { !after.contains($0) && !seen.contains($0) && !kept.contains($0) }
+            #expect(lost == [], "round \(round)")
+        }
+    }
+
+    @Test func filesInADirectoryThatAnotherRecreatedCanBeRemoved() throws {
+        var volume = empty()
+        var job = Session(volume, "x", seed: 1)
+        job.put("out/first", "1", 1)
+        try job.commit(&volume, 1)
+        var other = Session(volume, "y", seed: 2)
+        try other.remove("out", 2)
+        other.put("out/theirs", "2", 2)
+        try other.commit(&volume, 2)
+        job.put("out/temporary", "3", 3)
+        try job.commit(&volume, 3)
+        #expect(NamespaceMergeTests.tokens(volume.tree) == ["2", "3"])
+        try job.remove("out/temporary", 4)
+        try job.commit(&volume, 4)
+        #expect(NamespaceMergeTests.tokens(volume.tree) == ["2"])
+    }
+
+    /// Another node rebuilds the view from history, and the session goes on there without meeting its own commits.
+    @Test(arguments: 0..<60) func aViewIsRebuiltFromHistory(seed: UInt64) throws {
+        var (volume, now) = (empty(seed), Int64(0))
+        var first = Session(volume, "w", seed: seed &+ 1_000)
+        first.change(20, &now)
+        first.put("input/1", "input", now)
+        try first.commit(&volume, now)
+        let snapshot = volume.version
+        var job = Session(volume, "x", seed: seed)
+        for round in 0..<5 {
+            var other = Session(volume, "y", seed: 0)
+            if round == 0 { try other.remove("input", now) }
+            other.put("theirs/\(round)", "theirs", now)
+            try other.commit(&volume, now)
+            job.change(8, &now)
+            #expect(try job.commit(&volume, now).conflicts.isEmpty)
+        }
+        let view = try volume.tree(at: snapshot, adding: job.own)
+        #expect(NamespaceMergeTests.listing(view) == NamespaceMergeTests.listing(job.staged.tree))
+        var successor = Session(volume, "z", seed: seed &+ 2_000, on: view)
+        successor.change(12, &now)
+        #expect(try successor.commit(&volume, now).conflicts.isEmpty)
+        let expected = NamespaceMergeTests.tokens(successor.staged.tree).filter { $0 != "input" } + ["theirs"]
+        #expect(NamespaceMergeTests.tokens(volume.tree) == expected.sorted())
+    }
+}
