@@ -251,6 +251,7 @@ extension NodeState {
         renewLocks(into: &effects)
         expireLeases(into: &effects)
         expireStages(into: &effects)
+        if seconds % 5 == 0 { openFiles.expire(now: now) }
         forgetPlacements()
         tendRecalls()
         endHolds(into: &effects)

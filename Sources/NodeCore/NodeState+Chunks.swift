@@ -178,7 +178,7 @@ extension NodeState {
             && volume.placements.allSatisfy { id in placements[id].map { $0.started + vouchInterval > now } ?? false }
         guard !isFresh, settings.mutant != .copiesTakenForFresh || volume.placements.isEmpty else { return volume.placements }
         var seen: Set<ChunkID> = []
-        let changes = VolumeChanges.between(base: volume.base, staged: volume.staged.tree, version: volume.version)
+        let changes = volume.changeSet(to: volume.staged.tree, latest: latestTree(session))
         guard let anew = place(changes.chunks.filter { seen.insert($0.id).inserted }, of: session.group, into: &effects) else { return [] }
         _ = updateVolume(session.id) { $0.placements = [anew] }
         return [anew]
@@ -196,25 +196,30 @@ extension NodeState {
     mutating func vouchForSessions(into effects: inout [Effect]) {
         guard now >= nextVouch else { return }
         nextVouch = now + vouchInterval
-        for (_, session) in sessions {
-            guard let volume = session.volume, !session.isDeleted, let wanted = placement(of: session.group) else { continue }
-            let present = groups[session.group]?.machine.files?.namespace.tree
-            var seen: Set<ChunkID> = []
-            var byNode = OrderedTable<NodeID, [ChunkReference]>()
-            for tree in volume.trees {
-                var scan = ChunkScan(tree, besides: present)
-                while let chunks = scan.next(limit: 4_096) {
-                    for chunk in chunks where seen.insert(chunk.id).inserted {
-                        for destination in wanted.destinations(of: chunk.id) where destination.node != settings.id {
-                            if byNode.update(destination.node, { $0.append(chunk) }) == nil { byNode[destination.node] = [chunk] }
-                        }
+        for (_, session) in sessions where !session.isDeleted {
+            if let volume = session.volume { pinOnHolders(volume.trees, of: session.group, into: &effects) }
+        }
+        for (group, tree) in openFiles.trees { pinOnHolders([tree], of: group, into: &effects) }
+    }
+
+    private func pinOnHolders(_ trees: [NamespaceTree], of group: GroupID, into effects: inout [Effect]) {
+        guard let wanted = placement(of: group) else { return }
+        let present = groups[group]?.machine.files?.namespace.tree
+        var seen: Set<ChunkID> = []
+        var byNode = OrderedTable<NodeID, [ChunkReference]>()
+        for tree in trees {
+            var scan = ChunkScan(tree, besides: tree.salt == present?.salt ? present : nil)
+            while let chunks = scan.next(limit: 4_096) {
+                for chunk in chunks where seen.insert(chunk.id).inserted {
+                    for destination in wanted.destinations(of: chunk.id) where destination.node != settings.id {
+                        if byNode.update(destination.node, { $0.append(chunk) }) == nil { byNode[destination.node] = [chunk] }
                     }
                 }
             }
-            for (node, chunks) in byNode {
-                for start in stride(from: 0, to: chunks.count, by: 4_096) {
-                    effects.append(.chunks(.vouch(Array(chunks[start..<min(start + 4_096, chunks.count)]), to: node)))
-                }
+        }
+        for (node, chunks) in byNode {
+            for start in stride(from: 0, to: chunks.count, by: 4_096) {
+                effects.append(.chunks(.vouch(Array(chunks[start..<min(start + 4_096, chunks.count)]), to: node)))
             }
         }
     }

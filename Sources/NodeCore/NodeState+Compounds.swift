@@ -42,6 +42,7 @@ extension NodeState {
                 if failure.code == .unavailable, progress.isRefusedByRaft || groups[group]?.isLeader != true { throw .failure(failure) }
                 result = .failed(failure)
             }
+            noteUse(compound.requests[number], result, in: group)
             progress.results.append(result)
             if case .failed = result { return }
         }
@@ -90,10 +91,14 @@ extension NodeState {
             return .names(try served(session) { (tree) throws(FileFailure) in try tree.xattrList(of: inode) })
         case .seek(let inode, let offset, let hole):
             return .position(
-                try served(session) { (tree) throws(FileFailure) in try tree.position(of: inode, from: offset, hole: hole) })
+                try served(contentOf: inode, session) { (tree) throws(FileFailure) in
+                    try tree.position(of: inode, from: offset, hole: hole)
+                })
         case .extents(let inode, let offset, let limit):
             return .extents(
-                try served(session) { (tree) throws(FileFailure) in try tree.fileExtents(of: inode, from: offset, limit: limit) })
+                try served(contentOf: inode, session) { (tree) throws(FileFailure) in
+                    try tree.fileExtents(of: inode, from: offset, limit: limit)
+                })
         case .make(let directory, let name, let object):
             // Whoever waits for a lock file to go away tries again and again: that is no entry of the log each time.
             if progress.begun[Step(.propose, number)] == nil {
@@ -159,7 +164,9 @@ extension NodeState {
         _ inode: InodeID, _ offset: UInt64, _ length: UInt32, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
     ) throws(Interrupt) -> ReadContent {
         if let kept = progress.content, kept.number == number { return kept.content }
-        let content = try served(session) { (tree) throws(FileFailure) in try tree.content(of: inode, offset: offset, length: length) }
+        let content = try served(contentOf: inode, session) { (tree) throws(FileFailure) in
+            try tree.content(of: inode, offset: offset, length: length)
+        }
         progress.content = (number, content)
         return content
     }

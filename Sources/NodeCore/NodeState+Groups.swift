@@ -260,6 +260,7 @@ extension NodeState {
             if entry.kind == .noop, groups.with(id, { $0.isLeader && $0.term == entry.term }) == true { leaseHolders(of: id) }
             var reply: Answer?
             var adopted: [ChunkReference] = []
+            let census = openFiles.hasAny(in: id) ? groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
             _ = groups.update(id) { group in
                 precondition(entry.index == group.applied + 1, "\(id): entry \(entry.index) after \(group.applied)")
                 group.applied = entry.index
@@ -268,6 +269,9 @@ extension NodeState {
                 let result = group.machine.apply(entry.payload, index: entry.index, adopting: &adopted)
                 reply = .applied(index: entry.index, result: result)
                 group.keepChanges(of: entry.index)
+            }
+            if let census, let state = groups.with(id, { $0.machine.files?.namespace }) ?? nil {
+                openFiles.keepRemoved(in: id, before: census, after: state)
             }
             if let waiting = groups.update(id, { $0.appended.remove(entry.index) }) ?? nil {
                 if waiting.term == entry.term, let reply {

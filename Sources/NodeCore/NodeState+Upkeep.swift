@@ -98,6 +98,7 @@ extension NodeState {
             // Where the replica has left this node, nothing else here names what the session sees.
             for tree in volume.trees { markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
         }
+        for (group, tree) in openFiles.trees where groups.contains(group) { markOnly(.scan(ChunkScan(tree, besides: nil))) }
         for (_, placement) in placements where placement.pushesLeft > 0 { markOnly(.list(placement.chunks)) }
         armUpkeep(into: &effects)
     }

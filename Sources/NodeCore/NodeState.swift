@@ -32,6 +32,7 @@ package struct NodeState {
     var serverStages = OrderedTable<ServerStageKey, ServerStage>()
     /// Client nodes' sessions that hold locks or stages of groups led here, and when they were last renewed.
     var leases = OrderedTable<ServerSessionKey, Instant>()
+    var openFiles = OpenFileLeases()
     /// Clients of NFS servers that this node, as leader, has begun to end: told to be unknown from then on, however that goes on.
     var endingClients = OrderedTable<ServerSessionKey, Instant>()
     /// Delegations that are wanted back, of groups led here.
