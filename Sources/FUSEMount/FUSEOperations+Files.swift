@@ -10,7 +10,7 @@ extension FUSEOperations {
             let flags = info!.pointee.flags
             let subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
-                await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags))
+                await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags, thread: asked.thread))
             }
         }
         table.create = { request, parent, name, mode, info in

@@ -51,7 +51,9 @@ enum FUSEOperations {
         table.lookup = { request, parent, name in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.lookup, UInt64(parent), name)) { asked throws(FileFailure) in
-                do throws(FileFailure) { asked.reply(try await asked.session.files.lookup(UInt64(parent), name)) } catch {
+                do throws(FileFailure) {
+                    asked.reply(try await asked.session.files.lookup(UInt64(parent), name, thread: asked.thread))
+                } catch {
                     guard error.code == .notFound,
                         let seconds = asked.session.files.believesMissing(Place(parent: UInt64(parent), name: name))
                     else { throw error }
@@ -113,7 +115,8 @@ enum FUSEOperations {
 
     private static func remove(_ name: RequestName, _ request: fuse_req_t, _ parent: UInt64, _ entry: [UInt8]) {
         FUSESession.of(request).carryOut(request, .init(name, parent, entry)) { asked throws(FileFailure) in
-            try await asked.session.files.remove(parent, entry)
+            let files = asked.session.files
+            if name == .rmdir { try await files.removeDirectory(parent, entry) } else { try await files.remove(parent, entry) }
             asked.done()
         }
     }
@@ -129,7 +132,11 @@ enum FUSEOperations {
         table.setattr = { request, number, status, valid, _ in
             let changes = FUSEOperations.changes(status!.pointee, UInt32(bitPattern: valid))
             FUSESession.of(request!).carryOut(request!, .init(.setattr, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.change(UInt64(number), changes))
+                let files = asked.session.files
+                if files.dropsPrivileges(changes, of: UInt64(number)) {
+                    try await files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
+                }
+                asked.reply(try await files.change(UInt64(number), changes))
             }
         }
         table.statfs = { request, number in
@@ -179,6 +186,9 @@ enum FUSEOperations {
             let name = FUSEOperations.bytes(name)
             let value = Array(UnsafeRawBufferPointer(start: value, count: size))
             FUSESession.of(request!).carryOut(request!, .init(.setxattr, UInt64(number))) { asked throws(FileFailure) in
+                if name == AccessControlList.accessName {
+                    try await asked.session.files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
+                }
                 try await asked.session.files.setExtendedAttribute(UInt64(number), name, value, flags: flags)
                 asked.done()
             }

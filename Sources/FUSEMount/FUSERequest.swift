@@ -14,6 +14,17 @@ struct FUSERequest: @unchecked Sendable {
         return Caller(user: context.pointee.uid, group: context.pointee.gid, umask: context.pointee.umask)
     }
 
+    /// The thread that made the system call; 0 if it is outside the mount's PID namespace.
+    var thread: Int32 { fuse_req_ctx(request)?.pointee.pid ?? 0 }
+
+    /// False where the caller's supplementary groups cannot be read from /proc.
+    func isRootOrMember(of group: UInt32) -> Bool {
+        if caller.user == 0 || caller.group == group { return true }
+        var groups = [gid_t](repeating: 0, count: 65_536)
+        let count = fuse_req_getgroups(request, Int32(groups.count), &groups)
+        return groups.prefix(max(0, Int(count))).contains(group)
+    }
+
     private var files: MountedFiles { session.files }
 
     func fail(_ error: Int32) { fuse_reply_err(request, error) }

@@ -50,7 +50,7 @@ package struct MountOptions: Sendable {
     package var localLocks = false
     /// Whether other users than the one who mounts may use it; needs root.
     package var allowsOthers = false
-    /// Objects that the kernel may know before it is asked to let go of some. Of each the mount keeps some 500 bytes.
+    /// Objects that the kernel may know before it is asked to let go of some. Of each the mount keeps some 600 bytes.
     var knownLimit = 250_000
     /// How long the removal of a name waits for a close that is under way. Where the home region is away that may take long, and the removal
     /// has a time of its own.

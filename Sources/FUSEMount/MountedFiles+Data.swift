@@ -4,91 +4,9 @@ import NIOCore
 import Primitives
 import Synchronization
 
-// Open files: opening, flushing, releasing.
+// Open files: flushing and releasing.
 
 extension MountedFiles {
-    struct Opened {
-        var handle: UInt64
-        /// The kernel's pages are still those of the file.
-        var keepsCache = false
-    }
-
-    func open(_ number: UInt64, flags: Int32) async throws(FileFailure) -> Opened {
-        let writes = flags & O_ACCMODE != O_RDONLY
-        // The open file counts from here on: a removal meanwhile keeps the content.
-        try begin(number)
-        await awaitLeaving(number)
-        await awaitWritten(number)
-        let operation = FileOperation.open(path: try path(number), mode: writes ? .write : .read)
-        expectChunks(number, writes: writes)
-        let asked = moment()
-        do throws(FileFailure) {
-            try await shareMemory(number, writes: writes)
-            guard case .opened(let handle, let attributes) = try await ask(operation) else { throw unexpected(operation) }
-            return await keep(handle, attributes, asked: asked, number, writes: writes)
-        } catch {
-            await end(number)
-            throw error
-        }
-    }
-
-    private func begin(_ number: UInt64) throws(FileFailure) {
-        guard state.withLock({ $0.nodes.update(number) { $0.use.opens += 1 } }) != nil else {
-            throw .refused(.stale, "open", "the kernel's number \(number) is not known to this mount")
-        }
-    }
-
-    /// Writers share the handle of the first of them.
-    private func keep(_ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool) async -> Opened {
-        let (opened, surplus, isNews) = state.withLock { state -> (Opened, HandleID?, Bool) in
-            state.nodes.learn(number, attributes, asked: asked)
-            state.spreadLoss(number)
-            let id = state.nextOpen
-            state.nextOpen += 1
-            var surplus: HandleID?
-            var (keeps, isNews) = (false, false)
-            let hasMemory = state.hasMemory(number)
-            state.nodes.update(number) { node in
-                // Close-to-open: pages of another state of the file are let go of now. Those that programs here share are the newest.
-                let change = Change(attributes)
-                keeps = node.cachedChange == change && node.pending == nil || hasMemory && node.opens > 1
-                if node.pending == nil { node.cachedChange = change }
-                isNews = node.toldChange != change
-                guard writes else { return }
-                node.use.writers += 1
-                if node.writer == nil { node.use.writer = handle } else { surplus = handle }
-            }
-            state.files[id] = OpenFile(node: number, reader: writes ? nil : handle, writes: writes, size: attributes.size)
-            return (Opened(handle: id, keepsCache: keeps), surplus, isNews)
-        }
-        // The size is among what an open must see fresh.
-        if isNews, let tell = notify.function { await tell(number, .attributes) }
-        if let surplus { _ = try? await ask(.close(handle: surplus, abandon: true)) }
-        return opened
-    }
-
-    func create(_ parent: UInt64, _ name: [UInt8], mode: UInt32, flags: Int32, by caller: Caller) async throws(FileFailure) -> (
-        entry: Entry, handle: UInt64
-    ) {
-        // The kernel asks to create what it has just not found, and checks no permissions of what it gets: what another
-        // host made meanwhile is not opened here. Upon ESTALE the kernel looks again, and opens it by its rules.
-        let made: (handle: HandleID, attributes: FileAttributes)
-        do throws(FileFailure) { made = try await makeFile(parent, name, mode: mode, by: caller) } catch {
-            guard error.code == .exists, flags & O_EXCL == 0 else { throw error }
-            throw .refused(.stale, "create", "it was made by another meanwhile")
-        }
-        let (handle, attributes) = made
-        let entry = give(attributes, at: Place(parent: parent, name: name))
-        try begin(entry.number)
-        do throws(FileFailure) { try await shareMemory(entry.number, writes: true) } catch {
-            _ = try? await ask(.close(handle: handle, abandon: true))
-            await end(entry.number)
-            forget(entry.number, 1)
-            throw error
-        }
-        return (entry, await keep(handle, attributes, asked: moment(), entry.number, writes: true).handle)
-    }
-
     // MARK: Bytes
 
     /// What was written is in the file, seen by all, or is given up: that is for those to hear who have it open (`tellLoss`).
@@ -174,7 +92,10 @@ extension MountedFiles {
 
     /// The last descriptor of an open file is gone: to be told before the kernel's next request is looked at (`awaitClosing`).
     func willRelease(_ open: UInt64) {
-        state.withLock { state in if let file = state.files[open] { state.closing[open] = Closing(node: file.node, writes: file.writes) } }
+        state.withLock { state in
+            guard let file = state.files[open] else { return }
+            state.closing[open] = Closing(node: file.node, writes: file.writes, hiddenIn: state.nodes[file.node]?.hidden?.directory)
+        }
     }
 
     /// What was open is closed.
@@ -220,6 +141,8 @@ extension MountedFiles {
             if let writer {
                 _ = try? await ask(.close(handle: writer, abandon: false))
                 state.withLock { state in
+                    // Usually close(2) has flushed everything, and this must not make the reply to a concurrent open look outdated.
+                    guard state.nodes[file.node]?.pending != nil else { return }
                     state.nodes.update(file.node) { if $0.writer == nil { $0.use.pending = nil } }
                     state.nodes.hasChanged(file.node)
                 }
@@ -229,7 +152,7 @@ extension MountedFiles {
     }
 
     /// An open file is over; what was removed meanwhile goes with the last one.
-    private func end(_ number: UInt64, closing open: UInt64? = nil) async {
+    func end(_ number: UInt64, closing open: UInt64? = nil) async {
         let hidden = state.withLock { state -> FilePath? in
             let hidden =
                 state.nodes.update(number) { node -> FilePath? in
@@ -238,7 +161,10 @@ extension MountedFiles {
                     node.use.hidden = nil
                     return FilePath(base: hidden.directory, components: [hidden.name])
                 } ?? nil
-            if let open, hidden != nil { state.closing[open]?.removes = true }
+            if let open, let hidden {
+                state.closing[open]?.removes = true
+                state.closing[open]?.hiddenIn = hidden.base
+            }
             state.nodes.endIfUnused(number)
             return hidden
         }

@@ -61,6 +61,7 @@ extension MountedFiles {
         if offset != 0, isGood(directory), let rest = directory.rest(after: cookie), !rest.isEmpty || directory.isLast {
             return dots + directory.items(rest)
         }
+        if cookie == 0 { await awaitHiddenRemovals(in: number) }
         var found: OpenDirectory
         if cookie == 0, let ahead = await pageAhead(directory.node) {
             found = ahead

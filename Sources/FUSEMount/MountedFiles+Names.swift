@@ -98,21 +98,42 @@ extension MountedFiles {
         state.withLock { $0.nodes.drop(place) }
     }
 
+    func removeDirectory(_ parent: UInt64, _ name: [UInt8]) async throws(FileFailure) {
+        if let directory = inode(at: Place(parent: parent, name: name)) {
+            _ = try await awaitCloses("remove") { $0.hasHiddenNames(in: directory) }
+        }
+        try await remove(parent, name)
+    }
+
+    /// Waits until the hidden names of files that are being closed are gone from a directory.
+    func awaitHiddenRemovals(in directory: InodeID) async {
+        let end = ContinuousClock.now + options.closingPatience
+        for closing in state.withLock({ $0.closing.values.filter { $0.hiddenIn == directory } }) {
+            await closing.isOver.wait(atMost: end - .now)
+        }
+    }
+
     /// A hidden name is all that an open file has: it is not taken from it, as by Linux's NFS client (DCACHE_NFSFS_RENAMED in fs/namei.c). The
     /// kernel tells of closes by itself, and of a few at a time: that of this file may be behind those under way.
     private func requireUnkept(_ place: Place, _ operation: String) async throws(FileFailure) {
         guard place.name.starts(with: Self.hiddenPrefix) else { return }
         let directory = try inode(place.parent)
+        guard try await awaitCloses(operation, while: { $0.keeps(place.name, in: directory) }) else {
+            throw .refused(.busy, operation, "it is the name of a file that was removed and is still open")
+        }
+    }
+
+    /// close(2) returns before the kernel sends RELEASE. Waits while releases keep coming; false if `isInUse` holds after the last.
+    private func awaitCloses(_ operation: String, while isInUse: (borrowing State) -> Bool) async throws(FileFailure) -> Bool {
         var lastClose = ContinuousClock.now
         let end = lastClose + options.closingPatience
-        while state.withLock({ $0.keeps(place.name, in: directory) }) {
+        while state.withLock({ isInUse($0) }) {
             let now = ContinuousClock.now
             if state.withLock({ !$0.closing.isEmpty }) { lastClose = now }
-            guard now < end, now - lastClose < Self.closesApart else {
-                throw .refused(.busy, operation, "it is the name of a file that was removed and is still open")
-            }
+            guard now < end, now - lastClose < Self.closesApart else { return false }
             do { try await Task.sleep(for: .milliseconds(2)) } catch { throw .refused(.wouldBlock, operation, "interrupted") }
         }
+        return true
     }
     /// After so long without a close the kernel has none left to tell.
     private static let closesApart = Duration.milliseconds(100)
@@ -242,6 +263,11 @@ extension MountedFiles {
 }
 
 extension MountedFiles.State {
+    fileprivate func hasHiddenNames(in directory: InodeID) -> Bool {
+        files.values.contains { nodes[$0.node]?.hidden?.directory == directory }
+            || closing.values.contains { $0.hiddenIn == directory || nodes[$0.node]?.hidden?.directory == directory }
+    }
+
     /// Whether that is the hidden name of a file which a program has open.
     fileprivate func keeps(_ name: [UInt8], in directory: InodeID) -> Bool {
         files.contains { open, file in

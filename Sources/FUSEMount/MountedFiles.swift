@@ -41,6 +41,9 @@ package final class MountedFiles: Sendable {
         /// The handles of the session that stand for owners of locks.
         var lockers: [LockKey: Locker] = [:]
         var memories: [UInt64: SharedMemory] = [:]
+        /// Invalidations of the kernel's cache that opens wait for, by object.
+        var invalidations: [UInt64: Flight] = [:]
+        var retries = OpenRetries()
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
         var neighbours = Neighbours()
@@ -53,6 +56,8 @@ package final class MountedFiles: Sendable {
         let writes: Bool
         /// The file was removed before, and its hidden name is being taken away.
         var removes = false
+        /// The directory that has its hidden name.
+        var hiddenIn: InodeID?
         let isOver = Flight()
     }
 
@@ -91,7 +96,7 @@ package final class MountedFiles: Sendable {
         self.endpoint = endpoint
         self.options = options
         self.chunks = chunks
-        state = Mutex(State(nodes: NodeTable(root: options.root)))
+        state = Mutex(State(nodes: NodeTable(root: options.root, order: options.kind == .nfs ? .byChange : .byRequest)))
     }
 
     // MARK: The seam
@@ -148,15 +153,16 @@ package final class MountedFiles: Sendable {
             let number = state.nodes.give(attributes.inode, attributes.type, at: place)
             let asked = asked ?? state.nodes.tick()
             state.nodes.learn(number, attributes, asked: asked)
-            state.nodes.update(number) { $0.wasTold(attributes, for: seconds) }
-            return Entry(number: number, attributes: Self.told(attributes, state.nodes[number]), seconds: seconds)
+            let newest = Self.told(attributes, state.nodes[number])
+            state.nodes.update(number) { $0.wasTold(newest, for: seconds) }
+            return Entry(number: number, attributes: newest, seconds: seconds)
         }
     }
 
     /// Attributes as programs on this machine must see them.
     static func told(_ attributes: FileAttributes, _ node: Node?) -> FileAttributes {
         guard let node else { return attributes }
-        var told = attributes
+        var told = node.attributes ?? attributes
         if told.type == .file { told.size = node.size }
         if let pending = node.pending {
             told.modified = pending.time
@@ -202,8 +208,11 @@ package final class MountedFiles: Sendable {
 
     // MARK: Attributes
 
-    func lookup(_ parent: UInt64, _ name: [UInt8]) async throws(FileFailure) -> Entry {
+    func lookup(_ parent: UInt64, _ name: [UInt8], thread: Int32 = 0) async throws(FileFailure) -> Entry {
         let place = Place(parent: parent, name: name)
+        if let prepared = state.withLock({ $0.retries.prepared(at: place, for: thread) }) {
+            return give(prepared.attributes, at: place, asked: prepared.asked)
+        }
         if let entry = await neighbour(place) { return entry }
         let asked = moment()
         do throws(FileFailure) {
@@ -216,15 +225,33 @@ package final class MountedFiles: Sendable {
 
     func status(_ number: UInt64) async throws(FileFailure) -> FileAttributes {
         let asked = moment()
-        let attributes = try await attributes(.stat(path: try path(number), followLinks: false))
-        return tell(attributes, of: number, asked: asked)
+        do throws(FileFailure) {
+            return tell(try await attributes(.stat(path: try path(number), followLinks: false)), of: number, asked: asked)
+        } catch {
+            guard error.code == .stale, let last = state.withLock({ lastAttributes(ofRemoved: number, $0) }) else { throw error }
+            return last
+        }
+    }
+
+    /// What stat(2) reports of an object that the file system no longer has. Nil where the kernel is to look its name up again.
+    private func lastAttributes(ofRemoved number: UInt64, _ state: borrowing State) -> FileAttributes? {
+        guard number != NodeTable.root, let node = state.nodes[number], let known = node.attributes else { return nil }
+        var last = Self.told(known, node)
+        let isOpen = node.opens > 0 || node.isDirectory && state.directories.values.contains { $0.node == number }
+        if isOpen || node.place == nil {
+            last.links = 0
+            return last
+        }
+        // The kernel came by a name that it may still cache. If it is about to open the file, ESTALE here would use up its only retry.
+        return options.kind == .nfs && node.type == .file ? last : nil
     }
 
     private func tell(_ attributes: FileAttributes, of number: UInt64, asked: UInt64) -> FileAttributes {
         state.withLock { state in
             state.nodes.learn(number, attributes, asked: asked)
-            state.nodes.update(number) { $0.wasTold(attributes, for: options.attributeSeconds) }
-            return Self.told(attributes, state.nodes[number])
+            let newest = Self.told(attributes, state.nodes[number])
+            state.nodes.update(number) { $0.wasTold(newest, for: options.attributeSeconds) }
+            return newest
         }
     }
 

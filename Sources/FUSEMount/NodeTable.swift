@@ -27,15 +27,18 @@ struct Node {
     }
     /// Counts the states of its content that may differ: what was kept of one is not found in the next (`ContentCache`).
     private(set) var content: UInt64 = 0
-    /// The change of the attributes that the kernel was given last.
-    var toldChange: Change?
+    private(set) var newest: KnownAttributes?
+    /// The object has changed since the kernel's cache of it was last invalidated. Replying with the new attributes is not enough: the
+    /// kernel drops a reply whose request is older than the last one it took (`attr_version` in fs/fuse/inode.c).
+    var isKernelBehind = false
     /// Here it takes no room of its own.
     let type: FileType
     /// Its size as this mount knows it, with what programs here have written. What is appended goes there.
     private(set) var size: UInt64 = 0
-    /// When the mount learned that (`NodeTable.clock`). Attributes that were asked for before are those of an older file: the kernel, too,
-    /// takes none whose request it sent before it learned something newer (`attr_version` in fs/fuse/inode.c).
+    /// When the mount last learned or changed that (`NodeTable.clock`).
     private(set) var known: UInt64 = 0
+    /// When this mount last changed the file without getting its attributes. Replies to earlier requests may lack that change.
+    private var changedHere: UInt64 = 0
     /// When a name in this directory was last found to be gone, or another's.
     var lostName: UInt64 = 0
     /// When it was last changed here, though nobody told its new attributes: links and times change with its names, and with those in it.
@@ -43,6 +46,7 @@ struct Node {
     /// Whether it has access control lists, as long as the kernel believes the attributes with which that was told.
     var lists: (access: Bool, default: Bool, until: ContinuousClock.Instant)?
     var isDirectory: Bool { type == .directory }
+    var attributes: FileAttributes? { newest?.attributes(of: inode, type) }
 
     init(number: UInt64, inode: InodeID, type: FileType) {
         self.number = number
@@ -143,25 +147,27 @@ struct Node {
 
     /// The file system has done something to it for this mount, by which it reaches to `end` at least.
     mutating func hasChanged(until end: UInt64, at now: UInt64) {
-        (size, known) = (max(size, end), now)
+        (size, known, changedHere) = (max(size, end), now, now)
         cachedChange = nil
     }
 
-    /// Attributes came that were asked for at `asked`.
-    mutating func learn(_ attributes: FileAttributes, asked: UInt64, at now: UInt64) {
-        guard asked >= known else { return }
-        (size, known) = (max(attributes.size, pending?.end ?? 0), now)
+    /// Takes a reply to a request that was sent at `asked`. Replies arrive in any order.
+    mutating func learn(_ attributes: FileAttributes, asked: UInt64, at now: UInt64, _ order: KnownAttributes.Order) {
+        var latest = KnownAttributes(attributes, asked: asked)
+        if let newest, newest.isNewer(than: latest, order) { latest = newest }
+        if let newest, newest.change != latest.change {
+            isKernelBehind = true
+            cachedChange = nil
+        }
+        newest = latest
+        guard asked >= changedHere else { return size = max(size, latest.size) }
+        (size, known) = (max(latest.size, pending?.end ?? 0), now)
         if isSizeOld { use.isSizeOld = false }
     }
 
-    /// The kernel is told attributes, which it believes for so many seconds. Where size or time are others than it knows it lets go of its
-    /// pages.
+    /// The kernel gets attributes, which it caches for so many seconds.
     mutating func wasTold(_ attributes: FileAttributes, for seconds: Double) {
         lists = (attributes.hasACL, attributes.hasDefaultACL, .now + .seconds(seconds))
-        let change = Change(attributes)
-        if toldChange != change { content += 1 }
-        toldChange = change
-        if pending == nil, cachedChange != nil, cachedChange != change { cachedChange = nil }
     }
 }
 
@@ -198,8 +204,10 @@ struct NodeTable {
     private var next: UInt64 = 2
     /// Counts what the mount asks and learns, to tell which came first.
     private var clock: UInt64 = 0
+    private let order: KnownAttributes.Order
 
-    init(root: InodeID) {
+    init(root: InodeID, order: KnownAttributes.Order = .byChange) {
+        self.order = order
         var node = Node(number: Self.root, inode: root, type: .directory)
         node.lookups = 1
         nodes[Self.root] = node
@@ -223,8 +231,8 @@ struct NodeTable {
     }
 
     mutating func learn(_ number: UInt64, _ attributes: FileAttributes, asked: UInt64) {
-        let now = tick()
-        update(number) { $0.learn(attributes, asked: asked, at: now) }
+        let (now, order) = (tick(), order)
+        update(number) { $0.learn(attributes, asked: asked, at: now, order) }
     }
 
     mutating func hasChanged(_ number: UInt64, until end: UInt64 = 0) {

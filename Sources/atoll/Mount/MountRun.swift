@@ -126,7 +126,7 @@ struct MountRun {
         }
         let tasks =
             [Task { await endpoint.keepAlive() }, Task { await files.sendInBackground() }, Task { await files.flushInBackground() }]
-            + background(endpoint, found.id.kind)
+            + [Task { await files.renewOpenFiles() }] + background(endpoint, found.id.kind)
         return Served(
             endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
     }
@@ -209,6 +209,7 @@ struct MountRun {
             // The kernel keeps attributes; a second cache under it would make them twice as old.
             attributeCache: kind == .volume ? .seconds(3) : .zero)
         options.keepsNumbers = true
+        options.keepsSnapshot = kind == .volume
         options.asksOnce = true
         options.tellsWaits = true
         options.requireLocal = verb.distance.requireLocal
