@@ -8,12 +8,6 @@ extension Message {
     /// version 2 are spoken to as before.
     package static let wireVersion = Wire.versions.upperBound
     static let tellingVersion: UInt32 = 3
-    /// Programs that speak it know whose the root directory of a new file system is (`FilesystemOptions.root`).
-    static let rootVersion: UInt32 = 3
-    /// Programs that speak it know write delegations of NFS clients, in whose name something is done.
-    static let writingVersion: UInt32 = 3
-    /// Programs that speak it know `FileRequest.allocate`.
-    static let allocatingVersion: UInt32 = 3
     /// Programs that speak it read results that tell when an object was made.
     static let birthVersion: UInt32 = 4
     /// Programs that speak it know the share reservations of NFS clients, and delegations of those of 4.0.

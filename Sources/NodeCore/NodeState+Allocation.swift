@@ -15,11 +15,8 @@ extension NodeState {
         _ path: FilePath, _ offset: UInt64, _ length: UInt64, extend: Bool, _ session: SessionContext, _ operation: FileOperation,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        guard votersSpeak(Message.allocatingVersion, session.group) else {
-            throw .failure(
-                FileFailure(
-                    .notSupported, operation: operation.name, object: operation.object,
-                    cause: "a node of the file system runs an older program", hint: "bring it up to date"))
+        guard supports(.allocation) else {
+            throw .failure(unsupported(.allocation, operation: operation.name, object: operation.object))
         }
         let inode = try resolve(path, followLast: true, session, operation, &progress).inode
         let request = FileRequest.allocate(inode, offset: offset, length: length, extend: extend)

@@ -101,7 +101,7 @@ extension NodeState {
             effects.append(.reply(request, .failed(failure)))
             return
         }
-        if let failure = refuseUnreadable(asked.action) {
+        if let failure = refuseUnsupported(asked.action) {
             effects.append(.reply(request, .failed(failure)))
             return
         }
@@ -111,21 +111,27 @@ extension NodeState {
         begin(.catalog(request, command.xdrBytes, operation: command.action.operation), deadline: deadline, into: &effects)
     }
 
-    /// A node that can not read an entry of the catalog lacks for good what it did: it is not proposed.
-    private func refuseUnreadable(_ action: CatalogAction) -> FileFailure? {
-        guard case .createFilesystem(let wanted) = action, wanted.options.root != nil else { return nil }
-        guard let older = node(olderThan: Message.rootVersion) else { return nil }
-        return FileFailure(
-            .notSupported, operation: action.operation, object: wanted.name.map { "'\($0)'" } ?? wanted.kind.noun,
-            cause: "\(older.name) runs an older program, which knows root directories of the user root only",
-            hint: "bring it up to date, or say --owner 0:0")
+    /// Refuses a catalog command that the cluster's feature level does not include.
+    private func refuseUnsupported(_ action: CatalogAction) -> FileFailure? {
+        guard case .createFilesystem(let wanted) = action, wanted.options.root != nil, !supports(.rootDirectory) else { return nil }
+        let object = wanted.name.map { "'\($0)'" } ?? wanted.kind.noun
+        return unsupported(.rootDirectory, operation: action.operation, object: object, alternative: "use --owner 0:0")
     }
 
-    /// A node of the cluster that is known not to speak that version of the wire.
-    func node(olderThan version: UInt32) -> NodeRecord? {
-        directory.first { id, record in
-            record.state != .removed && (swim.member(id)?.facts.wireVersion ?? Message.wireVersion) < version
-        }?.value
+    /// The cluster's feature level as applied here. It may lag behind the leader's, which only delays the use of a feature.
+    var featureLevel: FeatureLevel { catalogMachine?.value.catalog.featureLevel ?? FeatureLevel.baseline }
+
+    /// Whether every node can apply the commands of `level`.
+    func supports(_ level: FeatureLevel) -> Bool { featureLevel >= level }
+
+    /// The error for an operation that needs a higher feature level than the cluster has. It names a node that holds the level down.
+    func unsupported(_ level: FeatureLevel, operation: String, object: String, alternative: String? = nil) -> FileFailure {
+        let older = catalog.nodes.values.first { $0.state != .removed && $0.featureLevel < level }
+        let name = older?.name ?? "a node"
+        let otherwise = alternative.map { ", or \($0)" } ?? ""
+        return FileFailure(
+            .notSupported, operation: operation, object: object,
+            cause: "it needs feature level \(level), and \(name) runs an older version", hint: "upgrade every node\(otherwise)")
     }
 
     mutating func performCatalog(_ envelope: [UInt8], operation: String, _ progress: inout RequestProgress, into effects: inout [Effect])

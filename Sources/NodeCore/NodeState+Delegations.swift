@@ -159,33 +159,21 @@ extension NodeState {
 
     // MARK: Servers
 
-    /// Whether all who lead the file system, or may, know write delegations. An older program could not read the question, nor its replica
-    /// the entry: what that did would be lost to it.
-    func knowsWriteDelegations(_ group: GroupID) -> Bool { votersSpeak(Message.writingVersion, group) }
-
-    /// All who lead the file system, or may, speak that version of the wire at least.
-    func votersSpeak(_ version: UInt32, _ group: GroupID) -> Bool {
-        knownVoters(of: group).allSatisfy { (swim.member($0)?.facts.wireVersion ?? Message.wireVersion) >= version }
-    }
+    /// Whether write delegations, and changes on behalf of an NFS client, may be proposed to the group.
+    func knowsWriteDelegations(_ group: GroupID) -> Bool { supports(.writeDelegations) }
 
     /// What is asked for a client of this node's server, such that they can read it.
     func readable(_ request: NFSClientRequest, in group: GroupID) throws(Interrupt) -> NFSClientRequest {
         switch request {
         case .delegate(let inode, _, writes: true) where !knowsWriteDelegations(group):
-            throw .failure(
-                FileFailure(
-                    .notSupported, operation: "delegate", object: "\(inode)", cause: "a node of the file system runs an older program",
-                    hint: "bring it up to date"))
+            throw .failure(unsupported(.writeDelegations, operation: "delegate", object: "\(inode)"))
         case .register(var identity) where identity.former != 0 && !knowsWriteDelegations(group):
             identity.former = 0
             return .register(identity)
         case .share, .forfeit:
             // Any node may serve clients of the file system, and one that does not tell their opens would be waited for in vain.
-            guard let older = node(olderThan: Message.sharingVersion) else { return request }
-            throw .failure(
-                FileFailure(
-                    .notSupported, operation: "open", object: "NFS client", cause: "\(older.name) runs an older program",
-                    hint: "bring it up to date"))
+            if supports(.shareReservations) { return request }
+            throw .failure(unsupported(.shareReservations, operation: "open", object: "NFS client"))
         default: return request
         }
     }

@@ -103,6 +103,7 @@ extension NodeState {
     /// said anything that it could have forgotten. What else is new of it, it tells the catalog when it knows it.
     private func isRegistered(_ request: JoinRequest) -> Bool {
         guard let record = catalog.nodes[request.node], record.state != .removed, record.store != 0 else { return false }
+        guard request.introduction.featureLevel >= catalog.featureLevel else { return false }
         return record.store == request.introduction.store && record.name == request.introduction.name
             && record.region == request.introduction.region
     }

@@ -117,7 +117,7 @@ extension NodeState {
     /// So servers learn that their clients' opens are to be told, and without it that they need not be any more.
     private func tellingOfDeniers(_ reply: NFSClientReply, _ session: ServedSession) -> FileResult {
         guard let files = groups.with(session.group, { $0.machine.files }) ?? nil, files.nfsClients.hasDeniers,
-            speaks(Message.sharingVersion, with: session.node), node(olderThan: Message.sharingVersion) == nil
+            speaks(Message.sharingVersion, with: session.node), supports(.shareReservations)
         else { return .client(reply) }
         let untold = files.shares.untold(among: files.nfsClients).filter { $0.node == session.node }
         return .client(.amongDeniers(reply, untold: untold.map(\.number)))

@@ -68,7 +68,8 @@ struct NodeParts {
         let seeds = (config.seeds + config.bootstrap.map(\.peer)).compactMap { Endpoint($0) }.filter { $0 != member.peer }
         let founders = config.bootstrap.sorted { $0.id < $1.id }.map { founder in
             NodeIntroduction(
-                region: RegionID(founder.region), name: founder.name, endpoints: endpoints(founder), weight: config.limits.weight)
+                region: RegionID(founder.region), name: founder.name, endpoints: endpoints(founder), weight: config.limits.weight
+            ).declaring(.newest)
         }
         var nodeSettings = NodeSettings(id: id, region: region)
         nodeSettings.sessionLimit = config.limits.sessions
@@ -79,7 +80,8 @@ struct NodeParts {
         nodeSettings.introduction = NodeIntroduction(
             region: region, name: config.node.name,
             endpoints: member.endpoints.map { NodeEndpoint(key: $0.name, host: $0.endpoint.host, port: $0.endpoint.port) },
-            weight: config.limits.weight, store: directory.store, beginsRegion: config.node.newRegion)
+            weight: config.limits.weight, store: directory.store, beginsRegion: config.node.newRegion
+        ).declaring(.newest)
         let state = NodeState(
             settings: nodeSettings,
             cluster: ClusterConfig(clusterHigh: bits.high, clusterLow: bits.low, name: config.cluster.name, founders: founders),

@@ -10,6 +10,7 @@ extension CatalogState {
     {
         let operation = command.action.operation
         try check(node, operation)
+        try check(level: node.featureLevel, operation, node.name)
         if let number, number.rawValue == 0 || number.rawValue > CatalogLimits.highestNode {
             throw CatalogError(
                 .invalidArgument, operation, "'\(node.name)'",

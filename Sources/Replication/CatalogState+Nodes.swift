@@ -6,7 +6,21 @@ extension CatalogState {
     mutating func runNode(_ command: CatalogCommand) throws(CatalogError) -> CatalogOutcome {
         let outcome = try changeNodes(command)
         regionTable = makeRegionTable()
+        featureLevel = lowestDeclaredLevel
         return outcome
+    }
+
+    var lowestDeclaredLevel: FeatureLevel {
+        let levels: [FeatureLevel] = nodes.values.filter { $0.state != .removed }.map(\.featureLevel)
+        return levels.min() ?? FeatureLevel.baseline
+    }
+
+    /// Refuses a node that could not apply the commands that the cluster already uses.
+    func check(level: FeatureLevel, _ operation: String, _ name: String) throws(CatalogError) {
+        guard level < featureLevel else { return }
+        throw CatalogError(
+            .refused, operation, "'\(name)'", "the node supports feature level \(level), but the cluster is at level \(featureLevel)",
+            hint: "install the version of atoll that the other nodes run")
     }
 
     private mutating func changeNodes(_ command: CatalogCommand) throws(CatalogError) -> CatalogOutcome {
@@ -132,6 +146,7 @@ extension CatalogState {
         let before = node
         if let endpoints {
             try check(endpoints: endpoints, operation, node.name)
+            try check(level: FeatureLevel(declaredIn: endpoints), operation, node.name)
             node.endpoints = endpoints.sorted()
         }
         if let weight {

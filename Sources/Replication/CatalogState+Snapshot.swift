@@ -65,6 +65,7 @@ extension CatalogState: XDRCodable {
     /// Fills what is computed from the rest, and refuses a snapshot whose parts contradict each other.
     private mutating func rebuildIndexes() throws(XDRError) {
         regionTable = makeRegionTable()
+        featureLevel = lowestDeclaredLevel
         for record in filesystems.values {
             guard groups.insert(record.group, record.id) == nil, record.group.rawValue < nextGroup else {
                 throw .badValue(what: "group of one file system", value: record.group.rawValue)
@@ -112,6 +113,7 @@ extension CatalogState: XDRCodable {
         precondition(named == names.count && groups.count == filesystems.count, "an index names what is not there")
         precondition(apps.values.count(where: \.isRunning) == runningApps, "count of running apps")
         precondition(regionTable == makeRegionTable(), "table of regions")
+        precondition(featureLevel == lowestDeclaredLevel, "feature level")
         precondition(apps.count - runningApps <= CatalogLimits.stoppedApps, "too many stopped apps")
         precondition(tokens.count == tokensByHash.count, "an index of tokens names what is not there")
     }

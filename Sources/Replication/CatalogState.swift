@@ -85,6 +85,8 @@ package struct CatalogState: Sendable, Equatable {
     /// The nodes that are not removed, all believed alive and no link measured: the caller adds what gossip says. Made with each change of
     /// nodes, because each placement of content begins with it.
     package internal(set) var regionTable = RegionTable(nodes: [])
+    /// The commands that every node can apply: the lowest level declared by a node that has not been removed. It never decreases.
+    package internal(set) var featureLevel = FeatureLevel.baseline
 
     /// No part of the state either.
     var touches = CatalogTouches()

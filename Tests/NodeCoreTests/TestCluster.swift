@@ -83,7 +83,7 @@ final class TestCluster {
     private let cluster: ClusterConfig
     /// Of every node; nil for the default.
     private let grace: Duration?
-    /// Nodes with a program that speaks version 2 of the wire.
+    /// Nodes with a program that speaks version 2 of the wire and supports feature level 2.
     let older: [Int]
     /// Changes every node's settings.
     private let adjust: (inout NodeSettings) -> Void
@@ -129,7 +129,8 @@ final class TestCluster {
                 endpoints: [
                     NodeEndpoint(key: "gossip", host: "host\(index + 1)", port: 1),
                     NodeEndpoint(key: "peer", host: "host\(index + 1)", port: 2),
-                ], weight: 100)
+                ], weight: 100
+            ).declaring(older.contains(index) ? FeatureLevel(2) : FeatureLevel.newest)
         }
         cluster = ClusterConfig(clusterHigh: 1, clusterLow: seed, name: "test", founders: founders)
         for (index, region) in names.enumerated() {

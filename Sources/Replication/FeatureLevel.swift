@@ -1,0 +1,55 @@
+/// The set of log commands that a program can apply. Each level includes all lower ones.
+///
+/// Every node declares the level it supports in its catalog record. The cluster's level (`CatalogState.featureLevel`) is the lowest
+/// level declared by a node that has not been removed, and the catalog refuses a registration below it, so it never decreases.
+/// A node proposes a command only when the cluster's level includes it.
+///
+/// To add a command, change the effect of one, or raise a limit of its decoder: add a level, make it `newest`, and check it where the
+/// command is proposed.
+package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package let rawValue: UInt16
+    package init(_ rawValue: UInt16) { self.rawValue = rawValue }
+
+    /// An owner and mode for the root directory of a new file system.
+    package static let rootDirectory = FeatureLevel(3)
+    /// NFS write delegations, and changes made on behalf of an NFS client.
+    package static let writeDelegations = FeatureLevel(3)
+    /// `fallocate` on network file systems.
+    package static let allocation = FeatureLevel(3)
+    /// NFS share reservations, and delegations for NFS 4.0 clients.
+    package static let shareReservations = FeatureLevel(4)
+
+    /// The level of a node that declares none: that of the first release.
+    package static let baseline = FeatureLevel(4)
+    /// The highest level that this program supports.
+    package static let newest = FeatureLevel(4)
+
+    package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
+    package var description: String { "\(rawValue)" }
+
+    /// A declaration is stored as a reserved endpoint whose port is the level. Nodes that predate feature levels forward and store
+    /// endpoints unchanged, so a node can declare its level through them, and their catalog stays identical to that of newer nodes.
+    package static let endpointKey = "feature-level"
+
+    init(declaredIn endpoints: [NodeEndpoint]) {
+        self.init(endpoints.first(where: { $0.key == Self.endpointKey })?.port ?? Self.baseline.rawValue)
+    }
+}
+
+extension NodeRecord {
+    /// The highest feature level that the node supports.
+    package var featureLevel: FeatureLevel { FeatureLevel(declaredIn: endpoints) }
+}
+
+extension NodeIntroduction {
+    /// The highest feature level that the node supports.
+    package var featureLevel: FeatureLevel { FeatureLevel(declaredIn: endpoints) }
+
+    /// This introduction for a node that supports `level`.
+    package func declaring(_ level: FeatureLevel) -> NodeIntroduction {
+        var copy = self
+        copy.endpoints.removeAll { $0.key == FeatureLevel.endpointKey }
+        if level != .baseline { copy.endpoints.append(NodeEndpoint(key: FeatureLevel.endpointKey, host: "level", port: level.rawValue)) }
+        return copy
+    }
+}
