@@ -103,8 +103,17 @@ extension NamespaceState {
         return .done
     }
 
-    /// The lowest number of those who hold anything open.
-    package var firstHolder: UInt64? { references.byOwner.first(from: ReferenceKey(0, 0))?.key.first }
+    /// The owners that hold anything open, ascending.
+    package var holders: [UInt64] {
+        var owners: [UInt64] = []
+        var start: UInt64 = 0
+        while let owner = references.byOwner.first(from: ReferenceKey(start, 0))?.key.first {
+            owners.append(owner)
+            if owner == UInt64.max { break }
+            start = owner + 1
+        }
+        return owners
+    }
 
     /// Whether anybody holds the inode open.
     package func isReferenced(_ inode: InodeID) -> Bool { references.holds(inode) }

@@ -86,9 +86,18 @@ package struct CommitUploads: Sendable, Equatable {
         return nil
     }
 
+    /// The parts of an upload joined together; nil unless exactly `parts` parts are here.
+    func assembled(_ id: UploadID, parts: UInt32) -> [UInt8]? {
+        guard let upload = uploads[id], upload.parts.count == Int(parts), upload.isWhole else { return nil }
+        var whole: [UInt8] = []
+        whole.reserveCapacity(upload.parts.reduce(0) { $0 + $1.count })
+        for part in upload.parts { whole += part }
+        return whole
+    }
+
     /// All parts as one, if they are here and are what the publisher means.
     mutating func take(_ id: UploadID, parts: UInt32, digest: Digest) throws(FileFailure) -> [UInt8] {
-        guard let upload = uploads[id], upload.parts.count == Int(parts), upload.isWhole else {
+        guard let whole = assembled(id, parts: parts) else {
             throw FileFailure(
                 .stale, operation: "publish", object: "\(id)",
                 cause:
@@ -96,9 +105,6 @@ package struct CommitUploads: Sendable, Equatable {
                 hint: "nothing was published; commit again")
         }
         drop(id)
-        var whole: [UInt8] = []
-        whole.reserveCapacity(upload.parts.reduce(0) { $0 + $1.count })
-        for part in upload.parts { whole += part }
         guard SHA256.hash(whole) == digest else {
             throw FileFailure(
                 .ioError, operation: "publish", object: "\(id)", cause: "its parts are not what was sent", hint: "commit again")

@@ -75,6 +75,8 @@ package enum NodeNotice: Sendable, Hashable {
     case region(RegionID, reachable: Bool)
     case groupStarted(GroupID, FilesystemID?)
     case groupRemoved(GroupID)
+    /// A replica has halted; reported once. The node and its other groups keep running.
+    case groupHalted(GroupHalt)
     case fault(String)
     /// Chunks that a file system names, and that no node has which could be asked: how many, and how many
     /// files of its live tree want them (0: past versions only). The node goes on.

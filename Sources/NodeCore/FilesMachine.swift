@@ -94,20 +94,17 @@ package struct FilesMachine: Sendable {
     }
 
     /// Applies one entry; the bytes are the result for its proposer, the same on every replica.
-    mutating func apply(_ payload: [UInt8], index: UInt64, adopting: inout [ChunkReference]) -> [UInt8] {
+    mutating func apply(_ payload: [UInt8], index: UInt64, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> [UInt8] {
         lastChanges = []
         let command: FilesCommand
-        do { command = try FilesCommand(xdr: payload) } catch {
-            return FilesResult.failed(
-                FileFailure(
-                    .notSupported, operation: "apply", object: "log entry \(index)", cause: "\(error)",
-                    hint: "a newer version of the program wrote it; bring this node up to date")
-            ).xdrBytes
+        switch try Self.decodeCommand(payload) {
+        case .success(let decoded): command = decoded
+        case .failure(let excess): return Self.oversized("apply", "log entry \(index)", excess).xdrBytes
         }
-        guard let stamp = command.stamp else { return perform(command, adopting: &adopting).xdrBytes }
+        guard let stamp = command.stamp else { return try perform(command, adopting: &adopting).xdrBytes }
         switch clients.admit(stamp, index: index, at: command.at) {
         case .fresh:
-            let result = perform(command, adopting: &adopting)
+            let result = try perform(command, adopting: &adopting)
             // It comes again under the same stamp when the delegation that is in its way has ended.
             if case .failed(let failure) = result, failure.isRecall { return result.xdrBytes }
             let bytes = result.xdrBytes
@@ -124,7 +121,7 @@ package struct FilesMachine: Sendable {
         }
     }
 
-    private mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) -> FilesResult {
+    private mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
         if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
         switch command.body {
         case .namespace(let change), .clientChange(_, let change):
@@ -148,9 +145,9 @@ package struct FilesMachine: Sendable {
         case .stagePart(let id, let part, let bytes):
             return uploads.stage(id, part: part, bytes).map { .failed($0) } ?? .done
         case .publish(let id, let parts, let digest, let what, let context):
-            do throws(FileFailure) {
-                return publish(try uploads.take(id, parts: parts, digest: digest), what, context, adopting: &adopting)
-            } catch { return .failed(error) }
+            let bytes: [UInt8]
+            do throws(FileFailure) { bytes = try uploads.take(id, parts: parts, digest: digest) } catch { return .failed(error) }
+            return try publish(bytes, what, context, adopting: &adopting)
         case .dropUploads(let node, let session):
             uploads.drop(node: node, session: session)
             return .done
@@ -185,21 +182,44 @@ package struct FilesMachine: Sendable {
 
     private mutating func publish(
         _ bytes: [UInt8], _ what: FilesCommand.Uploaded, _ context: CommandContext, adopting: inout [ChunkReference]
-    ) -> FilesResult {
+    ) throws(UndecodableEntry) -> FilesResult {
         switch what {
         case .changes(let info):
             let changes: VolumeChanges
-            do { changes = try VolumeChanges(xdr: bytes) } catch {
-                return .failed(
-                    FileFailure(
-                        .notSupported, operation: "commit", object: "changes", cause: "\(error)",
-                        hint: "a newer version of the program wrote them; bring this node up to date"))
+            switch try Self.decodeChanges(bytes) {
+            case .success(let decoded): changes = decoded
+            case .failure(let excess): return Self.oversized("commit", "changes", excess)
             }
             let result = namespace.apply(.commitChanges(changes, info), context: context)
             if result.error == nil { adopting = changes.chunks }
             return FilesResult(result)
-        case .tree(let info): return adoptTree(bytes, info, adopting: &adopting)
+        case .tree(let info): return try adoptTree(bytes, info, adopting: &adopting)
         }
+    }
+
+    /// See `GroupMachine.inspect`.
+    func inspect(_ payload: [UInt8]) throws(UndecodableEntry) -> GroupMachine.ProposalKind {
+        guard case .success(let command) = try Self.decodeCommand(payload) else { return .other }
+        if case .stagePart = command.body { return .uploadPart }
+        guard case .publish(let id, let parts, _, let what, _) = command.body else { return .other }
+        guard let bytes = uploads.assembled(id, parts: parts) else { return .incompleteUpload }
+        switch what {
+        case .changes: _ = try Self.decodeChanges(bytes)
+        case .tree: _ = try Self.decodeTree(bytes)
+        }
+        return .other
+    }
+
+    private static func decodeCommand(_ bytes: [UInt8]) throws(UndecodableEntry) -> Result<FilesCommand, XDRError> {
+        try UndecodableEntry.decode(FilesCommand.self, from: bytes, layer: "file system command")
+    }
+
+    private static func decodeChanges(_ bytes: [UInt8]) throws(UndecodableEntry) -> Result<VolumeChanges, XDRError> {
+        try UndecodableEntry.decode(VolumeChanges.self, from: bytes, layer: "uploaded change set")
+    }
+
+    private static func oversized(_ operation: String, _ object: String, _ excess: XDRError) -> FilesResult {
+        .failed(FileFailure(.notSupported, operation: operation, object: object, cause: "a value or list is \(excess)", hint: "shorten it"))
     }
 }
 

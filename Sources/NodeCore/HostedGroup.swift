@@ -68,6 +68,14 @@ struct HostedGroup {
     /// The revision of the plan, and the region, by which leaders are preferred.
     var planRevision: UInt64 = 0
     var leaderRegion: RegionID?
+    /// Set when the replica has halted. Raft no longer hosts the group then.
+    var halt: GroupHalt?
+    /// At the leader: no entry after this index stages a part of an upload.
+    var uploadPartsThrough: UInt64 = 0
+    /// At the catalog's leader: the time since each running app's last heartbeat.
+    var appLeases = LeaseAges<AppID>()
+    /// At a file system's leader: the time since each owner of open-file holds was last used.
+    var holdLeases = LeaseAges<UInt64>()
 
     init(
         id: GroupID, filesystem: FilesystemID?, machine: GroupMachine, applied: UInt64, configuration: RaftConfiguration,
@@ -84,7 +92,24 @@ struct HostedGroup {
 
     var isLeader: Bool { role == .leader }
 
-    mutating func keepChanges(of index: UInt64) {
+    /// Applies the next entry; returns the result of a command. An entry that cannot be decoded leaves `applied` unchanged.
+    mutating func apply(_ entry: RaftEntry, adopting: inout [ChunkReference]) -> Result<[UInt8]?, UndecodableEntry> {
+        precondition(entry.index == applied + 1, "\(id): entry \(entry.index) after \(applied)")
+        var result: [UInt8]?
+        if entry.kind == .command {
+            do throws(UndecodableEntry) {
+                result = try machine.apply(entry.payload, index: entry.index, adopting: &adopting)
+            } catch {
+                return .failure(error)
+            }
+            bytesSinceSnapshot += entry.payload.count
+            keepChanges(of: entry.index)
+        }
+        applied = entry.index
+        return .success(result)
+    }
+
+    private mutating func keepChanges(of index: UInt64) {
         guard appended[index] != nil, let directories = machine.files?.lastChanges, !directories.isEmpty else { return }
         if changes.count == Self.changesKept { changes.removeFirst() }
         changes.append((index, directories))

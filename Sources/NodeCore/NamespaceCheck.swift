@@ -41,6 +41,7 @@ package struct NamespaceCheck: Sendable {
         if let record = group.record, record.id != group.machine.filesystem {
             check.faults.append("the catalog says that this group is \(record.id)")
         }
+        if let halt = group.halt { check.faults.append("\(halt); check it with the newest version of atoll that runs in the cluster") }
         let region = machines.catalog.nodes[node]?.region
         check.look(in: namespace) { chunk in
             guard !holds(chunk) else { return .here }

@@ -105,9 +105,15 @@ extension NodeState {
             effects.append(.reply(request, .failed(failure)))
             return
         }
+        if let halted = halt(of: .catalog) {
+            effects.append(
+                .reply(request, .failed(halted.failure(operation: asked.action.operation, object: "catalog", node: settings.id))))
+            return
+        }
         var command = asked
         command.at = civil
-        command.stamp = makeStamp(.catalog)
+        // A heartbeat is idempotent. With a stamp it would fail whenever a wall-clock step expires this node's client session.
+        if case .heartbeatApp = command.action { command.stamp = nil } else { command.stamp = makeStamp(.catalog) }
         begin(.catalog(request, command.xdrBytes, operation: command.action.operation), deadline: deadline, into: &effects)
     }
 
@@ -219,7 +225,8 @@ extension NodeState {
 
     /// Starts, removes or steers this node's replica of one file system.
     private mutating func follow(_ record: FilesystemRecord, into effects: inout [Effect]) {
-        let running = raft.contains(record.group)
+        // A halted replica has left Raft, and must not be started again.
+        let running = raft.contains(record.group) || halt(of: record.group) != nil
         let planned = record.isActive && record.plan.contains(settings.id)
         // A replica that the plan no longer names stays until the group does without it: its vote, and what
         // only it holds, may be needed until then.
@@ -252,7 +259,8 @@ extension NodeState {
         presentMyself(into: &effects)
         followWriters(into: &effects)
         planMoves(into: &effects)
-        reconcileGroups(into: &effects)
+        // A halted catalog has outdated plans, which must not change any group's membership.
+        if halt(of: .catalog) == nil { reconcileGroups(into: &effects) }
         expireIdleSessions(into: &effects)
         renewLocks(into: &effects)
         expireLeases(into: &effects)
@@ -264,11 +272,32 @@ extension NodeState {
         expireUploads(into: &effects)
         tellAllProgress(into: &effects)
         beginBackgroundCommits(into: &effects)
-        // Apps whose heartbeats stopped end here, and what belongs to them.
-        if seconds % 5 == 0, groups.with(.catalog, { $0.isLeader }) == true, catalog.hasRunningApps {
-            let command = CatalogCommand(at: civil, by: "node \(settings.id)", action: .expire)
+        guard groups.with(.catalog, { $0.isLeader }) == true, catalog.hasRunningApps else { return }
+        expireApps(into: &effects)
+        if seconds % 60 == 0 { forgetOldTokens(into: &effects) }
+    }
+
+    /// Once a second at the catalog's leader: stops apps whose heartbeats have ceased, which deletes their ephemeral file systems.
+    private mutating func expireApps(into effects: inout [Effect]) {
+        var running: [(key: AppID, seconds: UInt32)] = []
+        for (id, app) in catalog.apps where app.isRunning { running.append((key: id, seconds: app.leaseSeconds)) }
+        let expired = groups.update(.catalog) { $0.appLeases.advance(by: 1, leases: running) }
+        for id in expired ?? [] {
+            let command = CatalogCommand(at: civil, by: "node \(settings.id)", action: .stopApp(.id(id), .expired))
             propose(.catalog, command.xdrBytes, answering: .nobody, into: &effects)
         }
+    }
+
+    /// Forgets tokens whose retention has ended. The command `expire` also stops every app whose wall-clock lease ends by the command's
+    /// time. It is therefore dated before all of those, and proposed only while no unapplied entry could add an app.
+    private mutating func forgetOldTokens(into effects: inout [Effect]) {
+        guard knowsCatalog else { return }
+        var time = civil.nanoseconds
+        for (_, app) in catalog.apps where app.isRunning { time = min(time, app.leaseExpiry.nanoseconds - 1) }
+        let cutoff = WallTime(nanoseconds: time)
+        guard catalog.hasTokensToForget(at: cutoff) else { return }
+        let command = CatalogCommand(at: cutoff, by: "node \(settings.id)", action: .expire)
+        propose(.catalog, command.xdrBytes, answering: .nobody, into: &effects)
     }
 
     /// Tells the leaders that the sessions with locks are alive.

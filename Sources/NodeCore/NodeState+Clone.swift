@@ -177,19 +177,25 @@ extension NodeState {
 }
 
 extension FilesMachine {
+    static func decodeTree(_ bytes: [UInt8]) throws(UndecodableEntry) -> NamespaceState {
+        var decoder = SnapshotDecoder()
+        do {
+            var reader = XDRReader(bytes)
+            while reader.remaining > 0 { try decoder.consume(Array(try reader.opaque(limit: SnapshotDecoder.pieceBytes))) }
+            return try decoder.finish()
+        } catch {
+            throw UndecodableEntry(layer: "uploaded tree", cause: "\(error)")
+        }
+    }
+
     /// The tree of a clone, taken up by a file system that has nothing of its own yet.
-    mutating func adoptTree(_ bytes: [UInt8], _ info: CommitInfo, adopting: inout [ChunkReference]) -> FilesResult {
+    mutating func adoptTree(_ bytes: [UInt8], _ info: CommitInfo, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult
+    {
         func refuse(_ code: FileFailure.Code, _ cause: String) -> FilesResult {
             .failed(FileFailure(code, operation: "clone", object: filesystem.description, cause: cause))
         }
         guard namespace.version == VersionID(0), namespace.statistics.inodes <= 1 else { return refuse(.exists, "it is not empty") }
-        var decoder = SnapshotDecoder()
-        var state: NamespaceState
-        do {
-            var reader = XDRReader(bytes)
-            while reader.remaining > 0 { try decoder.consume(Array(try reader.opaque(limit: SnapshotDecoder.pieceBytes))) }
-            state = try decoder.finish()
-        } catch { return refuse(.ioError, "its tree cannot be read: \(error)") }
+        var state = try Self.decodeTree(bytes)
         // What the new one was made with holds, but for what its pages are made of.
         var settings = namespace.settings
         settings.salt = state.settings.salt

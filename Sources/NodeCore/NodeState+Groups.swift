@@ -66,11 +66,15 @@ extension NodeState {
         followPlan(record, into: &effects)
     }
 
-    mutating func removeGroup(_ id: GroupID, into effects: inout [Effect]) {
-        guard let group = groups.remove(id) else { return }
+    mutating func leaveRaft(_ id: GroupID, into effects: inout [Effect]) {
         var out: [MultiRaftEffect] = []
         raft.removeGroup(id, into: &out)
         interpret(&out, into: &effects)
+    }
+
+    mutating func removeGroup(_ id: GroupID, into effects: inout [Effect]) {
+        guard let group = groups.remove(id) else { return }
+        leaveRaft(id, into: &effects)
         let isDeleted = group.filesystem.flatMap { catalogRecord($0) }?.isActive != true
         for who in group.proposed.values + group.appended.values.map(\.who) {
             answerProposer(who, isDeleted ? .failed(gone(group)) : .notLeader(nil), into: &effects)
@@ -129,6 +133,7 @@ extension NodeState {
             answerProposer(who, .notLeader(groups.with(group) { $0.leader } ?? nil), into: &effects)
             return
         }
+        if let refusal = screen(envelope, for: group) { return answerProposer(who, refusal, into: &effects) }
         counters.proposals += 1
         if case .call(let node, _, _) = who { noteWriter(node, of: group) }
         let id = nextProposal
@@ -193,7 +198,9 @@ extension NodeState {
         }
     }
 
-    private mutating func roleChanged(_ id: GroupID, _ role: RaftRole, _ term: UInt64, _ leader: NodeID?, into effects: inout [Effect]) {
+    mutating func roleChanged(_ id: GroupID, _ role: RaftRole, _ term: UInt64, _ leader: NodeID?, into effects: inout [Effect]) {
+        // Raft may have reported a role together with the entry that halted the replica.
+        guard halt(of: id) == nil else { return }
         let wasLeader = groups.update(id) { group in
             defer { (group.role, group.term, group.leader) = (role, term, leader) }
             return group.isLeader
@@ -228,6 +235,13 @@ extension NodeState {
 
     private mutating func gainedLeadership(_ id: GroupID, into effects: inout [Effect]) {
         leaseHolders(of: id)
+        let last = raft.lastIndex(of: id) ?? 0
+        _ = groups.update(id) { group in
+            group.uploadPartsThrough = last
+            // Renewals went to the previous leader, so every lease starts in full.
+            group.appLeases = LeaseAges()
+            group.holdLeases = LeaseAges()
+        }
         if id == .catalog, !knowsCluster {
             begin(.background(.bootstrap), deadline: now + .seconds(30), into: &effects)
         }
@@ -252,24 +266,22 @@ extension NodeState {
     // MARK: Applying
 
     private mutating func apply(_ id: GroupID, _ entries: [RaftEntry], into effects: inout [Effect]) {
-        guard groups.contains(id) else { return }
+        guard groups.with(id, { $0.halt == nil }) == true else { return }
         for entry in entries {
-            counters.entriesApplied += 1
             // The first entry of its own term: only now a leader has all that was granted before it. Who came with the entries since it
             // was elected would have no lease, and hold its locks for ever, or count as silent.
             if entry.kind == .noop, groups.with(id, { $0.isLeader && $0.term == entry.term }) == true { leaseHolders(of: id) }
-            var reply: Answer?
             var adopted: [ChunkReference] = []
             let census = openFiles.hasAny(in: id) ? groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
-            _ = groups.update(id) { group in
-                precondition(entry.index == group.applied + 1, "\(id): entry \(entry.index) after \(group.applied)")
-                group.applied = entry.index
-                guard entry.kind == .command else { return }
-                group.bytesSinceSnapshot += entry.payload.count
-                let result = group.machine.apply(entry.payload, index: entry.index, adopting: &adopted)
-                reply = .applied(index: entry.index, result: result)
-                group.keepChanges(of: entry.index)
+            guard let outcome = groups.update(id, { $0.apply(entry, adopting: &adopted) }) else { return }
+            var reply: Answer?
+            switch outcome {
+            case .success(let result): if let result { reply = .applied(index: entry.index, result: result) }
+            case .failure(let undecodable):
+                haltReplica(GroupHalt(group: id, index: entry.index, entry: undecodable), into: &effects)
+                return afterApplying(id, into: &effects)
             }
+            counters.entriesApplied += 1
             if let census, let state = groups.with(id, { $0.machine.files?.namespace }) ?? nil {
                 openFiles.keepRemoved(in: id, before: census, after: state)
             }
@@ -333,6 +345,7 @@ extension NodeState {
                     hint: "open it anew, at another node where this one has none"))
         }
         if applied >= index { return }
+        if let halted = halt(of: group) { throw .failure(halted.failure(operation: "read", object: "group \(group)", node: settings.id)) }
         _ = try step(place, &progress) { node, token in
             _ = node.groups.update(group) { $0.appliedWaits.append((index, token)) }
         }
@@ -377,7 +390,7 @@ extension NodeState {
                 driveRaft(.group(id, .compact(metadata)), into: &effects)
             }
         case .snapshotReceived(let id, let metadata, let machine):
-            guard let applied = groups.with(id, { $0.applied }), metadata.index > applied else { return }
+            guard let applied = groups.with(id, { $0.applied }), metadata.index > applied, halt(of: id) == nil else { return }
             _ = groups.update(id) {
                 $0.machine = machine
                 $0.applied = metadata.index

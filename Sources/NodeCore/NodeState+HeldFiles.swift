@@ -3,19 +3,22 @@ import Namespace
 import Primitives
 import Replication
 
-// Files that clients of an NFS server have open while their last name goes. They are held in the replicated state, in the name of the
-// time at which that was asked for: what is not asked for again ends, whatever has become of the server.
+// Files that clients of an NFS server have open while their last name is removed. A hold is a reference in the replicated state, and the
+// server renews it while the file is open. Its owner is the number of the wall-clock period in which it was taken. That number is only a
+// label: the leader releases an owner's holds once it has not used the label for a whole period, measured without the wall clock.
 
 extension NodeState {
-    /// A hold is good for one of these at least, and for two at most.
-    private static let holdPeriod = Duration.seconds(600)
+    /// A hold lasts at least this long.
+    private static let holdSeconds: UInt32 = 600
 
-    private var holder: UInt64 { UInt64(max(0, civil.nanoseconds) / Self.holdPeriod.inNanoseconds) }
+    private var holder: UInt64 { UInt64(max(0, civil.nanoseconds)) / 1_000_000_000 / UInt64(Self.holdSeconds) }
 
     mutating func serveHold(_ inode: InodeID, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress)
         throws(Interrupt) -> FileResult
     {
-        _ = try change(.openReference(inode: inode, owner: holder), number, session, &progress)
+        let owner = holder
+        _ = groups.update(session.group) { $0.holdLeases.renew(owner) }
+        _ = try change(.openReference(inode: inode, owner: owner), number, session, &progress)
         return .bytes([])
     }
 
@@ -34,9 +37,11 @@ extension NodeState {
         guard now.nanoseconds / 1_000_000_000 % 60 == 0 else { return }
         let current = holder
         for group in groups.keys(where: { $0.isLeader }) {
-            let oldest = groups.with(group) { $0.machine.files?.namespace.firstHolder } ?? nil
-            guard let oldest, oldest + 1 < current else { continue }
-            begin(.background(.endHolds(group, holder: oldest)), deadline: now + .seconds(30), into: &effects)
+            let owners: [UInt64] = groups.with(group) { $0.machine.files?.namespace.holders ?? [] } ?? []
+            // The current label is never released: a new hold could be ordered before the release.
+            let leases: [(key: UInt64, seconds: UInt32)] = owners.filter { $0 != current }.map { (key: $0, seconds: Self.holdSeconds) }
+            let expired = groups.update(group) { $0.holdLeases.advance(by: 60, leases: leases) }
+            for owner in expired ?? [] { begin(.background(.endHolds(group, holder: owner)), deadline: now + .seconds(30), into: &effects) }
         }
     }
 

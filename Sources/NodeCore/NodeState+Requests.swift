@@ -18,6 +18,10 @@ extension NodeState {
             return
         }
         if case .operation = kind { counters.operations += 1 }
+        if let failure = refusalByHalt(of: kind) {
+            finish(kind, progress: RequestProgress(), with: .failure(failure), into: &effects)
+            return
+        }
         var record = RequestRecord(kind: kind, began: now, deadline: deadline)
         record.progress.client = client
         if isTold || self.isTold(kind) { record.progress.account = TimeAccount(from: now) }

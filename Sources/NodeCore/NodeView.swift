@@ -2,7 +2,7 @@ import Consensus
 package import Membership
 package import Namespace
 package import Primitives
-import Replication
+package import Replication
 
 /// What a node shows of itself, copied between two events.
 package struct NodeView: Sendable {
@@ -18,10 +18,12 @@ package struct NodeView: Sendable {
         package let leader: NodeID?
         package let commitIndex: UInt64
         package let appliedIndex: UInt64
+        /// Zero in a view without digests.
         package let digest: Digest
         package let voters: [NodeID]
         package let learners: [NodeID]
         package let version: VersionID
+        package let halt: GroupHalt?
     }
     package struct Pair: Sendable {
         package let from: RegionID
@@ -36,6 +38,7 @@ package struct NodeView: Sendable {
     package let groups: [Group]
     package let regions: [Pair]
     package let counters: Counters
+    package let featureLevel: FeatureLevel
 }
 
 extension NodeState {
@@ -58,19 +61,23 @@ extension NodeState {
         return placement.regions.flatMap { placement.targets(of: chunk, in: $0, ignoringLiveness: true) }
     }
 
-    package var view: NodeView {
+    package var view: NodeView { makeView(withDigests: true) }
+
+    /// Digests are expensive: they hash the whole catalog, and everything that has changed in each file system.
+    package func makeView(withDigests: Bool) -> NodeView {
         NodeView(
             members: swim.members.map { NodeView.Member(record: $0, roundTrip: swim.roundTrip(to: $0.id)?.median) },
             groups: groups.map { id, group in
                 NodeView.Group(
                     id: id, filesystem: group.filesystem, role: group.role.word, term: group.term, leader: group.leader,
-                    commitIndex: raft.status(id)?.commitIndex ?? group.applied, appliedIndex: group.applied, digest: group.machine.digest,
+                    commitIndex: raft.status(id)?.commitIndex ?? group.applied, appliedIndex: group.applied,
+                    digest: withDigests ? group.machine.digest : Digest.zero,
                     voters: group.configuration.voters, learners: group.configuration.learners,
-                    version: group.machine.files?.namespace.version ?? VersionID(0))
+                    version: group.machine.files?.namespace.version ?? VersionID(0), halt: group.halt)
             },
             regions: swim.regionTable.links.map {
                 NodeView.Pair(from: $0.from, to: $0.to, median: $0.median, p90: $0.p90, least: $0.minimum, samples: $0.samples)
             },
-            counters: counters)
+            counters: counters, featureLevel: featureLevel)
     }
 }

@@ -16,6 +16,8 @@ package struct StoredMachines: Sendable {
         /// What the machine has applied, and the last entry on the disk.
         package let applied: UInt64
         package let last: UInt64
+        /// Set if the replay stopped at a committed entry that cannot be decoded.
+        package let halt: GroupHalt?
     }
 
     package private(set) var catalog = CatalogState()
@@ -26,7 +28,7 @@ package struct StoredMachines: Sendable {
 
     package init(_ restored: NodeState.Restored) {
         if let (_, raft, machine) = restored.groups.first(where: { $0.0 == .catalog }) {
-            catalog = Self.replay(machine ?? GroupMachine(), raft).machine.catalog
+            catalog = Self.replay(.catalog, machine ?? GroupMachine(), raft).machine.catalog
         }
         for (id, raft, machine) in restored.groups where id != .catalog {
             let record = catalog.filesystem(of: id)
@@ -34,24 +36,30 @@ package struct StoredMachines: Sendable {
                 unknown.append(id)
                 continue
             }
-            let (end, applied) = Self.replay(first, raft)
+            let (end, applied, halt) = Self.replay(id, first, raft)
             let last = raft.entries.last?.index ?? raft.snapshot?.index ?? 0
-            groups.append(Group(id: id, record: record, machine: end, applied: applied, last: max(last, applied)))
+            groups.append(Group(id: id, record: record, machine: end, applied: applied, last: max(last, applied), halt: halt))
         }
     }
 
-    private static func replay(_ machine: GroupMachine, _ raft: RaftRestored) -> (machine: GroupMachine, applied: UInt64) {
+    private static func replay(_ id: GroupID, _ machine: GroupMachine, _ raft: RaftRestored) -> (
+        machine: GroupMachine, applied: UInt64, halt: GroupHalt?
+    ) {
         var machine = machine
         var applied = raft.snapshot?.index ?? 0
         var adopted: [ChunkReference] = []
         for entry in raft.entries where entry.index > applied && entry.index <= raft.hardState.commit {
             if entry.kind == .command {
-                _ = machine.apply(entry.payload, index: entry.index, adopting: &adopted)
+                do throws(UndecodableEntry) {
+                    _ = try machine.apply(entry.payload, index: entry.index, adopting: &adopted)
+                } catch {
+                    return (machine, applied, GroupHalt(group: id, index: entry.index, entry: error))
+                }
                 adopted.removeAll(keepingCapacity: true)
             }
             applied = entry.index
         }
-        return (machine, applied)
+        return (machine, applied, nil)
     }
 
     /// Whether placement wants a chunk of this file system on a node, whoever is away.

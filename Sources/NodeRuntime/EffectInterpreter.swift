@@ -24,6 +24,7 @@ final class EffectInterpreter: Sendable {
     private let onFault: @Sendable (String) -> Void
     private let onLeft: @Sendable () -> Void
     private let onHandedOver: @Sendable () -> Void
+    private let onHalt: @Sendable (GroupHalt) -> Void
 
     /// Entries of the log wait for room on the disk.
     var isDiskFull: Bool { log.isFull }
@@ -33,7 +34,7 @@ final class EffectInterpreter: Sendable {
         waiters: RequestWaiters,
         syncs: SyncExchange, shaper: LinkShaper, logger: Logger, post: @escaping @Sendable (Event) -> Void,
         onFault: @escaping @Sendable (String) -> Void, onLeft: @escaping @Sendable () -> Void,
-        onHandedOver: @escaping @Sendable () -> Void
+        onHandedOver: @escaping @Sendable () -> Void, onHalt: @escaping @Sendable (GroupHalt) -> Void
     ) {
         self.network = network
         self.gossip = gossip
@@ -48,6 +49,7 @@ final class EffectInterpreter: Sendable {
         self.onFault = onFault
         self.onLeft = onLeft
         self.onHandedOver = onHandedOver
+        self.onHalt = onHalt
     }
 
     func interpret(_ effect: Effect) {
@@ -146,6 +148,9 @@ final class EffectInterpreter: Sendable {
         case .groupStarted(let group, let filesystem):
             logger.info("group started", metadata: ["group": "\(group)", "filesystem": "\(filesystem?.description ?? "catalog")"])
         case .groupRemoved(let group): logger.info("group removed", metadata: ["group": "\(group)"])
+        case .groupHalted(let halt):
+            logger.error("replica halted", metadata: ["group": "\(halt.group)", "reason": "\(halt)", "hint": "\(GroupHalt.advice)"])
+            onHalt(halt)
         case .fault(let what):
             logger.error("fault", metadata: ["what": "\(what)"])
             onFault(what)

@@ -1,4 +1,4 @@
-import Primitives
+package import Primitives
 
 // Apps, their leases, and what ends with them.
 
@@ -85,11 +85,16 @@ extension CatalogState {
             ended.append(app.id)
         }
         dropOldApps()
-        for token in tokens.values {
-            guard let over = [token.expiry, token.revoked].compactMap({ $0 }).min() else { continue }
-            if over + CatalogLimits.tokenRetention <= command.at { forget(token) }
-        }
+        for token in tokens.values where Self.isPastRetention(token, at: command.at) { forget(token) }
         return .ended(apps: ended, filesystems: lost.sorted())
+    }
+
+    /// Whether `expire` at this time would forget a token.
+    package func hasTokensToForget(at time: WallTime) -> Bool { tokens.values.contains { Self.isPastRetention($0, at: time) } }
+
+    private static func isPastRetention(_ token: AccessToken, at time: WallTime) -> Bool {
+        guard let over = [token.expiry, token.revoked].compactMap({ $0 }).min() else { return false }
+        return over + CatalogLimits.tokenRetention <= time
     }
 
     /// Keeps the list of stopped apps short: those that stopped first go.

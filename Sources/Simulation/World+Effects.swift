@@ -65,6 +65,7 @@ extension World {
             }
             leaders[key] = hosts[node].id
             leaderElected(group, node)
+        case .groupHalted(let halt): violate(.format, "n\(node + 1) halts \(halt.group): \(halt)")
         case .fault(let text): trace.line(now, "n\(node + 1) fault: \(text)")
         case .contentLost(_, let name, let chunks, let files):
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")

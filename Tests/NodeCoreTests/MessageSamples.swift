@@ -119,7 +119,9 @@ enum MessageSamples {
                 id: filesystem, group: GroupID(3), name: "n", environment: .main, region: home, policy: .nfs, plan: plan, planRevision: 1,
                 options: FilesystemOptions(), created: WallTime(nanoseconds: 1), createdBy: "us", state: .active, owner: nil))
         var adopted: [ChunkReference] = []
-        for (place, command) in commands.enumerated() { _ = machine.apply(command.xdrBytes, index: UInt64(place) + 1, adopting: &adopted) }
+        for (place, command) in commands.enumerated() {
+            _ = try? machine.apply(command.xdrBytes, index: UInt64(place) + 1, adopting: &adopted)
+        }
         return [GroupMachine(), machine].map { machine in
             var bytes: [UInt8] = []
             machine.encodeSnapshot { bytes += $0 }

@@ -76,6 +76,7 @@ extension TestCluster {
                 post(.joinReply(try? JoinReply(xdr: reply.xdrBytes)), to: asker, after: delay(node, asker))
             case .publish(.fault(let what)): host.faults.append(what)
             case .publish(.contentLost(_, _, let chunks, let files)): host.contentLost.append((chunks, files))
+            case .publish(.groupHalted(let halt)): host.halts.append(halt)
             case .publish(.handedOver): host.hasHandedOver = true
             case .removeGroup(let group): host.disk.remove(group)
             case .peer, .publish: break

@@ -37,6 +37,7 @@ final class TestCluster {
         var start: ((NodeState.Restored) -> Void)?
         /// What it said was wrong, and what it was told when it asked to join.
         var faults: [String] = []
+        var halts: [GroupHalt] = []
         var hasHandedOver = false
         /// How it presents itself, and what it said was lost.
         var introduction: NodeIntroduction?

@@ -71,7 +71,7 @@ import Testing
             let put = NamespaceOperation.putting(
                 FilePath("d/f\(number)")!, .inline([UInt8](repeating: 7, count: number)), mode: 0o644, refuseExisting: false)
             let stamp = ClientStamp(client: ClientID(high: 1, low: 1), sequence: UInt64(number), acknowledged: 0, opened: 0)
-            _ = machine.apply(
+            _ = try machine.apply(
                 FilesCommand(stamp: stamp, at: context.time, body: .namespace(NamespaceCommand(put, context: context))).xdrBytes,
                 index: index, adopting: &adopted)
         }
@@ -79,7 +79,7 @@ import Testing
         for start in [0, 10, 20] {
             index += 1
             let lock = FilesCommand.Body.lock(inode, LockRange(start: UInt64(start), length: 5), exclusive: true, MessageSamples.owner)
-            _ = machine.apply(FilesCommand(stamp: nil, at: context.time, body: lock).xdrBytes, index: index, adopting: &adopted)
+            _ = try machine.apply(FilesCommand(stamp: nil, at: context.time, body: lock).xdrBytes, index: index, adopting: &adopted)
         }
         return machine
     }
@@ -125,9 +125,9 @@ import Testing
         let stamp = ClientStamp(client: ClientID(high: 2, low: 2), sequence: 1, acknowledged: 0, opened: 50)
         let make = NamespaceOperation.makeDirectory(parent: .root, name: Array("once".utf8), mode: 0o755)
         let command = FilesCommand(stamp: stamp, at: context.time, body: .namespace(NamespaceCommand(make, context: context))).xdrBytes
-        let first = machine.apply(command, index: 60, adopting: &adopted)
+        let first = try machine.apply(command, index: 60, adopting: &adopted)
         let digest = machine.digest
-        let second = machine.apply(command, index: 61, adopting: &adopted)
+        let second = try machine.apply(command, index: 61, adopting: &adopted)
         #expect(first == second)
         #expect(machine.digest == digest)
         guard case .attributes = try FilesResult(xdr: first) else {
@@ -139,16 +139,12 @@ import Testing
         #expect(failure.code == .exists)
     }
 
-    /// Bytes in the log that this version cannot read change nothing and are answered.
-    @Test func anUnknownCommandIsAnswered() throws {
+    /// Bytes in the log that this version cannot decode change nothing and are reported to the replica.
+    @Test func anUnknownCommandIsNotSkipped() throws {
         var machine = try machine()
         var adopted: [ChunkReference] = []
         let digest = machine.digest
-        guard case .failed(let failure) = try FilesResult(xdr: machine.apply([0, 0, 0, 99], index: 70, adopting: &adopted)) else {
-            Issue.record("it was carried out")
-            return
-        }
-        #expect(failure.code == .notSupported)
+        #expect(throws: UndecodableEntry.self) { try machine.apply([0, 0, 0, 99], index: 70, adopting: &adopted) }
         #expect(machine.digest == digest)
     }
 }
