@@ -7,13 +7,16 @@ package struct NodeReport: Sendable, Hashable {
     package var region: RegionID
     package var cluster: String
     package var version: String
-    /// `starting`, `ready`, `draining`.
+    /// `starting`, `ready`, `halted`, `draining`.
     package var state: String
     package var process: Int
     package var uptimeSeconds: Double
     package var dataDirectory: String
     package var endpoints: [Endpoint]
     package var groups: [GroupReport]
+    /// The cluster's feature level, and the highest that the node supports; nil from a node that predates feature levels.
+    package var featureLevel: UInt64?
+    package var supportedFeatureLevel: UInt64?
 
     package init(
         node: NodeID, region: RegionID, cluster: String, version: String, state: String, process: Int, uptimeSeconds: Double,
@@ -74,6 +77,8 @@ extension NodeReport: JSONEncodable {
             $0.field("data_dir", dataDirectory)
             $0.field("endpoints", endpoints: endpoints)
             $0.field("groups", groups)
+            $0.field("feature_level", featureLevel)
+            $0.field("supported_feature_level", supportedFeatureLevel)
         }
     }
 
@@ -84,6 +89,8 @@ extension NodeReport: JSONEncodable {
             uptimeSeconds: try json.real("uptime_s"), dataDirectory: try json.string("data_dir"),
             endpoints: try json.endpoints("endpoints"),
             groups: try json.rows("groups") { json throws(FileFailure) in try GroupReport(json: json) })
+        featureLevel = json["feature_level"]?.uint64
+        supportedFeatureLevel = json["supported_feature_level"]?.uint64
     }
 }
 
@@ -100,6 +107,8 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
     package var voters: [NodeID]
     package var learners: [NodeID]
     package var version: VersionID
+    /// Why the replica has halted and what to do; nil while it runs.
+    package var halted: String?
 
     package init(
         id: GroupID, filesystem: FilesystemID?, role: String, term: UInt64, leader: NodeID?, commitIndex: UInt64, appliedIndex: UInt64,
@@ -133,6 +142,7 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             writer.key("learners")
             writer.array { for node in learners { $0.value(node.rawValue) } }
             writer.field("version", version.rawValue)
+            writer.field("halted", halted)
         }
     }
 
@@ -144,5 +154,6 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             digest: json["digest"]?.text.flatMap { Digest(hex: $0) }, voters: try json.nodes("voters"),
             learners: try json.nodes("learners"),
             version: VersionID(try json.unsigned("version")))
+        halted = json["halted"]?.text
     }
 }

@@ -49,7 +49,7 @@ struct APIRoute: Sendable {
     var takesSchema: String?
     var givesSchema: String?
     var status = 200
-    let handler: @Sendable (APIRequest) async throws -> Response
+    var handler: @Sendable (APIRequest) async throws -> Response
 }
 
 /// The routes by their segments. Matching keeps the raw, percent-encoded segments: names are bytes.

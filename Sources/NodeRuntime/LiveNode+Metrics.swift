@@ -1,5 +1,6 @@
 import NodeCore
 import Primitives
+import Replication
 import Storage
 import Synchronization
 import Transport
@@ -8,8 +9,25 @@ import Transport
 // the links, as they stand.
 
 extension LiveNode {
-    func metrics(_ view: NodeView) -> [NodeStatus.Metric] {
-        core(view.counters) + storage() + links() + life.withLock { $0.moreMetrics }.flatMap { $0() }
+    /// The statistics of the log and the chunk store. Reading them takes locks that a hung disk can hold.
+    struct StorageSample: Sendable {
+        let log: LogStatistics
+        /// Nil if the chunk index could not be read.
+        let chunks: ChunkStatistics?
+    }
+
+    func metrics(_ view: NodeView) async -> [NodeStatus.Metric] {
+        let sample = await storageSampler.sample()
+        let halted = view.groups.count { $0.halt != nil }
+        let stale: Int = sample.isStale ? 1 : 0
+        var out = core(view.counters)
+        out.append(gauge("groups_halted", "Replicas that have halted at a log entry which this node cannot decode.", halted))
+        out.append(gauge("feature_level", "The cluster's feature level.", view.featureLevel.rawValue))
+        out.append(gauge("storage_metrics_stale", "1 if the log and chunk metrics are old because the disk does not respond.", stale))
+        if let value = sample.value { out += storage(value) }
+        out += links()
+        for source in life.withLock({ $0.moreMetrics }) { out += source() }
+        return out
     }
 
     private func counter(_ name: String, _ help: String, _ value: some BinaryInteger, _ labels: [(String, String)] = [])
@@ -55,15 +73,15 @@ extension LiveNode {
         ]
     }
 
-    private func storage() -> [NodeStatus.Metric] {
-        let log = log.statistics()
+    private func storage(_ sample: StorageSample) -> [NodeStatus.Metric] {
+        let log = sample.log
         var out = [
             counter("log_syncs_total", "fdatasync calls of the write-ahead log.", log.syncs),
             counter("log_bytes_total", "Bytes appended to the write-ahead log.", log.appendedBytes),
             counter("log_sync_nanoseconds_total", "Time spent in those calls.", log.syncNanoseconds),
             gauge("log_segments", "Segments of the write-ahead log.", log.segments),
         ]
-        guard let chunks = try? data.store.statistics() else { return out }
+        guard let chunks = sample.chunks else { return out }
         out += [
             gauge("chunks", "Chunks stored here.", chunks.chunks),
             gauge("chunk_raw_bytes", "Their bytes before compression.", chunks.rawBytes),

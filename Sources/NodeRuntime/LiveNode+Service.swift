@@ -182,17 +182,32 @@ extension LiveNode: NodeService {
         limit.cancel()
     }
 
-    package func status() async -> NodeStatus {
-        let view = await loop.read { $0.view }
-        let (state, endpoints) = life.withLock { ($0.state, $0.endpoints) }
-        return NodeStatus(
+    package var catalogFailure: FileFailure? {
+        let halt = life.withLock { $0.catalogHalt }
+        return halt?.failure(operation: "request", object: "node \(config.node.name)", node: NodeID(config.node.id))
+    }
+
+    package func status() async -> NodeStatus { await collectStatus(nil) }
+
+    package func status(with detail: NodeStatus.Detail) async -> NodeStatus { await collectStatus(detail) }
+
+    private func collectStatus(_ detail: NodeStatus.Detail?) async -> NodeStatus {
+        let withDigests = detail == .digests
+        let view = await loop.read { $0.makeView(withDigests: withDigests) }
+        let (phase, endpoints) = life.withLock { ($0.state, $0.endpoints) }
+        let isHalted = view.groups.contains { $0.halt != nil }
+        let state = phase == "ready" && isHalted ? "halted" : phase
+        var status = NodeStatus(
             node: NodeID(config.node.id), region: RegionID(config.node.region), clusterName: config.cluster.name, version: Self.version,
             state: state, uptime: uptime, dataDirectory: config.dataDirectory, endpoints: endpoints, members: view.members.map(Self.member),
-            groups: view.groups.map(Self.group),
+            groups: view.groups.map { Self.group($0, withDigest: withDigests) },
             regions: view.regions.map {
                 NodeStatus.RegionPair(from: $0.from, to: $0.to, median: $0.median, p90: $0.p90, least: $0.least, samples: $0.samples)
             },
-            metrics: metrics(view))
+            metrics: [])
+        status.featureLevel = view.featureLevel
+        if detail == .metrics { status.metrics = await metrics(view) }
+        return status
     }
 
     package func waits() async -> [NodeStatus.Wait] {
@@ -213,10 +228,13 @@ extension LiveNode: NodeService {
             diskBytes: facts.capacityBytes > 0 ? facts.capacityBytes : nil, freeBytes: facts.capacityBytes > 0 ? facts.freeBytes : nil)
     }
 
-    private static func group(_ group: NodeView.Group) -> NodeStatus.Group {
-        NodeStatus.Group(
+    private static func group(_ group: NodeView.Group, withDigest: Bool) -> NodeStatus.Group {
+        let digest: Digest? = withDigest ? group.digest : nil
+        var status = NodeStatus.Group(
             id: group.id, filesystem: group.filesystem, role: group.role, term: group.term, leader: group.leader,
-            commitIndex: group.commitIndex, appliedIndex: group.appliedIndex, digest: group.digest, voters: group.voters,
+            commitIndex: group.commitIndex, appliedIndex: group.appliedIndex, digest: digest, voters: group.voters,
             learners: group.learners, version: group.version)
+        if let halt = group.halt { status.halted = "\(halt); \(GroupHalt.advice)" }
+        return status
     }
 }

@@ -36,6 +36,7 @@ package final class LiveNode: Sendable {
     let waiters = RequestWaiters()
     let receiver: PeerReceiver
     let group: MultiThreadedEventLoopGroup
+    let storageSampler: BlockingSampler<StorageSample>
     private let maintenance: Maintenance
     private let started: Instant
     let life = Mutex(Life())
@@ -45,6 +46,7 @@ package final class LiveNode: Sendable {
         var endpoints: [(name: String, address: String)] = []
         var moreMetrics: [@Sendable () -> [NodeStatus.Metric]] = []
         var fault: String?
+        var catalogHalt: GroupHalt?
         var onFault: (@Sendable (String) -> Void)?
         var onLeft: (@Sendable () -> Void)?
         var onHandedOver: (@Sendable () -> Void)?
@@ -81,6 +83,10 @@ package final class LiveNode: Sendable {
         loop = parts.loop
         data = parts.data
         receiver = parts.receiver
+        storageSampler = BlockingSampler<StorageSample>(label: "atoll.statistics", timeoutMilliseconds: 500) {
+            [log = parts.log, store = parts.data.store] in
+            StorageSample(log: log.statistics(), chunks: try? store.statistics())
+        }
         maintenance = Maintenance(
             store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,
             scrubPause: .seconds(config.limits.upkeepIntervalSeconds), touchSpan: config.limits.touchSpan,
@@ -110,7 +116,8 @@ package final class LiveNode: Sendable {
             network: network, gossip: gossip, log: log, data: data, snapshots: parts.snapshots, waiters: waiters, syncs: parts.syncs,
             shaper: shaper, logger: logger, post: { [loop] in loop.post($0) }, onFault: { [weak self] in self?.failed($0) },
             onLeft: { [weak self] in self?.life.withLock { $0.onLeft }?() },
-            onHandedOver: { [weak self] in self?.life.withLock { $0.onHandedOver }?() })
+            onHandedOver: { [weak self] in self?.life.withLock { $0.onHandedOver }?() },
+            onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
     }
@@ -158,6 +165,11 @@ package final class LiveNode: Sendable {
             return life.onFault
         }
         body?(what)
+    }
+
+    private func halted(_ halt: GroupHalt) {
+        guard halt.group == .catalog else { return }
+        life.withLock { $0.catalogHalt = halt }
     }
 
     var uptime: Duration { clock.now - started }

@@ -94,6 +94,9 @@ package struct NodeConfig: Sendable, Hashable, Codable {
     package var bootstrap: [Member] = []
     /// Link rules in XDR that shape this node's links; only on a local cluster.
     package var linkRulesFile: String?
+    /// Whether a leader on this node answers reads under its lease, without a round trip to a majority. Nil means yes. Advice: no on
+    /// virtual machines that can be paused or live-migrated, because their monotonic clock stops meanwhile.
+    package var leaseReads: Bool?
     package var http = HTTPSettings()
     /// Nil: NFS is not served.
     package var nfs: NFSSettings?
@@ -121,6 +124,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         case gossipKeyFile = "gossip_key_file"
         case adminTokenFile = "admin_token_file"
         case linkRulesFile = "link_rules_file"
+        case leaseReads = "lease_reads"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -136,6 +140,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         seeds = try values.decodeIfPresent([String].self, forKey: .seeds) ?? []
         bootstrap = try values.decodeIfPresent([Member].self, forKey: .bootstrap) ?? []
         linkRulesFile = try values.decodeIfPresent(String.self, forKey: .linkRulesFile)
+        leaseReads = try values.decodeIfPresent(Bool.self, forKey: .leaseReads)
         http = try values.decodeIfPresent(HTTPSettings.self, forKey: .http) ?? HTTPSettings()
         nfs = try values.decodeIfPresent(NFSSettings.self, forKey: .nfs)
         limits = try values.decodeIfPresent(NodeLimits.self, forKey: .limits) ?? NodeLimits()

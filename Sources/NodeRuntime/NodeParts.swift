@@ -71,12 +71,7 @@ struct NodeParts {
                 region: RegionID(founder.region), name: founder.name, endpoints: endpoints(founder), weight: config.limits.weight
             ).declaring(.newest)
         }
-        var nodeSettings = NodeSettings(id: id, region: region)
-        nodeSettings.sessionLimit = config.limits.sessions
-        nodeSettings.garbage.grace = .seconds(config.limits.garbageGraceSeconds)
-        nodeSettings.upkeep.interval = .seconds(config.limits.upkeepIntervalSeconds)
-        nodeSettings.upkeep.repairBytesPerSecond = config.limits.repairBytesPerSecond
-        nodeSettings.replicaGrace = .seconds(config.limits.replicaGraceSeconds)
+        var nodeSettings = coreSettings(config)
         nodeSettings.introduction = NodeIntroduction(
             region: region, name: config.node.name,
             endpoints: member.endpoints.map { NodeEndpoint(key: $0.name, host: $0.endpoint.host, port: $0.endpoint.port) },
@@ -97,6 +92,18 @@ struct NodeParts {
             clock: clock, group: group, directory: directory, log: log, network: network, gossip: gossip, shaper: shaper, loop: loop,
             data: data,
             snapshots: snapshots, syncs: syncs, receiver: receiver)
+    }
+
+    /// The settings of the node's core, without its introduction.
+    static func coreSettings(_ config: NodeConfig) -> NodeSettings {
+        var settings = NodeSettings(id: NodeID(config.node.id), region: RegionID(config.node.region))
+        settings.sessionLimit = config.limits.sessions
+        settings.garbage.grace = .seconds(config.limits.garbageGraceSeconds)
+        settings.upkeep.interval = .seconds(config.limits.upkeepIntervalSeconds)
+        settings.upkeep.repairBytesPerSecond = config.limits.repairBytesPerSecond
+        settings.replicaGrace = .seconds(config.limits.replicaGraceSeconds)
+        settings.raft.leaseReads = config.leaseReads ?? true
+        return settings
     }
 
     /// What nodes compare when they meet: which cluster they belong to. What else must agree is in the catalog.

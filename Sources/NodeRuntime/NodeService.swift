@@ -46,8 +46,12 @@ package protocol NodeService: Sendable {
     /// (docs/reference/snapshots.md). Nil where it has no replica of the group, or has applied nothing yet.
     func snapshot(of group: GroupID) async -> (metadata: [UInt8], content: [UInt8])?
 
-    /// What this node knows now, for `status`, `members`, `regions` and `/metrics`. Answers while everything else hangs.
+    /// What this node knows now, without digests or metrics. Cheap, and answers while everything else hangs.
     func status() async -> NodeStatus
+    /// The same with a part that is expensive to collect. It too answers while the disk hangs.
+    func status(with detail: NodeStatus.Detail) async -> NodeStatus
+    /// The error for requests that depend on the catalog while this node's replica of it is halted; nil otherwise.
+    var catalogFailure: FileFailure? { get }
     /// Requests of front ends that have waited for over a second, the oldest first, 100 at most. Answers while everything else hangs.
     func waits() async -> [NodeStatus.Wait]
 
@@ -63,6 +67,9 @@ package protocol NodeService: Sendable {
 
 extension NodeService {
     package var eventLoop: (any EventLoop)? { nil }
+    package var catalogFailure: FileFailure? { nil }
+
+    package func status(with detail: NodeStatus.Detail) async -> NodeStatus { await status() }
 
     @discardableResult
     package func submit(
@@ -97,6 +104,9 @@ extension NodeService {
 
 /// A node seen from itself.
 package struct NodeStatus: Sendable {
+    /// The parts that are collected only on request.
+    package enum Detail: Sendable, Hashable { case digests, metrics }
+
     package struct Member: Sendable {
         package var id: NodeID
         package var region: RegionID
@@ -136,6 +146,8 @@ package struct NodeStatus: Sendable {
         package var learners: [NodeID]
         /// The newest version of a volume; 0 otherwise.
         package var version: VersionID
+        /// Why the replica has halted and what to do; nil while it runs.
+        package var halted: String?
         package init(
             id: GroupID, filesystem: FilesystemID?, role: String, term: UInt64, leader: NodeID?, commitIndex: UInt64, appliedIndex: UInt64,
             digest: Digest?, voters: [NodeID], learners: [NodeID], version: VersionID
@@ -224,7 +236,7 @@ package struct NodeStatus: Sendable {
     package var region: RegionID
     package var clusterName: String
     package var version: String
-    /// `starting`, `ready`, `draining`.
+    /// `starting`, `ready`, `halted` (ready, except that a replica has halted), `draining`.
     package var state: String
     package var uptime: Duration
     package var dataDirectory: String
@@ -233,6 +245,9 @@ package struct NodeStatus: Sendable {
     package var groups: [Group]
     package var regions: [RegionPair]
     package var metrics: [Metric]
+    /// The cluster's feature level, and the highest that this node supports.
+    package var featureLevel = FeatureLevel.baseline
+    package var supportedFeatureLevel = FeatureLevel.newest
     package init(
         node: NodeID, region: RegionID, clusterName: String, version: String, state: String, uptime: Duration, dataDirectory: String,
         endpoints: [(name: String, address: String)], members: [Member], groups: [Group], regions: [RegionPair], metrics: [Metric]

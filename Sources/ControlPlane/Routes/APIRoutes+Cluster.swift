@@ -24,11 +24,11 @@ extension APIRoutes {
                 method: .get, path: "/metrics", name: "getMetrics", about: "Counters and gauges in the text format of Prometheus.",
                 access: .openIf { $0.openMetrics }, gives: .text
             ) { _ in
-                .text(MetricsText.text(await service.status().metrics), type: "text/plain; version=0.0.4; charset=utf-8")
+                .text(MetricsText.text(await service.status(with: .metrics).metrics), type: "text/plain; version=0.0.4; charset=utf-8")
             },
             APIRoute(
                 method: .get, path: "/v1/status", name: "getStatus", about: "This node: state, endpoints, groups.", givesSchema: "Status"
-            ) { _ in .json(NodeReport(await service.status(), process: Int(getpid()))) },
+            ) { _ in .json(NodeReport(await service.status(with: .digests), process: Int(getpid()))) },
             APIRoute(
                 method: .get, path: "/v1/waits", name: "getWaits",
                 about: """
@@ -74,6 +74,20 @@ extension APIRoutes {
                 }
             },
         ]
+    }
+
+    /// The same routes, failing while this node's replica of the catalog is halted: its names and tokens are out of date.
+    func requiringCatalog(_ routes: [APIRoute]) -> [APIRoute] {
+        let service = service
+        return routes.map { (route: APIRoute) -> APIRoute in
+            let handler = route.handler
+            var guarded = route
+            guarded.handler = { request in
+                if let failure = service.catalogFailure { throw failure }
+                return try await handler(request)
+            }
+            return guarded
+        }
     }
 
     var gossipKeys: [APIRoute] {
@@ -124,6 +138,8 @@ extension NodeReport {
             node: status.node, region: status.region, cluster: status.clusterName, version: status.version, state: status.state,
             process: process, uptimeSeconds: status.uptime.inMilliseconds / 1_000, dataDirectory: status.dataDirectory,
             endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups.map(GroupReport.init))
+        featureLevel = UInt64(status.featureLevel.rawValue)
+        supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
     }
 }
 
@@ -133,6 +149,7 @@ extension GroupReport {
             id: group.id, filesystem: group.filesystem, role: group.role, term: group.term, leader: group.leader,
             commitIndex: group.commitIndex,
             appliedIndex: group.appliedIndex, digest: group.digest, voters: group.voters, learners: group.learners, version: group.version)
+        halted = group.halted
     }
 }
 

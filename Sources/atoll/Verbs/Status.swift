@@ -30,7 +30,7 @@ struct StatusRows {
     struct Row: Sendable, JSONEncodable {
         var node: ClusterFile.Node
         var pid: Int?
-        /// `ready`, `starting`, `draining`, `paused`, `stopped`, `refuses the token`, `no answer`.
+        /// `ready`, `starting`, `halted`, `draining`, `paused`, `stopped`, `refuses the token`, `no answer`.
         var state: String
         /// `active`, `draining` or `drained`; nil where no node could be asked.
         var data: String?
@@ -77,6 +77,7 @@ struct StatusRows {
             return
         }
         table(rows).show()
+        showHalted(rows)
         // The first field tells programs that it is no node.
         for fault in faults {
             Terminal.line(
@@ -89,6 +90,14 @@ struct StatusRows {
                 "router \(network.process.pid)\(LiveNetwork.counters(directory).map { ": \($0)" } ?? ", which does not answer")"
             } ?? "no router runs"
         Terminal.line(Terminal.outputIsTerminal ? "Regions are network namespaces in \(subnet); \(words)." : "network\t\(subnet)\t\(words)")
+    }
+
+    /// One line per halted replica. In a pipe the first field distinguishes it from a node's row.
+    private static func showHalted(_ rows: [Row]) {
+        for finding in HaltedReplicas.findings(rows) {
+            let text = "\(finding.what): \(finding.text)"
+            Terminal.line(Terminal.outputIsTerminal ? "Error: \(text)." : "halted\t\(Terminal.escaped(text))")
+        }
     }
 
     private static func table(_ rows: [Row]) -> Table {
@@ -107,6 +116,7 @@ struct StatusRows {
         let rows = await collect(found)
         guard json else {
             table(rows).show()
+            showHalted(rows)
             if Terminal.outputIsTerminal, let seen = found.seen { Terminal.line("Cluster \(seen.cluster), as \(seen.by) knows it.") }
             return
         }
