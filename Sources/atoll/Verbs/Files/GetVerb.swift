@@ -17,20 +17,34 @@ struct GetVerb: Sendable {
 
     private struct Item: Sendable {
         var remote: FilePath
-        var local: String
+        var local: LocalPath
         var attributes: FileAttributes
         /// A directory that only leads to what is wanted, or that was there before: it keeps what it has.
         var isOnTheWay = false
+        /// The name relative to the parent's inode, if `remote` is too long for a request.
+        var relative: FilePath?
+
+        /// The path to use in requests.
+        var address: FilePath { relative ?? remote }
     }
 
     private var operation: String { verb.operation }
+
+    // Two different arguments may decode to the same text. The remote one comes first.
+    private var remoteBytes: [UInt8] { RawArguments.originals(of: remote).first ?? Array(remote.utf8) }
+    private var localPath: LocalPath { LocalPath(bytes: RawArguments.originals(of: local).last ?? Array(local.utf8)) }
+
+    private func remotePath() throws -> FilePath {
+        if let path = FilePath(remoteBytes) { return path }
+        return try verb.path(remote)
+    }
 
     func run(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
         if local == "-" { return try await toOutput(files) }
         Interruption.watch(operation, left: "files that came whole are there, of the others nothing")
         let items = try await collect(files)
-        for item in items where !force && item.attributes.type != .directory && FileStatus(item.local, followLinks: false) != nil {
-            throw CommandFailure.usage(operation, item.local, "it exists", hint: "add --force to replace it")
+        for item in items where !force && item.attributes.type != .directory && item.local.exists {
+            throw CommandFailure.usage(operation, item.local.shown, "it exists", hint: "add --force to replace it")
         }
         let progress = Progress(operation, total: items.reduce(0) { $0 + ($1.attributes.type == .file ? $1.attributes.size : 0) })
         defer { progress.end() }
@@ -41,38 +55,52 @@ struct GetVerb: Sendable {
         }
         // What is put into a directory changes its time, and its mode may forbid that: deepest first.
         for item in items.reversed() where item.attributes.type == .directory && !item.isOnTheWay {
-            try await fetchExtended(item, files, notes)
-            let (bits, lost) = LocalAttributes.mode(of: item.attributes, at: item.local)
-            chmod(item.local, bits)
-            LocalAttributes.setModified(item.local, item.attributes.modified)
-            if let lost { notes.dropped(lost, item.local) }
+            try await finishDirectory(item, files, notes)
         }
         return (progress.done, items.count { $0.attributes.type != .directory })
     }
 
-    private func makeDirectory(_ path: String) throws {
-        do {
-            try LocalFiles.makeDirectory(path)
-        } catch let failure as CommandFailure {
-            throw CommandFailure(operation, failure.object, failure.cause, hint: "name another local directory")
+    private func makeDirectory(_ path: LocalPath) throws {
+        let hint = "name another local directory"
+        guard path.makeDirectories() else {
+            let reason = String(cString: strerror(errno))
+            throw CommandFailure(operation, path.shown, "it can not be made: \(reason)", hint: hint)
         }
+        guard path.isDirectory else { throw CommandFailure(operation, path.shown, "it is no directory", hint: hint) }
     }
 
     // MARK: What to get
 
+    /// Whether `remote` is a glob. A stored name that contains `*` or `?` takes precedence.
+    private func isPattern(_ files: Files) async throws -> Bool {
+        guard verb.kind == .nfs, remote.contains(where: Glob.isWild) else { return false }
+        guard let path = FilePath(remoteBytes) else { return true }
+        do {
+            let literal = try await files.stat(path, followLinks: false)
+            return literal == nil
+        } catch let failure as FileFailure where failure.code == .nameTooLong || failure.code == .notDirectory {
+            return true
+        }
+    }
+
     private func collect(_ files: Files) async throws -> [Item] {
-        if verb.kind == .nfs, remote.contains(where: Glob.isWild) { return try await glob(files) }
-        let path = try verb.path(remote)
-        let attributes = try await files.existing(path)
-        var target = local
-        let isDirectory = FileStatus(local)?.isDirectory ?? false
+        if try await isPattern(files) { return try await glob(files) }
+        let path = try remotePath()
+        let attributes: FileAttributes
+        if let followed = try await files.stat(path) {
+            attributes = followed
+        } else {
+            // A dangling symbolic link is fetched as a link.
+            attributes = try await files.existing(path, followLinks: false)
+        }
+        var target = localPath
+        let isDirectory = target.isDirectory
         if attributes.type == .directory {
             // The directory itself goes below an existing one; the root's content goes right into it.
-            if isDirectory, let name = path.name { target = join(local, try Self.text(name)) }
-            return try await tree(
-                Item(remote: path, local: target, attributes: attributes, isOnTheWay: FileStatus(target) != nil), files)
+            if isDirectory, let name = path.name { target = target.appending(try Self.localName(name)) }
+            return try await tree(Item(remote: path, local: target, attributes: attributes, isOnTheWay: target.isDirectory), files)
         }
-        if isDirectory || local.hasSuffix("/") { target = join(local, try Self.text(path.name ?? [])) }
+        if isDirectory || target.bytes.last == LocalPath.separator { target = target.appending(try Self.localName(path.name ?? [])) }
         return [Item(remote: path, local: target, attributes: attributes)]
     }
 
@@ -82,11 +110,12 @@ struct GetVerb: Sendable {
         while let item = waiting.popLast() {
             items.append(item)
             guard item.attributes.type == .directory else { continue }
-            for entry in try await files.list(item.remote) {
-                waiting.append(
-                    Item(
-                        remote: item.remote.appending(entry.name), local: join(item.local, try Self.text(entry.name)),
-                        attributes: entry.attributes))
+            for entry in try await files.list(item.address) {
+                let name = try Self.localName(entry.name)
+                var child = Item(remote: item.remote.appending(name), local: item.local.appending(name), attributes: entry.attributes)
+                // A mount can create a tree of any depth.
+                if FilePath(child.remote.bytes) == nil { child.relative = FilePath(base: item.attributes.inode, components: [name]) }
+                waiting.append(child)
             }
         }
         return items
@@ -94,10 +123,11 @@ struct GetVerb: Sendable {
 
     /// `**` takes everything below, `*` within a name; a directory that matches comes with all that is in it.
     private func glob(_ files: Files) async throws -> [Item] {
-        let pattern = remote.split(separator: "/").map(String.init)
+        let parts: [[UInt8]] = remoteBytes.split(separator: LocalPath.separator).map { Array($0) }
+        let pattern: [String] = parts.map { String(decoding: $0, as: UTF8.self) }
         let fixed = pattern.prefix { !$0.contains(where: Glob.isWild) }
-        let base = FilePath(components: fixed.map { Array($0.utf8) })
-        let all = try await tree(Item(remote: base, local: local, attributes: try await files.existing(base)), files)
+        let base = FilePath(components: Array(parts.prefix(fixed.count)))
+        let all = try await tree(Item(remote: base, local: localPath, attributes: try await files.existing(base)), files)
         var wanted: Set<FilePath> = []
         var ways: Set<FilePath> = []
         for item in all where item.remote.components.count > base.components.count {
@@ -116,44 +146,44 @@ struct GetVerb: Sendable {
         }
     }
 
-    private func join(_ folder: String, _ name: String) -> String { folder.hasSuffix("/") ? folder + name : "\(folder)/\(name)" }
-
     /// Local names come from the remote side: none of them may lead elsewhere.
-    private static func text(_ name: [UInt8]) throws -> String {
-        guard let text = String(validating: name, as: UTF8.self) else {
-            throw CommandFailure("get", Terminal.escaped(name), "its name is not UTF-8", hint: "fetch it by the HTTP API")
-        }
-        guard text != ".", text != "..", !text.contains("/"), !text.isEmpty else {
+    private static func localName(_ name: [UInt8]) throws -> [UInt8] {
+        let isSpecial = name.isEmpty || name.elementsEqual(".".utf8) || name.elementsEqual("..".utf8)
+        guard !isSpecial, !name.contains(LocalPath.separator), !name.contains(0) else {
             throw CommandFailure("get", Terminal.escaped(name), "it can not be a local name")
         }
-        return text
+        return name
     }
 
     // MARK: Getting
 
     /// Into a file beside the target, which then takes its place: a get that breaks off leaves nothing.
     private func fetch(_ item: Item, _ files: Files, _ progress: Progress, _ notes: Notes) async throws {
+        guard let directory = DirectoryAlias(item.local.parent) else { throw failure(item.local) }
+        defer { directory.release() }
+        let destination = directory.entry(item.local.name)
         if item.attributes.type == .symlink {
-            guard case .link(let target) = try await files.perform(.readLink(path: item.remote)) else { return }
-            if force { unlink(item.local) }
-            guard symlink(String(decoding: target, as: UTF8.self), item.local) == 0 else { throw failure(item.local) }
-            return LocalAttributes.setModified(item.local, item.attributes.modified)
+            guard case .link(let target) = try await files.perform(.readLink(path: item.address)) else { return }
+            if force { unlink(destination) }
+            guard symlink(LocalPath.terminated(target), destination) == 0 else { throw failure(item.local) }
+            return LocalAttributes.setModified(destination, item.attributes.modified)
         }
         guard item.attributes.type == .file else {
             return Terminal.error("\(item.remote): skipped, it is neither file, directory nor link")
         }
         // Asked at the same time: far away it is a round trip more.
-        async let names = files.perform(.listXattrs(path: item.remote))
-        let download = try await files.client.get(files.filesystem, item.remote, session: files.session)
-        let part = "\(item.local).\(getpid()).part"
+        async let names = files.perform(.listXattrs(path: item.address))
+        // The target's name may already have the greatest length allowed, so the temporary name does not include it.
+        let unique = String(UInt64.random(in: 0...UInt64.max), radix: 16)
+        let part = "\(directory.path)/.atoll-\(unique).part"
         Interruption.begin(part: part)
         defer { Interruption.end(part: part) }
-        let file = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode_t(download.permissions & 0o777 | 0o200))
+        let file = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode_t(0o600))
         guard file >= 0 else { throw failure(item.local) }
         do {
             defer { close(file) }
             var writer = SparseWriter(file)
-            try await download.forEach { buffer in
+            let modified = try await download(item, files) { buffer in
                 guard buffer.withUnsafeReadableBytes({ writer.write($0) }) else { throw failure(item.local) }
                 progress.add(buffer.readableBytes)
             }
@@ -161,42 +191,77 @@ struct GetVerb: Sendable {
             try await keep(try await names, of: item, in: part, files, notes)
             let (bits, lost) = LocalAttributes.mode(of: item.attributes, at: part)
             fchmod(file, bits)
-            if let lost { notes.dropped(lost, item.local) }
-            if let modified = download.modified { LocalAttributes.setModified(part, modified) }
+            if let lost { notes.dropped(lost, item.local.shown) }
+            if let modified { LocalAttributes.setModified(part, modified) }
         } catch {
             unlink(part)
             throw error
         }
         // A link refuses an existing target, a rename would not.
-        let isPlaced = force ? rename(part, item.local) == 0 : link(part, item.local) == 0
+        let isPlaced = force ? rename(part, destination) == 0 : link(part, destination) == 0
         let problem = isPlaced ? nil : failure(item.local)
         if !force || !isPlaced { unlink(part) }
         if let problem { throw problem }
     }
 
-    private func fetchExtended(_ item: Item, _ files: Files, _ notes: Notes) async throws {
-        try await keep(try await files.perform(.listXattrs(path: item.remote)), of: item, in: item.local, files, notes)
+    /// Passes the content to `body` in order, and returns the modification time.
+    private func download(_ item: Item, _ files: Files, _ body: (ByteBuffer) throws -> Void) async throws -> WallTime? {
+        guard let relative = item.relative else {
+            let stream = try await files.client.get(files.filesystem, item.remote, session: files.session)
+            try await stream.forEach { try body($0) }
+            return stream.modified
+        }
+        // The file routes take only paths from the root.
+        guard case .opened(let handle, let attributes) = try await files.perform(.open(path: relative, mode: .read)) else {
+            throw CommandFailure(operation, files.shown(item.remote), "the node did not open it", hint: "get it again")
+        }
+        var offset: UInt64 = 0
+        while offset < attributes.size {
+            let length = UInt32(min(attributes.size - offset, UInt64(APILimits.windowBytes)))
+            let answer = try await files.client.perform(.read(handle: handle, offset: offset, length: length), session: files.session)
+            guard let data = answer.data, data.readableBytes > 0 else {
+                throw CommandFailure(operation, files.shown(item.remote), "it became shorter while it was read", hint: "get it again")
+            }
+            try body(data)
+            offset += UInt64(data.readableBytes)
+        }
+        try await files.perform(.close(handle: handle, abandon: false))
+        return attributes.modified
+    }
+
+    /// Sets a directory's extended attributes, time and mode. The mode is last because it may forbid access.
+    private func finishDirectory(_ item: Item, _ files: Files, _ notes: Notes) async throws {
+        guard let directory = DirectoryAlias(item.local) else { throw failure(item.local) }
+        defer { directory.release() }
+        let path = "\(directory.path)/."
+        try await keep(try await files.perform(.listXattrs(path: item.address)), of: item, in: path, files, notes)
+        let (bits, lost) = LocalAttributes.mode(of: item.attributes, at: path)
+        LocalAttributes.setModified(path, item.attributes.modified)
+        chmod(path, bits)
+        if let lost { notes.dropped(lost, item.local.shown) }
     }
 
     private func keep(_ listed: FileValue, of item: Item, in local: String, _ files: Files, _ notes: Notes) async throws {
         guard case .names(let names) = listed else { return }
         for name in names where name.starts(with: "user.".utf8) {
-            guard case .bytes(let value) = try await files.perform(.getXattr(path: item.remote, name: name)) else { continue }
-            if !LocalAttributes.setExtended(local, name, value) { notes.dropped("extended attributes", item.local) }
+            guard case .bytes(let value) = try await files.perform(.getXattr(path: item.address, name: name)) else { continue }
+            if !LocalAttributes.setExtended(local, name, value) { notes.dropped("extended attributes", item.local.shown) }
         }
     }
 
     /// Of a local path, by what `errno` says.
-    private func failure(_ path: String) -> CommandFailure {
-        guard errno == ENOENT else { return LocalFiles.failure(operation, path) }
-        let folder = (path as NSString).deletingLastPathComponent
+    private func failure(_ path: LocalPath) -> CommandFailure {
+        let code = errno
+        let shown = path.shown
+        errno = code
+        guard code == ENOENT else { return LocalFiles.failure(operation, shown) }
         return CommandFailure(
-            operation, path, "there is no local directory \(folder.isEmpty ? "." : folder)", hint: "make it first, or name another place")
+            operation, shown, "there is no local directory \(path.parent.shown)", hint: "make it first, or name another place")
     }
 
     private func toOutput(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
         var found: [Item]
-        if verb.kind == .nfs, remote.contains(where: Glob.isWild) {
+        if try await isPattern(files) {
             found = try await glob(files).filter { $0.attributes.type == .file }.sorted { $0.remote < $1.remote }
             guard !found.isEmpty else {
                 throw CommandFailure(
@@ -204,8 +269,8 @@ struct GetVerb: Sendable {
                     hint: "name a local directory instead of -")
             }
         } else {
-            let path = try verb.path(remote)
-            found = [Item(remote: path, local: "-", attributes: try await files.existing(path))]
+            let path = try remotePath()
+            found = [Item(remote: path, local: localPath, attributes: try await files.existing(path))]
         }
         for item in found where item.attributes.type == .directory {
             throw CommandFailure.usage(
@@ -215,7 +280,7 @@ struct GetVerb: Sendable {
         defer { progress.end() }
         for item in found {
             try await files.names.run(item.remote) {
-                try await files.client.get(files.filesystem, item.remote, session: files.session).forEach { buffer in
+                _ = try await download(item, files) { buffer in
                     try write(buffer, to: STDOUT_FILENO)
                     progress.add(buffer.readableBytes)
                 }

@@ -6,7 +6,7 @@ import Primitives
 /// Times, modes and extended attributes of local files.
 enum LocalAttributes {
     /// Of the object itself, where it is a link.
-    static func setModified(_ path: String, _ time: WallTime) {
+    static func setModified(_ path: UnsafePointer<CChar>, _ time: WallTime) {
         let seconds = time.seconds
         let one = timespec(tv_sec: Int(seconds), tv_nsec: Int(time.nanoseconds &- seconds &* 1_000_000_000))
         // The time of the last access stays as it is (UTIME_OMIT of utimensat(2)).
