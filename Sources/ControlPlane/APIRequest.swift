@@ -89,6 +89,14 @@ struct APIRequest: Sendable {
         }
     }
 
+    /// As `json()`, and refuses a field that is not in `knownFields`. For requests that set an expiry, a quota or a retention, where
+    /// a misspelt field would silently select the default. Check nested objects with `JSON.requireKnownFields`.
+    func json(knownFields: [String]) async throws -> JSON {
+        let value = try await json()
+        try value.requireKnownFields(knownFields, in: "body")
+        return value
+    }
+
     func body(limit: Int) async throws -> ByteBuffer {
         let tooLarge = FileFailure(.tooLarge, operation: "receive", object: "body", cause: "it is over \(limit) bytes")
         if let length = declaredLength, length > limit { throw tooLarge }

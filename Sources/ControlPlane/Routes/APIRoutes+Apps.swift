@@ -28,7 +28,7 @@ extension APIRoutes {
                 takes: .json,
                 takesSchema: "Heartbeat", givesSchema: "App"
             ) { request in
-                let json = try await request.json()
+                let json = try await request.json(knownFields: ["tasks"])
                 let app = try await app(request, write: true)
                 guard
                     case .app(let renewed) = try await change(
@@ -71,7 +71,7 @@ extension APIRoutes {
     }
 
     private func createApp(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json()
+        let json = try await request.json(knownFields: ["name", "description", "environment", "lease_s", "tasks"])
         let environment = Self.environment(try json.string("environment", default: "main"))
         try Self.require(environment, write: true, request)
         var generator = SystemRandomNumberGenerator()

@@ -62,9 +62,12 @@ extension APIRoutes {
     }
 
     private func createToken(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json()
+        let json = try await request.json(knownFields: ["scopes", "description", "expires_in_s"])
         var scopes: [AccessScope] = []
-        for scope in try json.array("scopes") { scopes.append(try Self.scope(scope)) }
+        for scope in try json.array("scopes") {
+            try scope.requireKnownFields(["filesystem", "environment", "cluster", "write"], in: "scopes[\(scopes.count)]")
+            scopes.append(try Self.scope(scope))
+        }
         var expiry: WallTime?
         if let seconds = try json.optionalUnsigned("expires_in_s") {
             guard (1...3_155_760_000).contains(seconds) else {
