@@ -24,8 +24,7 @@ struct APIResponder: HTTPResponder {
         self.configuration = configuration
         self.logger = logger
         load = RequestLoad(limit: configuration.requestLimit)
-        operations = OperationsGate(
-            service: service, sessions: routes.sessions, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
+        operations = OperationsGate(service: service, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
     }
 
     /// An answer to HEAD has no content, whatever it says (RFC 9110 §9.3.2): bytes after its head would be taken

@@ -30,7 +30,7 @@ extension NodeState {
             context: SessionContext(
                 id: compound.session, filesystem: compound.filesystem, group: group,
                 options: SessionOptions(userID: compound.userID, groupID: compound.groupID)), stamp: stamp, groups: compound.enforcedGroups,
-            client: compound.client)
+            client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests))
         try awaitDelegations(for: compound.requests, of: group, &progress)
         while progress.results.count < compound.requests.count {
             let number = progress.results.count
@@ -73,6 +73,8 @@ extension NodeState {
             return .data(length: length, endOfFile: end)
         case .readLink(let inode):
             return .bytes(try served(session) { (tree) throws(FileFailure) in try tree.linkTarget(of: inode) })
+        // The expected version is checked in the log, together with the change.
+        case .getXattr where number == 0 && session.expectedFile != nil: return .done
         case .getXattr(_, FileRequest.changeInfo) where !progress.changedDirectories.isEmpty:
             var writer = XDRWriter()
             writer.write(progress.changedDirectories)
@@ -275,7 +277,7 @@ extension NodeState {
                 time: context.time, credentials: Credentials(user: caller.user, group: caller.group, groups: groups),
                 enforcePermissions: true)
         }
-        let command = NamespaceCommand(operation, context: context)
+        let command = NamespaceCommand(operation.expecting(session.expectedFile), context: context)
         return try proposeServed(session.client.map { .clientChange($0, command) } ?? .namespace(command), number, session, &progress)
     }
 
@@ -363,6 +365,8 @@ struct ServedSession {
     let groups: [UInt32]?
     /// The registered client of the node's NFS server for which it asks.
     let client: UInt64?
+    /// The file version on which the compound's change is conditional.
+    let expectedFile: FileVersion?
 }
 
 extension Compound {

@@ -123,7 +123,9 @@ extension NodeState {
         guard let record = catalogRecord(filesystem), record.isActive else {
             throw refuse(.notFound, "no such \(filesystem.kind.noun)", "it may have been deleted; list what exists")
         }
-        let id = SessionID(nextSession)
+        // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
+        while sessions[SessionID(counter: nextSession, owner: options.owner)] != nil { nextSession += 1 }
+        let id = SessionID(counter: nextSession, owner: options.owner)
         let journal = options.journal
         var options = options
         // It is in the session from here on.
@@ -217,6 +219,12 @@ extension NodeState {
                 throw .failure(
                     FileFailure(.readOnly, operation: operation.name, object: operation.object, cause: "the session is read-only"))
             }
+            if session.options.readOnly, session.nfs != nil, operation.locksExclusively {
+                throw .failure(
+                    FileFailure(
+                        .readOnly, operation: operation.name, object: operation.object,
+                        cause: "a read-only session cannot take an exclusive lock", hint: "take a shared lock, or use a writable session"))
+            }
             if let failure = operation.tooLongName { throw .failure(failure) }
             if progress.client != nil, !knowsWriteDelegations(session.group) { progress.client = nil }
             if operation.isForVolumes, session.volume == nil {
@@ -251,5 +259,15 @@ extension NodeState {
     func payloadIsKept(_ operation: FileOperation, _ session: SessionID, _ payload: Payload) -> Bool {
         guard case .write(let handle, _) = operation else { return false }
         return keptPayloads.contains(payload.buffer) || sessions[session]?.nfs?.handles[handle]?.held?.payload == payload.buffer
+    }
+}
+
+extension FileOperation {
+    fileprivate var locksExclusively: Bool {
+        switch self {
+        case .lock(_, _, let exclusive, _): exclusive
+        case .checked(let operation, _, _), .asClient(let operation, _): operation.locksExclusively
+        default: false
+        }
     }
 }

@@ -41,6 +41,8 @@ final class FakeNode: NodeService {
         var sessions: [SessionID: Session] = [:]
         var versions: [FilesystemID: UInt64] = [:]
         var next: UInt64 = 1
+        /// The options of every session that was opened, in order.
+        var opened: [SessionOptions] = []
         var linkRules: [UInt8] = []
         var isUnavailable = 0
         var waits: [NodeStatus.Wait] = []
@@ -83,8 +85,9 @@ final class FakeNode: NodeService {
                 throw FileFailure(
                     .notFound, operation: "open session", object: filesystem.description, cause: "there is no version \(version)")
             }
-            let id = SessionID(state.next)
+            let id = SessionID(counter: state.next, owner: options.owner)
             state.next += 1
+            state.opened.append(options)
             state.sessions[id] = Session(filesystem: filesystem, readOnly: options.readOnly || options.version != nil)
             return id
         }

@@ -91,7 +91,9 @@ extension Fixture {
 
                 // An operation, and a request, of a later program.
                 var later = XDRWriter()
-                for word in [UInt32(1), 0, UInt32(session.rawValue), 1_000, 99, 5] { later.write(word) }
+                later.write(UInt32(1))
+                later.write(session.rawValue)
+                for word in [UInt32(1_000), 99, 5] { later.write(word) }
                 for (number, request) in [(UInt64(3), later.bytes), (4, [0, 0, 0, 77])] {
                     try await stream.ask(number, request)
                     let refused = try await stream.answer()

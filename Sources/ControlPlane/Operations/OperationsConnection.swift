@@ -171,7 +171,7 @@ final class OperationsConnection: ChannelDuplexHandler {
         var payload: ByteBuffer?
         do throws(FileFailure) {
             operation = try asked.checked()
-            try gate.sessions.check(session, principal)
+            try principal.requireOwnership(of: session)
             if case .write = operation { payload = content ?? ByteBuffer() }
             try admit(operation.contentBytes(payload: payload?.readableBytes ?? 0), number, operation)
         } catch { return answer(number, .failed(error)) }

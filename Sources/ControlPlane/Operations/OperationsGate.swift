@@ -8,7 +8,6 @@ internal import NodeRuntime
 /// What connections for operations share with the routes, so that the same rules hold for both.
 struct OperationsGate: Sendable {
     let service: any NodeService
-    let sessions: SessionRegistry
     let authenticator: Authenticator
     let load: RequestLoad
     /// As `HTTPServerConfiguration.idleSeconds`.

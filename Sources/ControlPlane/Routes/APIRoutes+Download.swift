@@ -16,7 +16,7 @@ extension APIRoutes {
             let response: (response: Response, isDone: Bool)
             do {
                 let file = try await session.open(path, .read)
-                response = try await fileResponse(request, session, file, closing: isOwn)
+                response = try await fileResponse(request, session, path, file, closing: isOwn)
             } catch let failure as FileFailure where failure.code == .isDirectory {
                 response = (try await listing(request, session, path), true)
             }
@@ -32,23 +32,30 @@ extension APIRoutes {
         let limit = try request.number("limit") ?? 1_000
         guard (1...10_000).contains(limit) else { throw JSON.invalid("limit", "must be 1 to 10,000") }
         let outcome = try await session.perform(.list(path: path, cookie: try request.number("cookie") ?? 0, limit: UInt32(limit)))
-        return .json(outcome)
+        return Preconditions(request).refusal(of: request, path, .directory) ?? Response.json(outcome)
     }
 
     /// `isDone` is false where the body is still to be read from the session.
     private func fileResponse(
-        _ request: APIRequest, _ session: FileSession, _ file: (handle: HandleID, attributes: FileAttributes, cost: OperationCost),
-        closing: Bool
+        _ request: APIRequest, _ session: FileSession, _ path: FilePath,
+        _ file: (handle: HandleID, attributes: FileAttributes, cost: OperationCost), closing: Bool
     ) async throws -> (Response, isDone: Bool) {
+        let conditions = Preconditions(request)
+        let state = ResourceState(file: file.attributes)
+        if let refusal = conditions.refusal(of: request, path, state) {
+            await finish(session, file.handle, closing: false)
+            return (refusal, true)
+        }
         let size = file.attributes.size
         var headers: HTTPFields = [
             .contentType: "application/octet-stream", .acceptRanges: "bytes",
-            .eTag: "\"\(file.attributes.inode.rawValue)-\(file.attributes.changeID)\"",
             .atollModified: String(file.attributes.modified.nanoseconds), .atollPermissions: String(file.attributes.mode),
         ]
+        headers[.eTag] = state.entityTag
         var range: Range<UInt64> = 0..<size
         var status = HTTPResponse.Status.ok
-        switch ByteRange.parse(request.request.headers[.range], size: size) {
+        let requested: String? = conditions.allowsRange(of: state) ? request.request.headers[.range] : nil
+        switch ByteRange.parse(requested, size: size) {
         case .whole: break
         case .part(let part):
             range = part

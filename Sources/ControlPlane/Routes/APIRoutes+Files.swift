@@ -30,7 +30,8 @@ extension APIRoutes {
         [
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}/files/{path*}", name: "getFile",
-                about: "The bytes of a file, or the entries of a directory as JSON. Takes one byte range.",
+                about:
+                    "The bytes of a file, or the entries of a directory as JSON. Takes one byte range, If-Range, If-Match and If-None-Match.",
                 query: Self.sessionParameters + [
                     .init(name: "cookie", type: "string", about: "of a directory: where the last page ended"),
                     .init(name: "limit", type: "integer", about: "of a directory: entries of a page, 1 to 10,000"),
@@ -44,7 +45,8 @@ extension APIRoutes {
             ) { try await getFile($0) },
             APIRoute(
                 method: .put, path: "/v1/filesystems/{id}/files/{path*}", name: "putFile",
-                about: "Stores a whole file atomically: readers see the old or the new one. Missing directories are made.",
+                about:
+                    "Stores a whole file atomically: readers see the old or the new one. Missing directories are made. Takes If-Match and If-None-Match.",
                 query: Self.writeParameters + [
                     .init(name: "force", type: "boolean", about: "replace an existing file; without it that is refused"),
                     .init(name: "permissions", type: "integer", about: "permission bits as a decimal number; 420 (octal 644) without it"),
@@ -58,7 +60,8 @@ extension APIRoutes {
                 takes: .bytes, givesSchema: "Stored"
             ) { try await putFile($0) },
             APIRoute(
-                method: .delete, path: "/v1/filesystems/{id}/files/{path*}", name: "deleteFile", about: "Removes a file or directory.",
+                method: .delete, path: "/v1/filesystems/{id}/files/{path*}", name: "deleteFile",
+                about: "Removes a file or directory. Takes If-Match and If-None-Match.",
                 query: Self.writeParameters + [.init(name: "recursive", type: "boolean", about: "with everything below")],
                 givesSchema: "Stored"
             ) { try await deleteFile($0) },
@@ -67,9 +70,10 @@ extension APIRoutes {
 
     /// Runs `body` in the session of the request, or in one of its own that ends with it.
     func inSession<Result: Sendable>(
-        _ request: APIRequest, readOnly: Bool, _ body: (FileSession, _ isOwn: Bool) async throws -> Result
+        _ request: APIRequest, readOnly: Bool, expecting file: FileVersion? = nil,
+        _ body: (FileSession, _ isOwn: Bool) async throws -> Result
     ) async throws -> Result {
-        let session = try await fileSession(request, readOnly: readOnly)
+        let session = try await fileSession(request, readOnly: readOnly, expecting: file)
         do {
             let result = try await body(session.session, session.isOwn)
             if session.isOwn { await service.closeSession(session.session.id) }
@@ -80,15 +84,18 @@ extension APIRoutes {
         }
     }
 
-    func fileSession(_ request: APIRequest, readOnly: Bool) async throws -> (session: FileSession, isOwn: Bool) {
+    func fileSession(
+        _ request: APIRequest, readOnly: Bool, expecting file: FileVersion? = nil
+    ) async throws -> (session: FileSession, isOwn: Bool) {
         let record = try await record(request, write: !readOnly)
         if let text = try request.argument("session") {
             guard let number = UInt64(text) else { throw JSON.invalid("session", "is no session id") }
-            try sessions.check(SessionID(number), request.principal)
+            try request.principal.requireOwnership(of: SessionID(number))
             return (FileSession(service: service, id: SessionID(number), filesystem: record.id, within: request.within), false)
         }
-        let options = SessionOptions(
+        var options = SessionOptions(
             readOnly: readOnly, version: try request.number("version").map(VersionID.init), idleLimit: .seconds(120), attributeCache: .zero)
+        options.expectedFile = file
         let id = try await service.openSession(record.id, options: options, within: request.within)
         return (FileSession(service: service, id: id, filesystem: record.id, within: request.within), true)
     }
@@ -97,9 +104,9 @@ extension APIRoutes {
         let path = try request.filePath()
         let commit = try CommitOptions(request)
         let isRecursive = try request.flag("recursive")
-        return try await inSession(request, readOnly: false) { session, isOwn in
-            var cost = try await session.perform(.remove(path: path, recursive: isRecursive)).cost
-            let receipt = isOwn ? try await session.commitIfVolume(commit, &cost) : nil
+        return try await changeFile(request, path) { change in
+            var cost = try await change.session.perform(.remove(path: path, recursive: isRecursive)).cost
+            let receipt = try await change.commit(commit, &cost)
             return .json(StoredReport(bytes: 0, receipt: receipt, cost: cost))
         }
     }

@@ -22,8 +22,7 @@ extension APIRoutes {
                 about: "Ends a session: open files are closed, changes that were not committed are dropped.", gives: .none, status: 204
             ) { request in
                 let session = try request.sessionID()
-                try sessions.check(session, request.principal)
-                sessions.closed(session)
+                try request.principal.requireOwnership(of: session)
                 await service.closeSession(session)
                 return Response(status: .noContent)
             },
@@ -54,13 +53,21 @@ extension APIRoutes {
         ]
     }
 
+    private static let sessionFields = [
+        "read_only", "version", "user_id", "group_id", "idle_limit_ms", "attribute_cache_ms", "require_local", "keep_numbers", "ask_once",
+        "wait_for_closes", "tell_waits", "start_at", "succeeds_node", "succeeds_session", "commit_every_s",
+    ]
+
     private func openSession(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json()
+        let json = try await request.json(knownFields: Self.sessionFields)
         var options = try SessionOptions(json: json)
         let record = try await record(request, write: false)
         if !request.principal.allows(record, write: true) { options.readOnly = true }
+        options.owner = try request.principal.sessionOwner()
+        if let predecessor = options.succeeds {
+            options.succeeds = try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
+        }
         let session = try await service.openSession(record.id, options: options, within: request.within)
-        sessions.opened(session, by: request.principal)
         let distance = await DistanceReport(record, service.status())
         return .json(status: .created) { writer in
             writer.object {
@@ -74,7 +81,7 @@ extension APIRoutes {
 
     private func perform(_ request: APIRequest) async throws -> Response {
         let session = try request.sessionID()
-        try sessions.check(session, request.principal)
+        try request.principal.requireOwnership(of: session)
         if request.isBytes { return try await write(request, session: session) }
         let operation = try FileOperation(json: try await request.json())
         if case .write = operation {

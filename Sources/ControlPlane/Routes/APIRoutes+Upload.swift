@@ -20,12 +20,17 @@ extension APIRoutes {
             guard let number = Int64(text) else { throw JSON.invalid("mtime_ns", "must be a whole number") }
             return WallTime(nanoseconds: number)
         }
-        return try await inSession(request, readOnly: false) { session, isOwn in
-            let mode = OpenMode.replace(mode: UInt32(permissions), refuseExisting: !isForced)
+        // If-Match names the file to replace, so it needs no `force`.
+        let mayReplace = isForced || Preconditions(request).ifMatch != nil
+        return try await changeFile(request, path) { change in
+            let session = change.session
+            let mustBeNew = !mayReplace || change.checked == ResourceState.missing
+            let mode = OpenMode.replace(mode: UInt32(permissions), refuseExisting: mustBeNew)
             var (handle, _, cost) = try await session.open(path, mode)
             let stored: (bytes: UInt64, cost: OperationCost)
             do {
                 stored = try await receive(request, session, handle)
+                try await change.confirm(path)
             } catch {
                 _ = try? await session.perform(.close(handle: handle, abandon: true))
                 throw error
@@ -34,7 +39,7 @@ extension APIRoutes {
             if let modified {
                 cost = try await cost + session.perform(.setAttributes(path: path, changes: AttributeChanges(modified: modified))).cost
             }
-            let receipt = isOwn ? try await session.commitIfVolume(commit, &cost) : nil
+            let receipt = try await change.commit(commit, &cost)
             return .json(StoredReport(bytes: stored.bytes, receipt: receipt, cost: cost))
         }
     }
