@@ -69,9 +69,10 @@ struct Arguments: Sendable {
         SessionKey(client: ClientID(rawValue: try uint64()), number: try uint64())
     }
 
+    /// bitmap4 of up to 1,024 words. A client may name attributes far beyond those that the server knows.
     mutating func bitmap() throws(Stop) -> AttributeSet {
         var words: [UInt32] = []
-        for _ in 0..<(try count(limit: 16)) { words.append(try uint32()) }
+        for _ in 0..<(try count(limit: 1_024)) { words.append(try uint32()) }
         return AttributeSet(words: words)
     }
 }

@@ -6,7 +6,7 @@ package enum RecordError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .tooLong(let limit): "a record of more than \(limit) bytes"
-        case .tooManyFragments: "a record of more than \(RecordAssembler.fragmentLimit) fragments"
+        case .tooManyFragments: "more than \(RecordAssembler.emptyFragmentLimit) empty record fragments in a row"
         }
     }
 }
@@ -14,14 +14,15 @@ package enum RecordError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Record marking of RPC over a stream (RFC 5531 §11): each fragment has a length of 31 bits behind a bit that says whether
 /// it is the record's last. Memory is taken for bytes that have come, and not for those that a length alone announces.
 package struct RecordAssembler: Sendable {
-    static let fragmentLimit = 64
+    /// Consecutive empty fragments. The record's size limit bounds the number of all others.
+    static let emptyFragmentLimit = 64
 
     private let limit: Int
     private var header: [UInt8] = []
     /// Of the fragment that is being read; nil between fragments.
     private var missing: Int?
     private var isLast = false
-    private var fragments = 0
+    private var emptyFragments = 0
     private var record: [UInt8] = []
 
     /// `limit`: bytes of a record.
@@ -31,7 +32,7 @@ package struct RecordAssembler: Sendable {
     package var waiting: Int { record.count + header.count }
 
     /// Nothing has come of a next record.
-    package var isBetweenRecords: Bool { header.isEmpty && missing == nil && fragments == 0 }
+    package var isBetweenRecords: Bool { header.isEmpty && missing == nil && record.isEmpty && emptyFragments == 0 }
 
     /// Takes what came; returns the records that are whole now.
     package mutating func append(_ bytes: ArraySlice<UInt8>) throws(RecordError) -> [[UInt8]] {
@@ -58,8 +59,8 @@ package struct RecordAssembler: Sendable {
                 header.removeAll(keepingCapacity: true)
                 isLast = word >> 31 == 1
                 missing = Int(word & 0x7fff_ffff)
-                fragments += 1
-                guard fragments <= Self.fragmentLimit else { throw .tooManyFragments }
+                emptyFragments = missing == 0 ? emptyFragments + 1 : 0
+                guard emptyFragments <= Self.emptyFragmentLimit else { throw .tooManyFragments }
                 guard missing! <= limit - record.count else { throw .tooLong(limit: limit) }
             }
             let taken = bytes.prefix(missing!)
@@ -73,7 +74,7 @@ package struct RecordAssembler: Sendable {
             whole.append(record)
             ring.keep(record)
             record = []
-            fragments = 0
+            emptyFragments = 0
         }
     }
 

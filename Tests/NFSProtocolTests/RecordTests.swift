@@ -21,6 +21,25 @@ import Testing
         #expect(assembler.waiting == 0)
     }
 
+    /// The record's size is the only limit on fragments that carry data, also with empty ones between them.
+    @Test(arguments: [false, true]) func oneFragmentPerByte(withEmptyOnes: Bool) throws {
+        let bytes: [UInt8] = (0..<4_096).map { UInt8(truncatingIfNeeded: $0) }
+        var stream: [UInt8] = []
+        for byte in bytes {
+            stream += Self.fragment([byte], last: false)
+            if withEmptyOnes { stream += Self.fragment([], last: false) }
+        }
+        var assembler = RecordAssembler(limit: bytes.count)
+        let early = try assembler.append(stream[...])
+        #expect(early.isEmpty)
+        #expect(!assembler.isBetweenRecords)
+        var overfull = assembler
+        #expect(throws: RecordError.tooLong(limit: 4_096)) { _ = try overfull.append(Self.fragment([0], last: false)[...]) }
+        let records = try assembler.append(Self.fragment([], last: true)[...])
+        #expect(records == [bytes])
+        #expect(assembler.isBetweenRecords)
+    }
+
     /// What begins a next record shows, be it only its length.
     @Test func betweenRecords() throws {
         var assembler = RecordAssembler(limit: 16)
