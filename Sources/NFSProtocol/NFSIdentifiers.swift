@@ -50,6 +50,8 @@ struct StateID: Hashable, Sendable {
     static let current = StateID(sequence: 1, boot: 0, number: 0)
 
     var isSpecial: Bool { self == Self.anonymous || self == Self.readBypass }
+    /// An `other` field of all zeros or all ones never names state (RFC 7530 §9.1.4.3).
+    var isReserved: Bool { (boot == 0 && number == 0) || (boot == UInt32.max && number == UInt64.max) }
 
     func encode(to writer: inout XDRWriter) {
         writer.write(sequence)

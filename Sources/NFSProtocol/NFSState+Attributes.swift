@@ -85,7 +85,7 @@ extension NFSState {
 
     mutating func setAttributes(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let state = try arguments.stateID()
-        let wanted = try arguments.settable()
+        let wanted = try arguments.settable(minor: run.minor)
         let key = try changeable(run.current)
         let handle = FileHandle.object(key.filesystem, key.inode)
         if wanted.changes.size != nil {
@@ -155,12 +155,12 @@ extension NFSState {
         let wanted = try arguments.bitmap()
         guard cookie != 1, cookie != 2, cookie < 1 << 63 else { throw .status(.badcookie) }
         guard wanted.isDisjoint(with: .setOnly) else { throw .status(.inval) }
-        let room = min(most, run.replyLimit - run.size - 64)
+        let room = min(most, run.replyLimit - run.size - 72)
         let listing: (entries: [ListedEntry], ends: Bool)
         switch try required(run.current) {
         case .object(let filesystem, let inode):
             let key = ObjectKey(filesystem: filesystem, inode: inode)
-            try requireDirectory(run.known[.object(filesystem, inode)])
+            if let known = run.known[.object(filesystem, inode)], known.type != .directory { throw .status(.notdir) }
             // About 200 bytes an entry with its attributes; a page that is too small is followed by another.
             let limit = UInt32(max(16, min(4_096, most / 160, max(names, 512) / 16)))
             // Whether the caller may see them is said by the directory, which comes with them.
@@ -187,8 +187,12 @@ extension NFSState {
             listing = (told, next == nil)
         default: listing = (try exportEntries(of: run.current!, after: cookie, wanted, &run), true)
         }
+        guard most >= Self.emptyListingBytes else { throw .status(.toosmall) }
         try write(listing.entries, ends: listing.ends, room: room, names: names, &run)
     }
+
+    /// Size of a READDIR4resok without entries: the cookie verifier, the end of the list, and `eof`.
+    private static let emptyListingBytes = 16
 
     private struct ListedEntry {
         var cookie: UInt64
@@ -243,8 +247,7 @@ extension NFSState {
 
     /// As many entries as there is room for; never some of those that share a cookie.
     private func write(_ entries: [ListedEntry], ends: Bool, room: Int, names: Int, _ run: inout CompoundRun) throws(Stop) {
-        // The verifier of cookies, the two ends of the list.
-        var left = room - 24
+        var left = room - Self.emptyListingBytes
         var namesLeft = names == 0 ? Int.max : names
         var taken = 0
         for entry in entries {

@@ -53,6 +53,8 @@ extension NFSState {
         guard let slot = run.slot, let credential else { return }
         sessions[slot.session]?.back?.program = program
         sessions[slot.session]?.back?.credential = credential
+        sessions[slot.session]?.unboundBack?.program = program
+        sessions[slot.session]?.unboundBack?.credential = credential
     }
 
     mutating func bindConnection(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
@@ -60,18 +62,21 @@ extension NFSState {
         let direction = try arguments.uint32()
         _ = try arguments.bool()
         guard let session = sessions[key] else { throw .status(.badsession) }
-        guard (1...7).contains(direction) else { throw .status(.badxdr) }
+        guard (1...3).contains(direction) || direction == 7 else { throw .status(.badxdr) }
         var told: UInt32 = 1
-        if let back = session.back {
+        if let back = session.back ?? session.unboundBack {
             // CDFC4_BACK alone, or one of the two that take both.
             if direction != 1 {
                 told = direction == 2 ? 2 : 3
+                sessions[key]!.back = back
+                sessions[key]!.unboundBack = nil
                 sessions[key]!.back!.connections = back.connections.filter { $0 != run.connection } + [run.connection]
             }
         } else {
             // CDFC4_BACK and CDFC4_BACK_OR_BOTH can not be had; the others become CDFS4_FORE.
             guard direction != 2, direction != 7 else { throw .status(.inval) }
         }
+        sessions[key]!.address = addresses[run.connection]
         key.encode(to: &run.body)
         run.body.write(told)
         run.body.write(false)

@@ -12,7 +12,7 @@ struct ClientRecord: Sendable {
     var isConfirmed = false
     /// Of the next CREATE_SESSION, and the reply to the last one.
     var sequence: UInt32 = 1
-    var lastCreate: (sequence: UInt32, reply: [UInt8])?
+    var lastCreate: (sequence: UInt32, status: NFSStatus, reply: [UInt8])?
     var sessions: [SessionKey] = []
     /// Its opens and locks.
     var states: Set<UInt64> = []
@@ -27,8 +27,9 @@ struct ClientRecord: Sendable {
     /// The id that it had at another node before.
     var former: ClientID?
     var registrations: [ExportID: Registration] = [:]
-    /// 4.0: what confirms it.
-    var confirmation: UInt64 = 0
+    /// 4.0: the verifier that confirmed it last, and that of a SETCLIENTID which is not confirmed yet.
+    var confirmation: UInt64?
+    var nextConfirmation: UInt64?
     /// 4.0: where it is called, and where it is to be from its next confirmation on.
     var path: CallbackPath?
     var nextPath: CallbackPath?
@@ -76,6 +77,13 @@ extension NFSState {
 
     func isExpired(_ client: ClientRecord) -> Bool { client.renewed + .seconds(Int64(limits.leaseSeconds)) < now }
 
+    /// Whether the owner's name belongs to another principal that holds state under a valid lease. A session counts as state.
+    func isTaken(_ owner: [UInt8], from principal: ClientRecord.Principal) -> Bool {
+        guard let id = owners[owner]?.confirmed, let holder = clients[id] else { return false }
+        guard holder.principal != principal, !isExpired(holder) else { return false }
+        return !holder.states.isEmpty || !holder.sessions.isEmpty
+    }
+
     mutating func renew(_ id: ClientID) { clients[id]?.renewed = now }
 
     /// The cases of RFC 8881 §18.35.5.
@@ -94,14 +102,16 @@ extension NFSState {
             _ = try arguments.opaque(limit: 1_024)
             _ = try arguments.fixed(12)
         }
-        let (updates, known, confirmedFlag): (UInt32, UInt32, UInt32) = (0x4000_0000, 0x4007_0107, 0x8000_0000)
+        let (updates, confirmedFlag): (UInt32, UInt32) = (0x4000_0000, 0x8000_0000)
+        // EXCHGID4_FLAG_SUPP_FENCE_OPS (4) exists from 4.2 on.
+        let known: UInt32 = run.minor > 1 ? 0x4007_0107 : 0x4007_0103
         guard flags & ~known == 0 else { throw .status(.inval) }
         let principal = principal(run)
         let confirmed = owners[owner]?.confirmed.flatMap { clients[$0] }
         let id: ClientID
         var told: UInt32 = 0x0001_0000
         if flags & updates != 0 {
-            guard let confirmed else { throw .status(.noent) }
+            guard let confirmed, confirmed.minor > 0 else { throw .status(.noent) }
             guard confirmed.verifier == verifier else { throw .status(.notSame) }
             guard confirmed.principal == principal else { throw .status(.perm) }
             id = confirmed.id
@@ -110,10 +120,8 @@ extension NFSState {
             id = confirmed.id
             told |= confirmedFlag
         } else {
-            if let confirmed, confirmed.principal != principal {
-                guard isExpired(confirmed) || confirmed.states.isEmpty else { throw .status(.clidInuse) }
-                end(confirmed.id)
-            }
+            guard !isTaken(owner, from: principal) else { throw .status(.clidInuse) }
+            if let confirmed, confirmed.principal != principal { end(confirmed.id) }
             id = try admit(owner, verifier, principal, minor: run.minor)
             clients[id]!.former = strangers[run.connection]
         }
@@ -157,7 +165,7 @@ extension NFSState {
         clients[id]!.registrations = [:]
         for state in client.states.sorted() {
             states[state]?.lock = nil
-            release(state)
+            purge(state)
         }
         endRegistrations(of: client)
         for session in client.sessions { end(session) }
@@ -208,7 +216,7 @@ extension NFSState {
         if let last = client.closedCopies, last == (client.renewed, client.states.count) { return }
         for number in client.states.sorted() {
             guard let state = states[number], state.object.filesystem.isWorkingCopy, state.access & NFSShare.write != 0 else { continue }
-            release(number)
+            purge(number)
         }
         let left = clients[client.id]?.states.count ?? 0
         clients[client.id]?.closedCopies = (client.renewed, left)

@@ -23,7 +23,13 @@ extension NFSState {
         let room = run.replyLimit - run.size - 128
         guard room > 0 else { throw .status(.repTooBig) }
         let length = min(count, UInt32(min(limits.transferBytes, room)))
-        guard offset < 1 << 63 else { throw .status(.inval) }
+        guard offset < 1 << 63 else {
+            // Beyond the largest file: no data, and end of file (RFC 7530 §16.23.4).
+            try requireFile(key, &run, 1)
+            run.body.write(true)
+            run.body.write(UInt32(0))
+            return
+        }
         let handle = try readHandle(key, &run)
         let operation = FileOperation.read(handle: handle.handle, offset: offset, length: length)
         switch try attempt(&run, 3, handle.user, operation) {
@@ -42,8 +48,16 @@ extension NFSState {
     }
 
     private func requireFile(_ key: ObjectKey, _ run: CompoundRun) throws(Stop) {
-        guard let known = run.known[.object(key.filesystem, key.inode)], known.type != .file else { return }
-        throw .status(known.type == .directory ? .isdir : run.minor > 0 && known.type != .symlink ? .wrongType : .inval)
+        guard let known = run.known[.object(key.filesystem, key.inode)] else { return }
+        try Self.requireRegular(known.type, minor: run.minor)
+    }
+
+    /// RFC 7530 §16.23.4, RFC 8881 §18.22.3.
+    private static func requireRegular(_ type: FileType, minor: UInt32) throws(Stop) {
+        guard type != .file else { return }
+        guard type != .directory else { throw .status(.isdir) }
+        guard minor > 0 else { throw .status(.inval) }
+        throw .status(type == .symlink ? .symlink : .wrongType)
     }
 
     /// The same where nothing else would tell: what is not open here is asked for.
@@ -63,9 +77,10 @@ extension NFSState {
             return handle
         }
         let user = own(key.filesystem)
-        guard case .opened(let id, _) = try file(&run, 2, user, .open(path: key.path, mode: .read)).value else {
+        guard case .opened(let id, let found) = try file(&run, 2, user, .open(path: key.path, mode: .read)).value else {
             throw .status(.serverfault)
         }
+        try Self.requireRegular(found.type, minor: run.minor)
         run.handle = SeamHandle(user: user, handle: id)
         return run.handle!
     }
@@ -105,17 +120,21 @@ extension NFSState {
         let given = try arguments.stateID()
         let offset = try arguments.uint64()
         let stable = try arguments.uint32()
-        let data = try arguments.opaque(limit: limits.recordBytes)
+        let sent = try arguments.opaque(limit: limits.recordBytes)
+        // More than `maxwrite` is a short write (RFC 7530 §16.36.4).
+        let data: ArraySlice<UInt8> = sent.prefix(limits.transferBytes)
         let key = try changeable(run.current, orElse: .isdir)
         guard stable <= 2 else { throw .status(.badxdr) }
         try requireFile(key, run)
         try requireAccess(NFSShare.write, .write, given, key, &run, 1)
-        guard data.count <= limits.transferBytes else { throw .status(.inval) }
         guard offset <= UInt64(Int64.max) - UInt64(data.count) else { throw .status(.fbig) }
         // As of before the write: a loss meanwhile is one of this write too.
         if run.losses == nil { run.losses = losses }
         let told = verifier(run.losses!)
-        if data.isEmpty { return wrote(0, 2, told, &run) }
+        if data.isEmpty {
+            try requireFile(key, &run, 1)
+            return wrote(0, 2, told, &run)
+        }
         let handle = try writeHandle(key, &run)
         let operation = FileOperation.write(handle: handle.handle, offset: offset)
         // The bytes stay in memory for a while, and a part of the request keeps all of it there.
@@ -159,9 +178,10 @@ extension NFSState {
             return writer
         }
         let user = changer(key.filesystem, run)
-        guard case .opened(let id, _) = try file(&run, 2, user, .open(path: key.path, mode: .write)).value else {
+        guard case .opened(let id, let found) = try file(&run, 2, user, .open(path: key.path, mode: .write)).value else {
             throw .status(.serverfault)
         }
+        try Self.requireRegular(found.type, minor: run.minor)
         let handle = SeamHandle(user: user, handle: id)
         run.handle = handle
         // All write through one handle, from here on through one that leaves no set-id bits. What root has not committed is sent again.
@@ -189,9 +209,10 @@ extension NFSState {
     }
 
     mutating func commit(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
-        _ = try arguments.uint64()
-        _ = try arguments.uint32()
+        let offset = try arguments.uint64()
+        let count = try arguments.uint32()
         let key = try object(run.current, orElse: .isdir)
+        guard offset <= UInt64.max - UInt64(count) else { throw .status(.inval) }
         if run.answers[1] == nil { try requireFile(key, &run, 2) }
         try settle(key, &run, 1)
         run.body.write(fixed: verifier)

@@ -108,9 +108,10 @@ extension NFSState {
             run.body.write(UInt32(2))
             return run.body.write(false)
         }
-        let state = NFSStateRecord(
+        var state = NFSStateRecord(
             number: number, client: client, kind: .delegation, object: key, owner: [], access: writes ? NFSShare.both : NFSShare.read,
             standing: run.caller.standing)
+        state.users.add(asked.access, for: run.caller.user)
         delegations.grants[number] = nil
         delegations.figures.granted += 1
         delegations.watches[key.filesystem]?.held += 1

@@ -40,13 +40,14 @@ extension NFSState {
         let (start, length) = (try arguments.uint64(), try arguments.uint64())
         let isNew = try arguments.bool()
         var owner: [UInt8] = []
+        var ownerClient: ClientID?
         var (openSequence, lockSequence): (UInt32, UInt32) = (0, 0)
         let given: StateID
         if isNew {
             openSequence = try arguments.uint32()
             given = try arguments.stateID()
             lockSequence = try arguments.uint32()
-            _ = try arguments.uint64()
+            ownerClient = ClientID(rawValue: try arguments.uint64())
             owner = Array(try arguments.opaque(limit: 1_024))
         } else {
             given = try arguments.stateID()
@@ -58,6 +59,11 @@ extension NFSState {
         let key = try object(run.current, orElse: .isdir)
         guard let named = try state(given, key, &run, wasCurrent: run.lock != nil) else { throw .status(.badStateid) }
         guard isNew ? named.kind == .open : named.isLock else { throw .status(.badStateid) }
+        // From 4.1 on the session names the client, and the lock owner's client id is ignored.
+        if run.minor == 0, let ownerClient, ownerClient != named.client {
+            _ = try client(ownerClient, &run)
+            throw .status(.badStateid)
+        }
         let needed = wanted.isExclusive ? NFSShare.write : NFSShare.read
         guard access(of: named) & needed != 0 else { throw .status(.openmode) }
         if !isReclaim { try requireReclaimed(named.client, run) }
@@ -111,8 +117,8 @@ extension NFSState {
             state = try addState(&run) {
                 NFSStateRecord(number: $0, client: named.client, kind: .lock(open: named.number), object: key, owner: owner, lock: name)
             }
-            adopt(state, lockSequence, run)
         }
+        if isNew { adopt(state, lockSequence, run) }
         state.ranges.insert(wanted.range)
         states[state.number] = state
         lockWaiters.removeAll { $0.client == state.client && $0.object == key && $0.owner == state.owner && $0.range == wanted.range }
@@ -235,6 +241,10 @@ extension NFSState {
         let given = try arguments.stateID()
         // The client knows now that it has lost a delegation.
         if given.boot == boot, let slot = run.slot, clients[slot.session.client]?.revoked.remove(given.number) != nil { return }
+        if given.boot == boot, let entry = purged[given.number], entry.client == run.client {
+            purged.remove(given.number)
+            return
+        }
         guard let state = try state(given, nil, &run) else { throw .status(.badStateid) }
         guard state.isLock, state.ranges.isEmpty else { throw .status(.locksHeld) }
         release(state.number)

@@ -60,7 +60,11 @@ extension NFSState {
     /// (RFC 7530 §16.31).
     mutating func securityByName(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let name = try arguments.name()
-        _ = try found(name, &run)
+        do throws(Stop) { _ = try found(name, &run) } catch {
+            // NFS4ERR_SYMLINK is not among the errors of SECINFO.
+            if error == .status(.symlink) { throw .status(.notdir) }
+            throw error
+        }
         writeFlavors(&run)
     }
 
@@ -119,7 +123,7 @@ extension NFSState {
     /// The current or saved filehandle as a directory in which names are changed; whether the caller may is checked with the change.
     private func directory(_ handle: FileHandle?, _ run: CompoundRun) throws(Stop) -> ObjectKey {
         let key = try changeable(handle)
-        try requireDirectory(run.known[.object(key.filesystem, key.inode)])
+        if let known = run.known[.object(key.filesystem, key.inode)], known.type != .directory { throw .status(.notdir) }
         return key
     }
 
@@ -134,7 +138,7 @@ extension NFSState {
         default: throw .status(.badtype)
         }
         let name = try arguments.name()
-        let wanted = try arguments.settable()
+        let wanted = try arguments.settable(minor: run.minor)
         let directory = try directory(run.current, run)
         if type == 5 {
             guard !target.isEmpty else { throw .status(.inval) }
@@ -224,7 +228,13 @@ extension NFSState {
         try hold(to, of: target, &run, 20)
         let operation = FileOperation.rename(
             from: FilePath(base: source.inode, components: [from]), to: FilePath(base: target.inode, components: [to]), noReplace: false)
-        let told = try change(&run, 1, source.filesystem, operation, telling: [source.path, target.path]).told
+        var told: [FileAttributes] = []
+        do throws(Stop) { told = try change(&run, 1, source.filesystem, operation, telling: [source.path, target.path]).told } catch {
+            guard error == .status(.isdir) || error == .status(.notdir) else { throw error }
+            guard try isDirectory(source, &run, 4), try isDirectory(target, &run, 5) else { throw .status(.notdir) }
+            // A directory and a non-directory cannot replace each other (RFC 7530 §16.27.4).
+            throw .status(.exist)
+        }
         namesChanged[source.filesystem] = now
         try writeChange(of: source, before: sourceBefore, told: told.first, &run, 2)
         try writeChange(of: target, before: targetBefore, told: told.dropFirst().first, &run, 3)
@@ -238,10 +248,20 @@ extension NFSState {
         if run.known[.object(source.filesystem, source.inode)]?.type == .directory { throw .status(.isdir) }
         let before = knownChange(of: directory, run)
         let operation = FileOperation.link(existing: source.path, new: FilePath(base: directory.inode, components: [name]))
-        let told = try change(&run, 1, directory.filesystem, operation, telling: [directory.path]).told
+        var told: [FileAttributes] = []
+        do throws(Stop) { told = try change(&run, 1, directory.filesystem, operation, telling: [directory.path]).told } catch {
+            // The file system refuses a link to a directory with EPERM, as link(2) does.
+            guard error == .status(.perm), try isDirectory(source, &run, 3) else { throw error }
+            throw .status(.isdir)
+        }
         try writeChange(of: directory, before: before, told: told.first, &run, 2)
         // Its count of links is another now.
         forgetAttributes(of: source, &run)
+    }
+
+    private mutating func isDirectory(_ key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) -> Bool {
+        let found = try attributes(&run, step, of: .object(key.filesystem, key.inode))
+        return found.type == .directory
     }
 }
 

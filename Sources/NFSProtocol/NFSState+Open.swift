@@ -249,6 +249,8 @@ extension NFSState {
             }
             objects[key, default: OpenObject()].opens.append(state.number)
         }
+        states[state.number]!.users.add(asked.access, for: run.caller.user)
+        states[state.number]!.modes.insert(access: asked.access, deny: asked.deny)
         if let number = run.reservation.take() { states[state.number]!.reservations.append(number) }
         var isSurplus = false
         if writes {
@@ -289,6 +291,7 @@ extension NFSState {
     {
         guard var state = try state(given, key, &run), state.kind == .open else { throw .status(.badStateid) }
         guard (1...3).contains(access), deny <= 3, access & ~state.access == 0, deny & ~state.deny == 0 else { throw .status(.inval) }
+        guard run.minor > 0 || state.modes.isUnion(access: access, deny: deny) else { throw .status(.inval) }
         if !state.reservations.isEmpty {
             // Never less than what it has: the smaller one is there before the others go.
             try reserve(access: access, deny: deny, key, state.client, &run)
@@ -297,6 +300,8 @@ extension NFSState {
         }
         state.access = access
         state.deny = deny
+        state.users.restrict(to: access)
+        state.modes.restrict(access: access, deny: deny)
         state.sequence = state.sequence &+ 1
         states[state.number] = state
         run.currentState = id(of: state)

@@ -205,7 +205,7 @@ extension NFSState {
     /// What the client had in a file system ends, as where that has been deleted, and nothing else.
     private mutating func leave(_ id: ClientID, _ filesystem: ExportID) {
         clients[id]!.registrations[filesystem] = nil
-        for number in clients[id]!.states.sorted() where states[number]?.object.filesystem == filesystem { release(number) }
+        for number in clients[id]!.states.sorted() where states[number]?.object.filesystem == filesystem { purge(number) }
     }
 
     /// The leader does not know the client any more. Others may have had what it held there: it must begin again, unless that was nothing.

@@ -137,13 +137,22 @@ extension NFSState {
     ) throws(Stop) -> FoundName {
         let user = user ?? own(directory.filesystem)
         let path = FilePath(base: directory.inode, components: [name])
-        guard case .found(let found) = try file(&run, step, user, .lookup(path: path, opening: opening)).value else {
-            throw .status(.serverfault)
+        let parent = FileHandle.object(directory.filesystem, directory.inode)
+        let found: FoundName
+        switch try attempt(&run, step, user, .lookup(path: path, opening: opening)) {
+        case .success((.found(let result), _)): found = result
+        case .success: throw .status(.serverfault)
+        case .failure(let failure):
+            if failure.code == .notDirectory {
+                // A symbolic link has an error of its own.
+                let other = try attributes(&run, 3_000 + step, of: parent)
+                try requireDirectory(other)
+            }
+            throw .status(NFSStatus(failure))
         }
         run.opened = found.handle.map { SeamHandle(user: user, handle: $0) }
         // Who has made it had the right to, and the directory is known once that is told.
         if found.isNew { return found }
-        let parent = FileHandle.object(directory.filesystem, directory.inode)
         run.known[parent] = found.directory
         if !run.caller.isRoot {
             guard try rights(to: parent, found.directory, &run, step).contains(.execute) else { throw .status(.access) }

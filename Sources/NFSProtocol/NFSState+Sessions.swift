@@ -18,6 +18,8 @@ struct NFSSession: Sendable {
     var address: String?
     /// To the client, where it wants to be called.
     var back: BackChannel?
+    /// The back channel of a session created without CREATE_SESSION4_FLAG_CONN_BACK_CHAN, until BIND_CONN_TO_SESSION binds a connection.
+    var unboundBack: BackChannel?
 }
 
 struct SlotKey: Hashable, Sendable {
@@ -46,10 +48,17 @@ extension NFSState {
 
         var sizes: ChannelSizes { ChannelSizes(request: Int(requestBytes), reply: Int(replyBytes), keptReply: Int(keptReplyBytes)) }
 
-        mutating func bound(_ limits: NFSLimits) {
+        /// Whether a lone SEQUENCE and its reply, with their RPC headers, fit. They need up to 100 bytes.
+        var isUsable: Bool { requestBytes >= 100 && replyBytes >= 100 }
+
+        mutating func boundSizes(_ limits: NFSLimits) {
             requestBytes = min(requestBytes, UInt32(limits.recordBytes))
             replyBytes = min(replyBytes, UInt32(limits.recordBytes))
             keptReplyBytes = min(keptReplyBytes, UInt32(limits.keptReplyBytes))
+        }
+
+        /// For the fore channel only: the server must not change the counts of the back channel (RFC 8881 §18.36.3).
+        mutating func boundCounts(_ limits: NFSLimits) {
             operations = min(operations, UInt32(limits.operations))
             requests = max(1, min(requests, UInt32(limits.slots)))
         }
@@ -69,30 +78,37 @@ extension NFSState {
         let credential = try callbackCredential(&arguments)
         guard let client = clients[id], client.minor > 0 else { throw .status(.staleClientid) }
         if let last = client.lastCreate, last.sequence == sequence {
+            guard last.status == .ok else { throw .status(last.status) }
             run.body.write(fixed: last.reply)
             return
         }
         guard sequence == client.sequence else { throw .status(.seqMisordered) }
-        guard client.principal == principal(run) else { throw .status(.clidInuse) }
-        guard flags & ~7 == 0 else { throw .status(.inval) }
-        guard fore.requestBytes >= 512, fore.replyBytes >= 512, fore.operations >= 2 else { throw .status(.toosmall) }
+        // Only the first session confirms the client id, so only its principal must match (RFC 8881 §18.36.4).
+        guard client.isConfirmed || client.principal == principal(run) else { throw .status(.clidInuse) }
+        guard flags & ~7 == 0 else { throw refuseSession(of: id, sequence, .inval) }
+        guard fore.isUsable, back.isUsable, fore.operations >= 2 else { throw refuseSession(of: id, sequence, .toosmall) }
         // No room for another reply cache (RFC 8881 §18.36.4).
-        guard client.sessions.count < limits.sessionsPerClient else { throw .status(.nospc) }
+        guard client.sessions.count < limits.sessionsPerClient else { throw refuseSession(of: id, sequence, .nospc) }
         try confirmRegistrations(id, &run)
         guard clients[id] != nil else { throw .status(.staleClientid) }
-        fore.bound(limits)
-        back.bound(limits)
+        fore.boundSizes(limits)
+        fore.boundCounts(limits)
+        back.boundSizes(limits)
         confirm(id)
         let key = SessionKey(client: id, number: nextSession)
         nextSession += 1
         sessions[key] = NFSSession(
             key: key, slots: [NFSSession.Slot](repeating: NFSSession.Slot(), count: Int(fore.requests)), sizes: fore.sizes,
             operations: Int(fore.operations), address: addresses[run.connection])
-        // CREATE_SESSION4_FLAG_CONN_BACK_CHAN; a call takes two operations.
-        if flags & 2 != 0, limits.delegations > 0, let credential, back.operations >= 2, back.requestBytes >= 512 {
-            let slots = [BackChannel.Slot](repeating: BackChannel.Slot(), count: min(Int(back.requests), BackChannel.slotLimit))
-            sessions[key]!.back = BackChannel(
-                program: program, credential: credential, minor: run.minor, slots: slots, connections: [run.connection])
+        // A callback takes two operations.
+        if limits.delegations > 0, let credential, back.operations >= 2, back.requests >= 1, back.requestBytes >= 512 {
+            let count = min(Int(back.requests), limits.slots, BackChannel.slotLimit)
+            let slots = [BackChannel.Slot](repeating: BackChannel.Slot(), count: count)
+            // CREATE_SESSION4_FLAG_CONN_BACK_CHAN.
+            let isBound = flags & 2 != 0
+            let channel = BackChannel(
+                program: program, credential: credential, minor: run.minor, slots: slots, connections: isBound ? [run.connection] : [])
+            if isBound { sessions[key]!.back = channel } else { sessions[key]!.unboundBack = channel }
         }
         clients[id]!.sessions.append(key)
         var writer = XDRWriter()
@@ -103,8 +119,15 @@ extension NFSState {
         fore.encode(to: &writer)
         back.encode(to: &writer)
         clients[id]!.sequence = sequence &+ 1
-        clients[id]!.lastCreate = (sequence, writer.bytes)
+        clients[id]!.lastCreate = (sequence, NFSStatus.ok, writer.bytes)
         run.body.write(fixed: writer.bytes)
+    }
+
+    /// A CREATE_SESSION that is refused for its arguments or for lack of space still uses up its sequence number (RFC 8881 §18.36.4).
+    private mutating func refuseSession(of id: ClientID, _ sequence: UInt32, _ status: NFSStatus) -> Stop {
+        clients[id]!.sequence = sequence &+ 1
+        clients[id]!.lastCreate = (sequence, status, [UInt8]())
+        return .status(status)
     }
 
     mutating func destroySession(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {

@@ -46,10 +46,14 @@ extension NFSState {
         let what = try arguments.uint32()
         let key = try object(run.current, orElse: .isdir)
         guard what <= 1 else { throw .status(.unionNotsupp) }
-        let isOpen = try state(given, key, &run) != nil
+        let held = try state(given, key, &run)
         try settle(key, &run, 1)
         // Any open will do, as for lseek(2). Not before what was written is in the file: the same attributes tell its size.
-        if !isOpen { try requireAccess(NFSShare.read, .read, given, key, &run, 2) }
+        if let held {
+            try requireUser(of: held, NFSShare.both, .read, &run, 2)
+        } else {
+            try requireAccess(NFSShare.read, .read, given, key, &run, 2)
+        }
         let attributes = try attributes(&run, 2, of: .object(key.filesystem, key.inode))
         guard attributes.type == .file else { throw .status(.wrongType) }
         guard offset < attributes.size else { throw .status(.nxio) }

@@ -64,14 +64,17 @@ extension NFSState {
             ident: try arguments.uint32(), from: addresses[run.connection] ?? "")
         let principal = principal(run)
         let confirmed = owners[owner]?.confirmed.flatMap { clients[$0] }
-        if let confirmed, confirmed.principal != principal, !isExpired(confirmed), !confirmed.states.isEmpty {
+        if isTaken(owner, from: principal) {
             var holder = XDRWriter()
             holder.write("tcp")
             holder.write("")
             throw .result(.clidInuse, holder.bytes)
         }
-        var id: ClientID
-        if let confirmed, confirmed.verifier == verifier, confirmed.minor == 0 {
+        // Each SETCLIENTID replaces the owner's unconfirmed one.
+        if let confirmed { clients[confirmed.id]?.nextConfirmation = nil }
+        let id: ClientID
+        if let confirmed, confirmed.verifier == verifier, confirmed.principal == principal, confirmed.minor == 0 {
+            if let unconfirmed = owners[owner]?.unconfirmed { end(unconfirmed) }
             // Only its address for calls may be another.
             id = confirmed.id
         } else {
@@ -80,19 +83,25 @@ extension NFSState {
         // Calls would go in the clear.
         clients[id]!.nextPath = secured.contains(run.connection) ? nil : path
         nextSession += 1
-        clients[id]!.confirmation = UInt64(boot) << 32 | nextSession & 0xffff_ffff
+        let confirmation: UInt64 = UInt64(boot) << 32 | nextSession & 0xffff_ffff
+        clients[id]!.nextConfirmation = confirmation
         run.body.write(id.rawValue)
-        run.body.write(clients[id]!.confirmation)
+        run.body.write(confirmation)
     }
 
     private mutating func confirmClientID(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
         let id = ClientID(rawValue: try arguments.uint64())
         let confirmation = try arguments.uint64()
-        guard let client = clients[id], client.minor == 0, client.confirmation == confirmation else { throw .status(.staleClientid) }
-        guard client.principal == principal(run) else { throw .status(.clidInuse) }
+        guard let client = clients[id], client.minor == 0 else { throw .status(.staleClientid) }
+        let isRetransmission = client.confirmation == confirmation
+        guard isRetransmission || client.nextConfirmation == confirmation else { throw .status(.staleClientid) }
+        guard client.principal == principal(run), !isTaken(client.owner, from: client.principal) else { throw .status(.clidInuse) }
+        renew(id)
+        guard !isRetransmission else { return }
+        clients[id]!.confirmation = confirmation
+        clients[id]!.nextConfirmation = nil
         confirm(id)
         takeNextPath(of: id)
-        renew(id)
     }
 
     private mutating func renew(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
@@ -137,6 +146,9 @@ extension NFSState {
             let key = OwnerKey(client: state.client, name: state.owner, locks: state.kind != .open)
             try checkOwner(key, sequence, &run)
         } else if let key = closedStates[given.number] {
+            try checkOwner(key, sequence, &run)
+        } else if let key = purged[given.number]?.owner, counted[key] != nil {
+            // NFS4ERR_EXPIRED advances the owner's sequence number (§9.1.7).
             try checkOwner(key, sequence, &run)
         }
     }

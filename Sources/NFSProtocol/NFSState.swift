@@ -49,6 +49,7 @@ package struct NFSState: Sendable {
     var owners: [[UInt8]: ClientIDs] = [:]
     var sessions: [SessionKey: NFSSession] = [:]
     var states: [UInt64: NFSStateRecord] = [:]
+    var purged = PurgedStates()
     /// Locks by the number of the open that they are under.
     var lockStates: [UInt64: [UInt64]] = [:]
     var objects: [ObjectKey: OpenObject] = [:]

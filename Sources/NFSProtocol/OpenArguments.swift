@@ -38,10 +38,10 @@ struct OpenArguments: Sendable {
         case 0: creation = .none
         case 1:
             switch try arguments.uint32() {
-            case 0: creation = .unchecked(try arguments.settable())
-            case 1: creation = .guarded(try arguments.settable())
+            case 0: creation = .unchecked(try arguments.settable(minor: minor))
+            case 1: creation = .guarded(try arguments.settable(minor: minor))
             case 2: creation = .exclusive(verifier: Array(try arguments.fixed(8)), SettableAttributes())
-            case 3 where minor > 0: creation = .exclusive(verifier: Array(try arguments.fixed(8)), try arguments.settable())
+            case 3 where minor > 0: creation = .exclusive(verifier: Array(try arguments.fixed(8)), try arguments.settable(minor: minor))
             default: throw .status(.badxdr)
             }
         default: throw .status(.badxdr)
@@ -55,7 +55,8 @@ struct OpenArguments: Sendable {
         case 2: claim = .delegated(try arguments.stateID(), name: try arguments.name())
         case 5 where minor > 0: claim = .delegated(try arguments.stateID(), name: nil)
         // Of delegations that a client had before its own restart: they ended with it.
-        case 3, 5, 6: throw .status(.notsupp)
+        case 3: throw .status(.notsupp)
+        case 6 where minor > 0: throw .status(.notsupp)
         default: throw .status(.badxdr)
         }
         wish = minor > 0 ? access & DelegationWish.mask : 0

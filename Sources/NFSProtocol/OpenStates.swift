@@ -38,6 +38,10 @@ struct NFSStateRecord: Sendable {
     var isInDoubt = false
     /// Of an open, and a delegation: of the machine that it was made for.
     var standing = Caller.Standing(squash: .all, readsOnly: true)
+    /// The users of an open or a delegation.
+    var users = OpenGrants()
+    /// The OPENs that an open consists of.
+    var modes = ShareModes()
 
     /// What is to be given back when it ends.
     var held: LockPlace? { isInDoubt || !ranges.isEmpty ? lock.map { LockPlace(object: object, name: $0) } : nil }
@@ -145,11 +149,9 @@ extension NFSState {
             id.sequence = 0
         }
         if id.isSpecial { return nil }
+        guard !id.isReserved else { throw .status(.badStateid) }
         guard id.boot == boot else { throw .status(run.minor == 0 ? .staleStateid : .badStateid) }
-        guard let state = states[id.number] else {
-            let isRevoked = run.slot.map { clients[$0.session.client]?.revoked.contains(id.number) == true } ?? false
-            throw .status(isRevoked ? .delegRevoked : .badStateid)
-        }
+        guard let state = states[id.number] else { throw .status(status(ofMissing: id.number, client: run.client)) }
         if let slot = run.slot, state.client != slot.session.client { throw .status(.badStateid) }
         // Stateids can be guessed, and are rights: no machine gets by one what the rules keep from it.
         let open = if case .lock(let open) = state.kind { states[open] ?? state } else { state }
@@ -168,6 +170,23 @@ extension NFSState {
             guard id.sequence == state.sequence else { throw .status(.oldStateid) }
         }
         return state
+    }
+
+    /// The error for a stateid of this server instance that has no state. `client` is the session's client, and nil in 4.0.
+    func status(ofMissing number: UInt64, client: ClientID?) -> NFSStatus {
+        guard let client else { return purged[number]?.minor == 0 ? .expired : .badStateid }
+        if clients[client]?.revoked.contains(number) == true { return .delegRevoked }
+        return purged[number]?.client == client ? .expired : .badStateid
+    }
+
+    /// Releases a state that its client has not given up, with the locks under it.
+    mutating func purge(_ number: UInt64) {
+        guard let state = states[number], let minor = clients[state.client]?.minor else { return }
+        purged.insert(state, minor: minor)
+        for lock in lockStates[number] ?? [] {
+            if let held = states[lock] { purged.insert(held, minor: minor) }
+        }
+        release(number)
     }
 
     /// Bits of access of an open, or of the open that a lock is under.

@@ -26,10 +26,10 @@ struct SettableAttributes: Hashable, Sendable {
 
 extension Arguments {
     /// fattr4 of attributes that may be set; others are NFS4ERR_ATTRNOTSUPP, those that can only be read NFS4ERR_INVAL.
-    mutating func settable() throws(Stop) -> SettableAttributes {
+    mutating func settable(minor: UInt32) throws(Stop) -> SettableAttributes {
         let set = try bitmap()
         let values = try opaque(limit: 1 << 16)
-        guard set.isSubset(of: AttributeSet.supported(minor: 2)) else { throw .status(.attrnotsupp) }
+        guard set.isSubset(of: AttributeSet.supported(minor: minor)) else { throw .status(.attrnotsupp) }
         guard set.isSubset(of: .settable) else { throw .status(.inval) }
         var found = SettableAttributes(named: set)
         found.changes.followsLinks = false
@@ -64,6 +64,7 @@ extension Arguments {
     /// An owner: a number as text; names would need a directory that all hosts agree on.
     private mutating func number() throws(Stop) -> UInt32 {
         let text = String(decoding: try opaque(limit: 1_024), as: UTF8.self)
+        guard !text.isEmpty else { throw .status(.inval) }
         guard let first = text.utf8.first, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first), let number = UInt32(text) else {
             throw .status(.badowner)
         }

@@ -45,9 +45,10 @@ struct Names {
         var words: [UInt32] = [0, 0, 0]
         for name in names {
             let number = Int(name) ?? attributes.first { $0.name == name }?.number ?? (name == "set_modify" ? 54 : 48)
+            while words.count <= number / 32 { words.append(0) }
             words[number / 32] |= 1 << UInt32(number % 32)
         }
-        writer.write(UInt32(3))
+        writer.write(UInt32(words.count))
         for word in words { writer.write(word) }
     }
 
@@ -141,8 +142,9 @@ struct Names {
             writer.write(UInt32(words.number("stable", 0)))
             writer.write(words[3])
         case "commit":
-            writer.write(UInt64(0))
-            writer.write(UInt32(0))
+            writer.write(words.number("offset", 0))
+            writer.write(UInt32(words.number("count", 0)))
+        case "setclientid", "36", "exchange_id", "create_session": try setUp(words, to: &writer)
         case "lock", "locku", "lockt": try lock(words, to: &writer)
         case "allocate", "deallocate":
             writer.write(fixed: try state(words[1]))
@@ -188,6 +190,36 @@ struct Names {
         default: break
         }
         return writer.bytes
+    }
+
+    /// `setclientid OWNER [verifier=N] >ID` and its confirmation `36 ID`; `exchange_id OWNER [verifier=N] [flags=N] >ID`;
+    /// `create_session ID [seq=N] [flags=N] [size=BYTES] [back_size=BYTES] >SESSION`, with 100 operations and 100 slots on each channel.
+    private func setUp(_ words: Words, to writer: inout XDRWriter) throws {
+        switch words[0] {
+        case "setclientid":
+            writer.write(words.number("verifier", 1))
+            writer.write(words[1])
+            writer.write(UInt32(0x4000_0000))
+            writer.write("tcp")
+            writer.write("127.0.0.1.0.0")
+            writer.write(UInt32(7))
+        case "exchange_id":
+            writer.write(words.number("verifier", 1))
+            writer.write(words[1])
+            writer.write(UInt32(words.number("flags", 0)))
+            for word: UInt32 in [0, 0] { writer.write(word) }
+        case "create_session":
+            writer.write(fixed: try state(words[1]))
+            writer.write(UInt32(words.number("seq", 1)))
+            writer.write(UInt32(words.number("flags", 0)))
+            for key in ["size", "back_size"] {
+                let size = UInt32(words.number(key, 8_192))
+                for word: UInt32 in [0, size, size, size, 100, 100, 0] { writer.write(word) }
+            }
+            // The callback program, with AUTH_NONE.
+            for word: UInt32 in [0x4000_0000, 1, 0] { writer.write(word) }
+        default: writer.write(fixed: try state(words[1]))
+        }
     }
 
     private func open(_ words: Words, _ minor: UInt32, to writer: inout XDRWriter) throws {
@@ -241,7 +273,7 @@ struct Names {
             writer.write(fixed: try state(words[1]))
             writer.write(UInt32(words.number("lockseq", 0)))
             if let owner = words.named["by"] {
-                writer.write(client)
+                writer.write(words.number("clientid", client))
                 writer.write(owner)
             }
         case "locku":
@@ -269,6 +301,7 @@ struct Names {
         ("bind", 41), ("destroy_session", 44), ("free_stateid", 45), ("secinfo_no_name", 52), ("sequence", 53), ("test_stateid", 55),
         ("allocate", 59), ("copy", 60), ("clone", 71), ("deallocate", 62), ("seek", 69), ("getxattr", 72), ("setxattr", 73),
         ("listxattrs", 74), ("removexattr", 75),
+        ("setclientid", 35), ("exchange_id", 42), ("create_session", 43),
         ("destroy_clientid", 57), ("reclaim_complete", 58), ("illegal", 10_044),
     ]
 }

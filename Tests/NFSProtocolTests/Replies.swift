@@ -41,7 +41,11 @@ extension Names {
     private mutating func keep(_ number: UInt32, _ bytes: [UInt8]) {
         guard let place = kept.firstIndex(where: { $0.number == number }) else { return }
         let name = kept.remove(at: place).name
-        if number == 10 { handles[name] = bytes } else { states[name] = bytes }
+        switch number {
+        case 10: handles[name] = bytes
+        case 43: sessions[name] = bytes
+        default: states[name] = bytes
+        }
     }
 
     private mutating func result(_ reader: inout XDRReader) throws -> String {
@@ -56,8 +60,33 @@ extension Names {
             _ = try reader.opaque()
             return "\(name) denied \(type == 2 ? "write" : "read") start=\(start) length=\(length == .max ? "max" : "\(length)")"
         }
-        let rest = try body(number, &reader)
+        let rest: String
+        if number == 35 || number == 42 || number == 43 {
+            rest = try setUpResult(number, &reader)
+        } else {
+            rest = try body(number, &reader)
+        }
         return "\(name) ok" + (rest.isEmpty ? "" : " " + rest)
+    }
+
+    /// Results of SETCLIENTID, EXCHANGE_ID and CREATE_SESSION. A channel is shown as operations/slots.
+    private mutating func setUpResult(_ number: UInt32, _ reader: inout XDRReader) throws -> String {
+        let id = Array(try reader.fixed(number == 42 ? 8 : 16))
+        keep(number, id)
+        if number == 35 { return "client=\(id[7])" }
+        _ = try reader.uint32()
+        let flags = String(try reader.uint32(), radix: 16)
+        if number == 42 {
+            // State protection and minor id; major id, scope, and no implementation id.
+            _ = try reader.fixed(12)
+            _ = try reader.opaque()
+            _ = try reader.opaque()
+            _ = try reader.uint32()
+            return "client=\(id[7]) flags=\(flags)"
+        }
+        var words: [UInt32] = []
+        for _ in 0..<14 { words.append(try reader.uint32()) }
+        return "flags=\(flags) fore=\(words[4])/\(words[5]) back=\(words[11])/\(words[12])"
     }
 
     private mutating func stateID(_ number: UInt32, _ reader: inout XDRReader) throws -> String {
