@@ -60,6 +60,13 @@ extension World {
         after(1_000_000, .ends(node: node, life: hosts[node].life))
     }
 
+    /// A node whose chunk index fails ends too, as the live node does.
+    mutating func endIfChunkStoreFailed(_ node: Int) {
+        guard let failure = hosts[node].disk.storage?.chunkStoreFailure else { return }
+        trace.line(now, "n\(node + 1) stops: \(failure)")
+        after(1_000_000, .ends(node: node, life: hosts[node].life))
+    }
+
     mutating func ends(_ node: Int, _ life: UInt32) {
         guard hosts[node].isUp, hosts[node].life == life else { return }
         crash(node, isSudden: false)

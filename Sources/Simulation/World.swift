@@ -235,6 +235,7 @@ struct World {
         if let watched { look(event, node, effects, before: watched) }
         trace.note(effects: effects.count)
         interpret(&effects, of: node)
+        if case .timer(.housekeeping, _) = event { endIfChunkStoreFailed(node) }
     }
 
     private func look(_ event: Event, _ node: Int, _ effects: [Effect], before: [(String, String)]) {

@@ -14,6 +14,8 @@ package protocol WorldStorage: AnyObject {
     var isFull: Bool { get set }
     /// Calls made on the file system so far; the same for the same seed.
     var calls: UInt64 { get }
+    /// Why the chunk store refuses all work; nil while it is healthy.
+    var chunkStoreFailure: String? { get }
 
     /// Opens everything as a node does that starts: what its replicas remember. Power may fail meanwhile; then it is
     /// opened again.

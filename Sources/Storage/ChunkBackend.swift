@@ -42,6 +42,8 @@ package struct ChunkStatistics: Hashable, Sendable {
     package var sweptChunks: UInt64 = 0
     package var sweptBytes: UInt64 = 0
     package var freedBytes: UInt64 = 0
+    /// Bytes that compaction copied to other packs. They offset `freedBytes`.
+    package var movedBytes: UInt64 = 0
     package init() {}
 }
 

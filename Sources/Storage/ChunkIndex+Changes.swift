@@ -1,3 +1,4 @@
+import CSQLite
 import Chunks
 import Primitives
 
@@ -85,15 +86,15 @@ extension ChunkIndex {
         return location
     }
 
-    /// Sets a decayed chunk apart, where its row still names this place.
-    func quarantine(_ id: ChunkID, at place: ChunkLocation) throws(StorageError) {
+    /// Sets a decayed chunk apart, where its row still names this place. Returns whether it did.
+    func quarantine(_ id: ChunkID, at place: ChunkLocation) throws(StorageError) -> Bool {
         monitor.lock()
         defer { monitor.unlock() }
-        try database.transaction { () throws(StorageError) in
+        return try database.transaction { () throws(StorageError) -> Bool in
             select.bind(1, id)
             let isThere = try select.step() && location(select).isSame(as: place)
             select.reset()
-            guard isThere, let location = try removeRow(id) else { return }
+            guard isThere, let location = try removeRow(id) else { return false }
             isolate.bind(1, id)
             isolate.bind(2, location.pack)
             isolate.bind(3, location.offset)
@@ -101,6 +102,7 @@ extension ChunkIndex {
             var delta = Delta()
             delta.add(location, sign: -1)
             try apply([location.pack: delta])
+            return true
         }
     }
 
@@ -150,6 +152,11 @@ extension ChunkIndex {
     func checkpoint() throws(StorageError) {
         monitor.lock()
         defer { monitor.unlock() }
-        try database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+        // A checkpoint that another reader blocks reports that in its row: busy, frames in the log, frames copied.
+        let result = try database.prepare("PRAGMA wal_checkpoint(TRUNCATE)")
+        defer { result.reset() }
+        guard try result.step(), result.integer(0) != 0 else { return }
+        if result.integer(1) >= 0, result.integer(1) == result.integer(2) { return }
+        throw .index(operation: "checkpoint", path: database.path, code: SQLITE_BUSY, message: "another process is reading the index")
     }
 }

@@ -174,6 +174,22 @@ final class ChunkIndex: @unchecked Sendable {
         return found
     }
 
+    /// The rows of one pack in the order of their offsets. Scans the whole table.
+    func rows(inPack number: UInt64) throws(StorageError) -> [(id: ChunkID, location: ChunkLocation)] {
+        monitor.lock()
+        defer { monitor.unlock() }
+        let statement = try database.prepare("SELECT id, pack, offset, stored, raw, codec FROM chunks WHERE pack = ?1")
+        statement.bind(1, number)
+        var found: [(id: ChunkID, location: ChunkLocation)] = []
+        while try statement.step() {
+            guard let id = statement.digest(0) else {
+                throw .corrupt(path: database.path, offset: 0, what: "a row of the index has no chunk id")
+            }
+            found.append((id, location(statement, from: 1)))
+        }
+        return found.sorted { $0.location.offset < $1.location.offset }
+    }
+
     func packs() throws(StorageError) -> [PackRow] {
         monitor.lock()
         defer { monitor.unlock() }

@@ -121,8 +121,14 @@ package final class ChunkIngest: @unchecked Sendable {
         store.cache.giveBack(takeLent())
     }
 
-    /// Chunks that have been stored so far; nothing names them yet.
-    package var storedChunks: [ChunkID] { monitor.withLock { results.compactMap { $0?.chunk.id } } }
+    /// Chunks that have been stored so far; nothing names them yet. Waits for the batches that workers hold, so that the list has
+    /// every chunk on which the stream already relies. Call it from the feeding thread.
+    package var storedChunks: [ChunkID] {
+        monitor.lock()
+        defer { monitor.unlock() }
+        while flying > waiting.reduce(0, { $0 + $1.count }) { monitor.wait() }
+        return results.compactMap { $0?.chunk.id }
+    }
 
     /// Raw bytes that were new to the store, so far.
     package var newByteCount: UInt64 { monitor.withLock { newBytes } }

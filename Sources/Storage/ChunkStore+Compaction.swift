@@ -4,7 +4,9 @@ import Primitives
 /// Where compaction is within a pack.
 struct CompactionCursor {
     let pack: UInt64
-    let entries: [PackEntry]
+    let frames: [(id: ChunkID, location: ChunkLocation)]
+    /// The list comes from the index, so it has every live frame. A list read from a damaged pack may lack some.
+    var isComplete = false
     var next = 0
 }
 
@@ -12,70 +14,143 @@ struct CompactionCursor {
 package struct CompactionStep: Hashable, Sendable {
     /// Bytes of frames copied.
     package var copiedBytes = 0
-    /// Bytes of packs removed.
+    /// Bytes of packs removed or cut off.
     package var freedBytes: UInt64 = 0
     package var removedPacks = 0
     /// Whether nothing is worth compacting any more.
     package var isIdle = false
+    /// The disk has no free space for the next copy.
+    package var isOutOfSpace = false
 }
 
 extension ChunkStore {
+    /// A thorough compaction rewrites a pack if one byte in this many is dead.
+    private static let thoroughDivisor: UInt64 = 20
+
+    /// The number of the newest pack; pass it to `compact` as `thoroughUpTo`.
+    package var newestPack: UInt64 { writer.withLock { nextPack - 1 } }
+
     /// Frees the space of dead chunks: copies what lives in the most fragmented pack to the active one,
     /// about `budget` bytes a call, and removes packs that nothing lives in. Call it at the rate that the disk
     /// can spare. Only packs below `fragmentationThreshold` are touched, so a byte is copied a bounded number of times.
     ///
+    /// With `thoroughUpTo`, every pack up to that number is rewritten if 5% of it is dead. The bound lets the work end beside writers.
+    ///
     /// Safe at any crash: a pack goes only when the copies are synced and the index that names them is
     /// durable; copies that the index does not know are dead bytes of the active pack.
-    package func compact(budget: Int) throws(StorageError) -> CompactionStep {
+    package func compact(budget: Int, thoroughUpTo: UInt64? = nil) throws(StorageError) -> CompactionStep {
         compactor.lock()
         defer { compactor.unlock() }
         var step = CompactionStep()
         while step.copiedBytes < budget {
-            if compaction == nil {
-                guard let chosen = try mostFragmented(), let file = try files.reader(chosen) else {
-                    step.isIdle = true
-                    return step
-                }
-                compaction = CompactionCursor(pack: chosen, entries: try PackScanner.entries(file))
+            guard let number = try packToCompact(thoroughUpTo), let file = try files.reader(number) else {
+                compaction = nil
+                step.isIdle = true
+                return step
             }
-            guard var cursor = compaction else { break }
-            compaction = nil
-            step.copiedBytes += try copy(&cursor, budget: budget - step.copiedBytes)
-            if cursor.next < cursor.entries.count {
-                compaction = cursor
+            if let room = try limitedRoom(forCopying: number) {
+                compaction = nil
+                guard try shrink(number, file, room: room, budget: budget - step.copiedBytes, &step) else { break }
+                continue
+            }
+            var cursor: CompactionCursor
+            if let current = compaction.take() {
+                cursor = current
             } else {
-                guard try retire(cursor.pack, &step) else { break }
+                let entries = try PackScanner.entries(file)
+                cursor = CompactionCursor(
+                    pack: number, frames: entries.map { (id: $0.id, location: ChunkLocation(pack: number, entry: $0)) })
+            }
+            step.copiedBytes += try copy(&cursor, budget: budget - step.copiedBytes)
+            if cursor.next < cursor.frames.count {
+                compaction = cursor
+            } else if try !retire(number, &step) {
+                guard !cursor.isComplete else { break }
+                compaction = CompactionCursor(pack: number, frames: try index.rows(inPack: number), isComplete: true)
             }
         }
         return step
     }
 
-    private func mostFragmented() throws(StorageError) -> UInt64? {
+    /// The pack in progress, or else the most fragmented one.
+    private func packToCompact(_ thoroughUpTo: UInt64?) throws(StorageError) -> UInt64? {
+        if let compaction { return compaction.pack }
         try flush()
-        try sealHollow()
-        let current = writer.withLock { active?.number }
+        try sealHollow(thoroughUpTo)
+        let (current, next) = writer.withLock { (active?.number, nextPack) }
         var best: (number: UInt64, share: Double)?
-        for row in try index.packs() where row.number != current {
+        for row in try index.packs() where row.number != current && row.number < next {
             let share = Double(row.liveBytes) / Double(max(row.length, 1))
-            let isCandidate = row.liveBytes == 0 || share < options.fragmentationThreshold
-            if isCandidate, share < best?.share ?? .infinity { best = (row.number, share) }
+            var isFragmented = share < options.fragmentationThreshold
+            if let thoroughUpTo { isFragmented = row.number <= thoroughUpTo && Self.hasDeadBytes(row, length: row.length) }
+            if row.liveBytes == 0 || isFragmented, share < best?.share ?? .infinity { best = (row.number, share) }
         }
         return best?.number
     }
 
+    /// Whether a thorough compaction rewrites the pack. The header and the footer do not count as dead.
+    private static func hasDeadBytes(_ row: PackRow, length: UInt64) -> Bool {
+        let needed = row.liveBytes + UInt64(PackHeader.size + PackFooter.size(entries: row.liveChunks))
+        return length > needed + length / thoroughDivisor
+    }
+
     /// Closes the pack that is being written where most of it is dead, so that its space comes back too.
-    private func sealHollow() throws(StorageError) {
+    private func sealHollow(_ thoroughUpTo: UInt64?) throws(StorageError) {
         guard let written = writer.withLock({ active }), let row = try index.packs().first(where: { $0.number == written.number })
         else { return }
         // The index's length leaves out what compaction has moved there last.
         let (number, length) = (written.number, max(row.length, state.withLock { written.syncedTail }))
-        guard length > row.liveBytes, length - row.liveBytes >= options.hollowBytes,
-            Double(row.liveBytes) / Double(length) < options.fragmentationThreshold
-        else { return }
+        if let thoroughUpTo {
+            guard number <= thoroughUpTo, Self.hasDeadBytes(row, length: length) else { return }
+        } else {
+            guard length > row.liveBytes, length - row.liveBytes >= options.hollowBytes,
+                Double(row.liveBytes) / Double(length) < options.fragmentationThreshold
+            else { return }
+        }
         writer.lock()
         defer { writer.unlock() }
         guard let pack = active, pack.number == number else { return }
         try seal(pack)
+    }
+
+    /// Bytes that may be copied now, if the pack's live chunks need more; nil if they fit. Half of the free space is left to the
+    /// log and the index. A store without a reserve does not watch free space.
+    private func limitedRoom(forCopying number: UInt64) throws(StorageError) -> Int? {
+        guard options.reserveBytes > 0 else { return nil }
+        let room = try system.space(directory).free / 2
+        guard room < options.packSize, let row = try index.packs().first(where: { $0.number == number }), row.liveBytes > room
+        else { return nil }
+        return Int(room)
+    }
+
+    /// Compacts a pack on a nearly full disk: moves the last live frames out and truncates the pack behind those that remain, so
+    /// each step returns the space that it takes. Returns false if it made no progress.
+    private func shrink(_ number: UInt64, _ file: File, room: Int, budget: Int, _ step: inout CompactionStep) throws(StorageError) -> Bool {
+        guard !state.withLock({ unindexed.contains { $0.location.pack == number } }) else { return false }
+        var moving: [(id: ChunkID, location: ChunkLocation)] = []
+        var bytes = 0
+        for row in try index.rows(inPack: number).reversed() {
+            guard bytes < budget, bytes + row.location.frameSize <= room else { break }
+            bytes += row.location.frameSize
+            moving.append(row)
+        }
+        var cursor = CompactionCursor(pack: number, frames: Array(moving.reversed()))
+        step.copiedBytes += try copy(&cursor, budget: .max)
+        guard let end = try index.rows(inPack: number).last?.location.end else { return try retire(number, &step) }
+        let size = try file.size()
+        guard end < size else {
+            step.isOutOfSpace = true
+            return false
+        }
+        // The index must not name the old places after a crash. If the truncation is lost, the next open scans the rest again.
+        try index.seal(number, length: end)
+        try index.checkpoint()
+        let writable = try files.writer(number)
+        try writable.truncate(to: end)
+        try writable.sync()
+        step.freedBytes += size - end
+        state.withLock { freedBytes += size - end }
+        return true
     }
 
     /// Copies live frames as they are, verified, and moves their rows.
@@ -84,30 +159,32 @@ extension ChunkStore {
         var moves: [(id: ChunkID, from: ChunkLocation, to: ChunkLocation)] = []
         var last = StageTicket.durable
         var copied = 0
-        while cursor.next < cursor.entries.count, copied < budget {
-            let entry = cursor.entries[cursor.next]
+        while cursor.next < cursor.frames.count, copied < budget {
+            let (id, from) = cursor.frames[cursor.next]
             cursor.next += 1
-            let from = ChunkLocation(pack: cursor.pack, entry: entry)
-            guard let row = try index.lookup(entry.id), row.isSame(as: from) else { continue }
-            let count = ChunkFrame.headerSize + Int(entry.storedLength)
-            let bytes = try file.read(at: entry.offset, count: count)
+            guard let row = try index.lookup(id), row.isSame(as: from) else { continue }
+            guard let bytes = try file.readIfReadable(at: from.offset, count: ChunkFrame.headerSize + Int(from.storedLength)) else {
+                try setApart(id, at: from, because: Self.unreadable)
+                continue
+            }
             guard bytes.withUnsafeBytes({ (try? ChunkFrame(verifying: $0)) != nil }) else {
-                try setApart(entry.id, at: from)
+                try setApart(id, at: from, because: "its frame does not match its checksum")
                 continue
             }
             let ticket = try bytes.withBytes { buffer throws(StorageError) in
                 let frame = NewFrame(
-                    id: entry.id, head: Array(bytes[..<ChunkFrame.headerSize]),
-                    payload: buffer.part(ChunkFrame.headerSize, Int(entry.storedLength)))
+                    id: id, head: Array(bytes[..<ChunkFrame.headerSize]),
+                    payload: buffer.part(ChunkFrame.headerSize, Int(from.storedLength)))
                 writer.lock()
                 defer { writer.unlock() }
-                return try write([frame], usingReserve: true) { id, to in moves.append((id, from, to)) }
+                return try write([frame], usingReserve: true) { moved, to in moves.append((moved, from, to)) }
             }
             last = try last.merged(with: ticket)
-            copied += entry.frameSize
+            copied += from.frameSize
         }
         try sync(through: last)
         try index.relocate(moves)
+        state.withLock { movedBytes += UInt64(copied) }
         return copied
     }
 

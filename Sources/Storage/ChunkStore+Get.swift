@@ -29,24 +29,47 @@ extension ChunkStore {
         // Compaction may move a chunk between look-up and open: then the second look-up finds it.
         for _ in 0..<4 {
             guard let location = try locate(id) else {
-                if let place = try index.quarantined(id) {
-                    throw .corruptChunk(id, path: files.path(place.pack), offset: place.offset, what: "its bytes have decayed")
-                }
-                throw .missingChunk(id)
+                guard let place = try index.quarantined(id) else { throw .missingChunk(id) }
+                if let bytes = try? readAgain(id, pack: place.pack, offset: place.offset) { return bytes }
+                throw .corruptChunk(id, path: files.path(place.pack), offset: place.offset, what: "its bytes have decayed")
             }
             guard let file = try files.reader(location.pack) else { continue }
-            return try read(id, at: location, in: file)
+            do throws(StorageError) {
+                return try read(id, at: location, in: file)
+            } catch {
+                // Compaction may also move the chunk and truncate its pack during the read.
+                guard case .corruptChunk = error, let moved = try locate(id), !moved.isSame(as: location) else { throw error }
+            }
         }
         throw .missingChunk(id)
     }
+
+    /// Reads a quarantined chunk at its old place and stores it again if it is intact. A read error can be transient, and this
+    /// may be the only copy.
+    private func readAgain(_ id: ChunkID, pack: UInt64, offset: UInt64) throws(StorageError) -> [UInt8]? {
+        guard let file = try files.reader(pack) else { return nil }
+        let head = try file.read(at: offset, count: ChunkFrame.headerSize)
+        guard let frame = head.withUnsafeBytes({ try? ChunkFrame(header: $0) }), frame.id == id else { return nil }
+        let payload = try file.read(at: offset + UInt64(ChunkFrame.headerSize), count: Int(frame.storedLength))
+        let chunk = StoredChunk(reference: ChunkReference(id: id, length: frame.rawLength), codec: frame.codec, payload: payload)
+        let bytes = try proved(chunk)
+        // The reader gets the bytes even if the disk takes no writes.
+        try? put([chunk])
+        return bytes
+    }
+
+    static let unreadable = "the disk cannot read it"
 
     /// Reads the payload and proves it by its hash; what fails is set apart, so that a good copy can be put.
     private func read(_ id: ChunkID, at location: ChunkLocation, in file: File) throws(StorageError) -> [UInt8] {
         let start = location.offset + UInt64(ChunkFrame.headerSize)
         var problem: String?
         var raw: [UInt8] = []
-        let stored = try file.read(at: start, count: Int(location.storedLength))
-        if stored.count < Int(location.storedLength) {
+        let found = try file.readIfReadable(at: start, count: Int(location.storedLength))
+        let stored = found ?? []
+        if found == nil {
+            problem = Self.unreadable
+        } else if stored.count < Int(location.storedLength) {
             problem = "the pack ends within the chunk"
         } else {
             switch location.codec {
@@ -64,14 +87,15 @@ extension ChunkStore {
         }
         if problem == nil, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id { problem = "its bytes do not match its name" }
         guard let problem else { return raw }
-        try setApart(id, at: location)
+        try setApart(id, at: location, because: problem)
         throw .corruptChunk(id, path: file.path, offset: location.offset, what: problem)
     }
 
-    func setApart(_ id: ChunkID, at location: ChunkLocation) throws(StorageError) {
+    func setApart(_ id: ChunkID, at location: ChunkLocation, because problem: String) throws(StorageError) {
         cache.remove(id)
         try? flush()
-        try index.quarantine(id, at: location)
+        guard try index.quarantine(id, at: location) else { return }
+        report(.quarantined(StorageFinding(path: files.path(location.pack), offset: location.offset, what: "chunk \(id.hex): \(problem)")))
     }
 
     /// Whoever is told "yes" counts on it, so what is staged is made durable first. Throws `.lostBeforeSync` or what the

@@ -59,10 +59,6 @@ extension ChunkStore {
     /// a database that looks sound and lacks pages; deletions that are forgotten with it are made again by the next sweep.
     static func suspectPath(_ directory: String) -> String { directory + "/index.suspect" }
 
-    func watchIndex() {
-        index.database.onDamage = { [system, directory] in try? system.replace(Self.suspectPath(directory), with: []) }
-    }
-
     /// Throws an index away that turned out to be destroyed, and makes it anew.
     func rebuildIndex() throws(StorageError) {
         try system.replace(Self.suspectPath(directory), with: [])
@@ -131,8 +127,15 @@ extension ChunkStore {
     private func settle(_ number: UInt64, from start: UInt64, through end: UInt64) throws(StorageError) {
         let file = try files.writer(number)
         var offset = start
+        var stride: UInt64 = 1 << 20
         while offset < end {
-            let bytes = try file.read(at: offset, count: Int(min(end - offset, 1 << 20)))
+            let count = min(end - offset, stride - offset % stride)
+            guard let bytes = try file.readIfReadable(at: offset, count: Int(count)) else {
+                // Continue block by block, and skip the unreadable ones.
+                if stride == File.blockSize { offset += count }
+                stride = File.blockSize
+                continue
+            }
             guard !bytes.isEmpty else { break }
             try file.write(bytes, at: offset)
             offset += UInt64(bytes.count)
@@ -164,6 +167,11 @@ extension ChunkStore {
                 if !isLast { note(file.path, offset, "the rest of the pack is lost: \(problem)") }
             }
         }
+        if let offset = scanner.firstUnreadable {
+            note(file.path, offset, "the disk cannot read a sector at or after this offset")
+            // An unreadable tail is not a torn append: it must not be cut off, nor appended to.
+            isDamaged = true
+        }
         // Where a chunk was put again because its first copy had decayed, and the index has forgotten both, the row
         // still names the decayed one: the later frame is right.
         try index.add(entries.map { ($0.id, ChunkLocation(pack: number, entry: $0)) }, lengths: [number: tail], replacing: true)
@@ -171,7 +179,7 @@ extension ChunkStore {
     }
 
     private func checkHeader(_ file: File, _ number: UInt64) throws(StorageError) {
-        let bytes = try file.read(at: 0, count: PackHeader.size)
+        let bytes = try file.readZeroingUnreadable(at: 0, count: PackHeader.size).bytes
         do throws(PackProblem) {
             let header = try bytes.withBytes { buffer throws(PackProblem) in try PackHeader(buffer) }
             guard header.storeHigh == identity.high, header.storeLow == identity.low, header.number == number else {

@@ -36,7 +36,9 @@ extension ChunkStore {
         for _ in 0..<4 {
             guard let location = try locate(id), location.codec == .zstd, options.mutant != .packChecksumIgnored else { break }
             guard let file = try files.reader(location.pack) else { continue }
-            let bytes = try file.read(at: location.offset, count: ChunkFrame.headerSize + Int(location.storedLength))
+            guard let bytes = try file.readIfReadable(at: location.offset, count: ChunkFrame.headerSize + Int(location.storedLength)) else {
+                break
+            }
             guard let frame = bytes.withUnsafeBytes({ try? ChunkFrame(verifying: $0) }), frame.id == id else { break }
             let reference = ChunkReference(id: id, length: frame.rawLength)
             return StoredChunk(reference: reference, codec: .zstd, payload: Array(bytes[ChunkFrame.headerSize...]))
@@ -87,7 +89,7 @@ extension ChunkStore {
     }
 
     /// The raw bytes of a chunk that came from elsewhere, proved by its name.
-    private func proved(_ chunk: StoredChunk) throws(StorageError) -> [UInt8] {
+    func proved(_ chunk: StoredChunk) throws(StorageError) -> [UInt8] {
         let length = Int(chunk.reference.length)
         guard length <= ChunkPolicy.largestChunk else {
             throw .tooLarge(what: "a chunk", size: length, limit: ChunkPolicy.largestChunk)

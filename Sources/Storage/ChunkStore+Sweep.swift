@@ -30,12 +30,27 @@ extension ChunkStore {
         touchGuard.withLock { touches.touch(id, now: now) }
     }
 
+    /// Separates earlier touches from later ones: a sweep whose `idle` reaches back to just after this call ignores the earlier ones.
+    package func beginTouchEpoch() {
+        touchGuard.withLock { touches.endGeneration(now: options.now()) }
+    }
+
+    /// Bytes that sweeps have kept since the last call because they were touched, and the time since the newest of those touches.
+    /// The time is a lower bound and can be negative.
+    package func takeSpared() -> (bytes: UInt64, age: Duration)? {
+        guard let taken = touchGuard.withLock({ spared.take() }) else { return nil }
+        return (taken.bytes, options.now() - taken.touched)
+    }
+
     /// Chunks behind `after`, in the order of their names, that nobody has touched within `idle`; of the
-    /// next `limit` that are stored. `next` is nil at the end.
+    /// next `limit` that are stored. `next` is nil at the end. A negative `idle` lists them all.
     package func listIdle(after: ChunkID?, limit: Int, idle: Duration) throws(StorageError) -> (ids: [ChunkID], next: ChunkID?) {
         let rows = try index.rows(after: after, limit: limit)
         let horizon = options.now() - idle
-        let ids = touchGuard.withLock { rows.map(\.id).filter { touches.isIdle($0, since: horizon) } }
+        touchGuard.lock()
+        defer { touchGuard.unlock() }
+        if idle >= .zero { touches.horizon = horizon }
+        let ids = rows.map(\.id).filter { idle < .zero || touches.isIdle($0, since: horizon) }
         return (ids, rows.count < limit ? nil : rows.last?.id)
     }
 
@@ -47,6 +62,12 @@ extension ChunkStore {
         touchGuard.lock()
         defer { touchGuard.unlock() }
         let victims = ids.filter { touches.isIdle($0, since: horizon) }
+        for id in ids where victims.count < ids.count && !touches.isIdle(id, since: horizon) {
+            guard let location = try index.lookup(id) else { continue }
+            let touched = touches.lastTouch(id)
+            let earlier = spared ?? (bytes: 0, touched: touched)
+            spared = (earlier.bytes + UInt64(location.frameSize), max(earlier.touched, touched))
+        }
         guard !victims.isEmpty else { return step }
         let removed = try index.delete(victims)
         for id in victims { cache.remove(id) }

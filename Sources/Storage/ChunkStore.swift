@@ -16,6 +16,9 @@ import Primitives
 /// not yet synced is declared lost to its callers, the pack is left for a new one, and whoever staged
 /// something stages it again (`StageTicket`). So too where the disk fails a direct write, which goes over the end of earlier frames.
 ///
+/// *An unreadable sector* is treated like corruption: the chunks in it are quarantined until another copy is stored.
+/// *A disk error of the index* stops the store (`StoreFault.indexFailed`); the next open rebuilds the index.
+///
 /// *A crash* leaves the index behind and perhaps half a frame, or the zeros that fill up a direct write, at the tail: open scans from the last
 /// covered offset, adds what is sound and cuts what is not.
 ///
@@ -35,6 +38,8 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
     package let options: ChunkStoreOptions
     /// What was found wrong, and dealt with, while opening.
     package internal(set) var openFindings: [StorageFinding] = []
+    /// The store had packs when it was opened.
+    package private(set) var hadPacksAtOpen = false
 
     let system: any FileSystem
     let lock: any DirectoryHold
@@ -84,11 +89,19 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
     var touches: RecentTouches
     var sweptChunks: UInt64 = 0
     var sweptBytes: UInt64 = 0
+    /// Bytes that sweeps kept because of a touch, and the time of the newest such touch.
+    var spared: (bytes: UInt64, touched: Instant)?
 
     let compactor = Monitor()
     var compaction: CompactionCursor?
     var scrubCursor: ChunkID?
     var freedBytes: UInt64 = 0
+    var movedBytes: UInt64 = 0
+
+    /// Guards the two properties below. No other lock is taken under it.
+    let faults = Monitor()
+    var faultHandler: (@Sendable (StoreFault) -> Void)?
+    var fatalFailure: String?
 
     /// Opens the store in a directory, or makes one there.
     package init(_ directory: String, options: ChunkStoreOptions = ChunkStoreOptions(), system: any FileSystem = .posix)
@@ -117,6 +130,7 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
             watchIndex()
             try recover()
         }
+        hadPacksAtOpen = nextPack > 1
     }
 
     /// Makes everything staged durable, seals nothing, and refuses what comes later.
@@ -173,6 +187,7 @@ package final class ChunkStore: ChunkBackend, @unchecked Sendable {
         statistics.sweptChunks = sweptChunks
         statistics.sweptBytes = sweptBytes
         statistics.freedBytes = freedBytes
+        statistics.movedBytes = movedBytes
         statistics.duplicateHits = duplicateHits
         return statistics
     }

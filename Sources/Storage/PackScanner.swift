@@ -24,7 +24,10 @@ struct PackScanner {
     private let depth: Depth
     private let end: UInt64
     private var offset: UInt64
-    private var buffer: [UInt8] = []
+    /// Offset of the first read that met an unreadable sector. The scan treats such sectors as zeros.
+    private(set) var firstUnreadable: UInt64?
+    /// The trailer is consulted for every frame, and a disk can take seconds to fail a read.
+    private var isTrailerUnreadable = false
     private static let window = 1 << 20
 
     init(_ file: File, from offset: UInt64, depth: Depth) throws(StorageError) {
@@ -73,9 +76,15 @@ struct PackScanner {
         }
     }
 
+    private mutating func read(at offset: UInt64, count: Int) throws(StorageError) -> [UInt8] {
+        let (bytes, isIntact) = try file.readZeroingUnreadable(at: offset, count: count)
+        if !isIntact, firstUnreadable == nil { firstUnreadable = offset }
+        return bytes
+    }
+
     /// Reads the header at an offset; throws `FrameProblem` or `StorageError`.
-    private func header(at offset: UInt64) throws -> ChunkFrame {
-        let bytes = try file.read(at: offset, count: ChunkFrame.headerSize)
+    private mutating func header(at offset: UInt64) throws -> ChunkFrame {
+        let bytes = try read(at: offset, count: ChunkFrame.headerSize)
         let frame = try bytes.withBytes { buffer throws(FrameProblem) in try ChunkFrame(header: buffer) }
         guard UInt64(frame.frameSize) <= end - offset else { throw FrameProblem.truncated }
         return frame
@@ -83,33 +92,38 @@ struct PackScanner {
 
     private mutating func isSound(_ frame: ChunkFrame, at offset: UInt64) throws(StorageError) -> Bool {
         let count = ChunkFrame.headerSize + Int(frame.storedLength)
-        if buffer.count < count { buffer = [UInt8](repeating: 0, count: max(count, Self.window)) }
-        return try buffer.withMutableBytes { buffer throws(StorageError) in
-            let part = UnsafeMutableRawBufferPointer(rebasing: buffer[..<count])
-            guard try file.read(at: offset, into: part) == count else { return false }
-            return (try? ChunkFrame(verifying: UnsafeRawBufferPointer(part))) != nil
+        guard let bytes = try file.readIfReadable(at: offset, count: count) else {
+            if firstUnreadable == nil { firstUnreadable = offset }
+            return false
         }
+        return bytes.count == count && bytes.withUnsafeBytes { (try? ChunkFrame(verifying: $0)) != nil }
     }
 
-    private func isFooter(at offset: UInt64) throws(StorageError) -> Bool {
-        guard end - offset >= UInt64(PackFooter.size(entries: 0)) else { return false }
-        let trailer = try file.read(at: end - UInt64(PackFooter.trailerSize), count: PackFooter.trailerSize)
-        guard let found = trailer.withUnsafeBytes({ try? PackFooter.locate(trailer: $0, fileSize: end) }) else { return false }
+    private mutating func isFooter(at offset: UInt64) throws(StorageError) -> Bool {
+        guard end - offset >= UInt64(PackFooter.size(entries: 0)), !isTrailerUnreadable else { return false }
+        let size = end
+        let start = size - UInt64(PackFooter.trailerSize)
+        guard let trailer = try file.readIfReadable(at: start, count: PackFooter.trailerSize) else {
+            isTrailerUnreadable = true
+            if firstUnreadable == nil { firstUnreadable = start }
+            return false
+        }
+        guard let found = trailer.withUnsafeBytes({ try? PackFooter.locate(trailer: $0, fileSize: size) }) else { return false }
         return found.offset == offset
     }
 
     /// The zeros with which a direct write has filled up the file's last block, and that nobody has cut off.
-    private func isPadding(at offset: UInt64) throws(StorageError) -> Bool {
+    private mutating func isPadding(at offset: UInt64) throws(StorageError) -> Bool {
         let block = UInt64(DirectBlocks.size)
         guard end % block == 0, end - offset < block else { return false }
-        return try file.read(at: offset, count: Int(end - offset)).allSatisfy { $0 == 0 }
+        return try read(at: offset, count: Int(end - offset)).allSatisfy { $0 == 0 }
     }
 
     /// The first sound frame or footer at or behind an offset.
     private mutating func findSound(from start: UInt64) throws(StorageError) -> UInt64? {
         var position = (start + 7) & ~7
         while position < end {
-            let bytes = try file.read(at: position, count: Self.window + ChunkFrame.headerSize)
+            let bytes = try read(at: position, count: Self.window + ChunkFrame.headerSize)
             if bytes.count < ChunkFrame.alignment { break }
             let candidates = bytes.withUnsafeBytes { buffer in
                 stride(from: 0, to: min(Self.window, buffer.count - 7), by: ChunkFrame.alignment).filter {
@@ -131,9 +145,11 @@ struct PackScanner {
     static func footerEntries(_ file: File) throws(StorageError) -> [PackEntry]? {
         let size = try file.size()
         guard size >= UInt64(PackHeader.size + PackFooter.size(entries: 0)) else { return nil }
-        let trailer = try file.read(at: size - UInt64(PackFooter.trailerSize), count: PackFooter.trailerSize)
+        guard let trailer = try file.readIfReadable(at: size - UInt64(PackFooter.trailerSize), count: PackFooter.trailerSize) else {
+            return nil
+        }
         guard let place = trailer.withUnsafeBytes({ try? PackFooter.locate(trailer: $0, fileSize: size) }) else { return nil }
-        let bytes = try file.read(at: place.offset, count: place.size)
+        guard let bytes = try file.readIfReadable(at: place.offset, count: place.size) else { return nil }
         return bytes.withUnsafeBytes { try? PackFooter.entries($0, at: place.offset) }
     }
 

@@ -13,8 +13,12 @@ struct RecentTouches {
     private static let generations = 8
 
     private struct Generation {
-        let start: Instant
+        /// All its touches are earlier than this.
+        var end: Instant
         var bits: [UInt64]
+
+        func contains(_ places: (UInt64, UInt64, UInt64)) -> Bool { isSet(places.0) && isSet(places.1) && isSet(places.2) }
+        private func isSet(_ place: UInt64) -> Bool { (bits[Int(place >> 6)] >> (place & 63)) & 1 == 1 }
     }
 
     private let span: Duration
@@ -22,6 +26,8 @@ struct RecentTouches {
     private var generations: [Generation] = []
     /// Before this time nothing is known.
     private var floor: Instant
+    /// The time that the last sweep asked about. Later touches are never forgotten: the oldest generations are merged instead.
+    var horizon: Instant?
 
     /// `span` is how long one generation lasts.
     init(span: Duration, now: Instant) {
@@ -35,24 +41,39 @@ struct RecentTouches {
     }
 
     mutating func touch(_ id: ChunkID, now: Instant) {
-        if generations.last.map({ $0.start + span <= now }) ?? true {
-            if generations.count == Self.generations {
-                generations.removeFirst()
-                floor = max(floor, generations[0].start)
-            }
-            generations.append(Generation(start: now, bits: Array(repeating: 0, count: Self.words)))
+        if generations.last.map({ $0.end <= now }) ?? true {
+            if generations.count == Self.generations { dropOldest() }
+            generations.append(Generation(end: now + span, bits: Array(repeating: 0, count: Self.words)))
         }
         let (a, b, c) = Self.bits(id)
         for bit in [a, b, c] { generations[generations.count - 1].bits[Int(bit >> 6)] |= 1 << (bit & 63) }
     }
 
+    private mutating func dropOldest() {
+        let oldest = generations.removeFirst()
+        if let horizon, oldest.end < horizon {
+            floor = max(floor, oldest.end)
+        } else {
+            generations[0].bits = zip(generations[0].bits, oldest.bits).map { $0 | $1 }
+        }
+    }
+
+    /// Ends the current generation, so that earlier touches can be distinguished from later ones.
+    mutating func endGeneration(now: Instant) {
+        guard let last = generations.indices.last else { return }
+        generations[last].end = min(generations[last].end, now)
+    }
+
+    /// An upper bound for the time of the chunk's last touch.
+    func lastTouch(_ id: ChunkID) -> Instant {
+        let bits = Self.bits(id)
+        return generations.last { $0.contains(bits) }?.end ?? floor
+    }
+
     /// Whether the chunk was surely not touched at `time` or later.
     func isIdle(_ id: ChunkID, since time: Instant) -> Bool {
         guard floor < time else { return false }
-        let (a, b, c) = Self.bits(id)
-        for generation in generations where generation.start + span > time {
-            if [a, b, c].allSatisfy({ generation.bits[Int($0 >> 6)] >> ($0 & 63) & 1 == 1 }) { return false }
-        }
-        return true
+        let bits = Self.bits(id)
+        return !generations.contains { $0.end > time && $0.contains(bits) }
     }
 }

@@ -1,13 +1,16 @@
 import CSQLite
 import Chunks
+import Glibc
 import Primitives
 
 /// A thin wrapper around the C API of SQLite: one connection, used by one thread at a time (its owner holds a lock).
 final class SQLiteDatabase {
     let path: String
     private let handle: OpaquePointer
-    /// Called once, when the database or its disk turns out to be damaged.
-    var onDamage: (() -> Void)?
+    /// Called once, with the cause, when the database or its disk turns out to be damaged. If it is set, every later call fails.
+    var onDamage: ((String) -> Void)?
+    /// The error that revealed the damage.
+    private var damage: StorageError?
 
     /// `system` names the file system, as SQLite knows it; nil: the default one.
     init(_ path: String, system: String? = nil) throws(StorageError) {
@@ -39,20 +42,39 @@ final class SQLiteDatabase {
 
     func error(_ operation: String, _ code: Int32) -> StorageError {
         let message = String(cString: sqlite3_errmsg(handle))
-        if [SQLITE_IOERR, SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF), let tell = onDamage {
+        if isOutOfSpace(code) { return .noSpace(operation: operation, path: path) }
+        let failure = Self.error(operation, path, code, message)
+        if [SQLITE_IOERR, SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF), let notify = onDamage {
             onDamage = nil
-            tell()
+            damage = failure
+            // A checkpoint would copy pages that the failed sync lost, then discard the log that still has the rows.
+            _ = atoll_sqlite_skip_final_checkpoint(handle)
+            notify("\(operation): \(message) (SQLite code \(code))")
         }
-        return Self.error(operation, path, code, message)
+        return failure
+    }
+
+    /// SQLite reports two cases of a full disk as I/O errors: SQLITE_IOERR_SHMSIZE, and SQLITE_IOERR_WRITE over a quota. Both roll
+    /// the transaction back and damage nothing.
+    private func isOutOfSpace(_ code: Int32) -> Bool {
+        let sharedMemorySize: Int32 = SQLITE_IOERR | (19 << 8)
+        let write: Int32 = SQLITE_IOERR | (3 << 8)
+        return code == sharedMemorySize || (code == write && sqlite3_system_errno(handle) == EDQUOT)
+    }
+
+    fileprivate func requireUndamaged() throws(StorageError) {
+        if let damage { throw damage }
     }
 
     /// Runs statements that return nothing.
     func execute(_ sql: String) throws(StorageError) {
+        try requireUndamaged()
         let code = sqlite3_exec(handle, sql, nil, nil, nil)
         guard code == SQLITE_OK else { throw error(sql.prefix { $0 != "\n" && $0 != "(" }.description, code) }
     }
 
     func prepare(_ sql: String) throws(StorageError) -> SQLiteStatement {
+        try requireUndamaged()
         var statement: OpaquePointer?
         let code = sqlite3_prepare_v3(handle, sql, -1, UInt32(SQLITE_PREPARE_PERSISTENT), &statement, nil)
         guard code == SQLITE_OK, let statement else { throw error("prepare", code) }
@@ -108,6 +130,7 @@ final class SQLiteStatement {
 
     /// True where there is a row.
     func step() throws(StorageError) -> Bool {
+        try database.requireUndamaged()
         switch sqlite3_step(statement) {
         case SQLITE_ROW: return true
         case SQLITE_DONE: return false

@@ -98,7 +98,7 @@ package struct StoreCheck {
     }
 
     private mutating func readPack(_ file: File, _ number: UInt64, isLast: Bool, progress: (UInt64) -> Void) throws(StorageError) {
-        let header = try file.read(at: 0, count: PackHeader.size)
+        let header = try file.readZeroingUnreadable(at: 0, count: PackHeader.size).bytes
         do throws(PackProblem) {
             let header = try header.withBytes { buffer throws(PackProblem) in try PackHeader(buffer) }
             if header.number != number || header.storeHigh != identity.high || header.storeLow != identity.low {
@@ -125,10 +125,12 @@ package struct StoreCheck {
                 find(file.path, offset, "\(length) bytes lost: \(problem)\(name)")
             case .footer(let offset): try verifyFooter(file, at: offset, entries)
             case .torn(let offset, let problem):
-                find(file.path, offset, isLast ? "an append that was not finished: \(problem)" : "the rest of the pack is lost: \(problem)")
-                if isLast { torn = (number, offset) }
+                let isTorn = isLast && scanner.firstUnreadable == nil
+                find(file.path, offset, isTorn ? "an append that was not finished: \(problem)" : "the rest of the pack is lost: \(problem)")
+                if isTorn { torn = (number, offset) }
             }
         }
+        if let offset = scanner.firstUnreadable { find(file.path, offset, "the disk cannot read a sector at or after this offset") }
         let end = entries.last.map { $0.offset + UInt64($0.frameSize) } ?? UInt64(PackHeader.size)
         tails[number] = end
     }
@@ -148,7 +150,7 @@ package struct StoreCheck {
     }
 
     private mutating func verifyFooter(_ file: File, at offset: UInt64, _ entries: [PackEntry]) throws(StorageError) {
-        let bytes = try file.read(at: offset, count: Int(try file.size() - offset))
+        let bytes = try file.readZeroingUnreadable(at: offset, count: Int(try file.size() - offset)).bytes
         do throws(PackProblem) {
             let listed = try bytes.withBytes { buffer throws(PackProblem) in try PackFooter.entries(buffer, at: offset) }
             if listed.count < entries.count { find(file.path, offset, "the footer lists \(listed.count) of \(entries.count) frames") }

@@ -77,6 +77,7 @@ package final class NodeStorage: WorldStorage {
         set { disk.isFull = newValue }
     }
     package var calls: UInt64 { disk.calls }
+    package var chunkStoreFailure: String? { chunks?.failure }
     package func isAcknowledged(_ chunk: ChunkID) -> Bool { isKnown.contains(chunk) }
 
     // MARK: Starting and stopping

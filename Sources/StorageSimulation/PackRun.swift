@@ -21,9 +21,14 @@ struct PackRun {
     /// Chunks that were found decayed. The store may forget that at a crash, and take the decayed copy for a sound one.
     private var decayed: Set<ChunkID> = []  // looked up only
     private let rots: Bool
+    /// Draws unreadable sectors, in one seed of four. It is separate so that the other draws of a seed do not depend on it.
+    private var sectorChance: SeededGenerator
+    private let losesSectors: Bool
 
     init(seed: UInt64, mutant: StorageMutant?, onCall: ((String) -> Void)? = nil) {
         chance = SeededGenerator(seed: SeededGenerator.mix(seed) ^ 0x7061_636B)
+        sectorChance = SeededGenerator(seed: SeededGenerator.mix(seed) ^ 0x7365_6374)
+        losesSectors = seed % 4 == 3
         disk = SimulatedFileSystem(seed: ~seed)
         disk.onCall = onCall
         mishaps = Mishaps(&chance)
@@ -51,6 +56,7 @@ struct PackRun {
                 continue
             }
             record.operations += 1
+            if losesSectors, sectorChance.below(20) == 0 { loseSector(&record) }
             switch chance.below(60) {
             case 0: stop(losesPower: true, &record)
             case 1: stop(losesPower: false, &record)
@@ -163,13 +169,33 @@ struct PackRun {
         case .missingChunk?, .corruptChunk?:
             guard held.contains(name) else { return }
             held.remove(name)
-            if decayed.contains(name) { return }
+            if decayed.contains(name) {
+                if losesSectors, !mishapsAreOn, case .corruptChunk? = failure { checkRepair(name, store, &record) }
+                return
+            }
             guard losses > 0 else { return record.violate("chunk \(name.hex) was acknowledged: \(failure!)") }
             losses -= 1
             decayed.insert(name)
             record.refusals += 1
         case .some(let error): if !isExcused(error) { record.violate("chunk \(name.hex): \(error)") }
         }
+    }
+
+    /// A chunk that cannot be read is quarantined, and a copy from another replica repairs it.
+    private mutating func checkRepair(_ name: ChunkID, _ store: ChunkStore, _ record: inout RunRecorder) {
+        let bytes = contents[name] ?? []
+        var isListed = false
+        var repaired: [UInt8] = []
+        let failure = RunRecorder.failure { () throws(StorageError) in
+            isListed = try store.has([name])[0]
+            try store.put(bytes)
+            repaired = try store.get(name)
+        }
+        record.line("repair", 15)
+        if isListed { return record.violate("chunk \(name.hex) cannot be read, but the store reports it as present") }
+        if let failure { return record.violate("the repair of chunk \(name.hex) fails: \(failure)") }
+        if repaired != bytes { return record.violate("chunk \(name.hex) has other bytes after its repair") }
+        held.insert(name)
     }
 
     // MARK: Operations
@@ -211,6 +237,8 @@ struct PackRun {
                 staged.append(try bytes.withUnsafeBytes { buffer in Result { () throws(StorageError) in try store.stage(buffer) } }.get())
             }
         }
+        // A direct write reads the last block of the pack. If that block is unreadable, the write fails and the pack is abandoned.
+        if losesSectors, case .io(let operation, _, _)? = failure, operation == "read" { return record.line("stage fails to read", 16) }
         if failure != nil { return note([], failure, "stage", &record) }
         // Some are never synced: whoever staged them has gone.
         guard chance.below(4) > 0 else { return record.line("staged \(batch.count)", batch.count) }
@@ -255,6 +283,19 @@ struct PackRun {
     private mutating func scrub(_ store: ChunkStore, _ record: inout RunRecorder) {
         let failure = RunRecorder.failure { () throws(StorageError) in _ = try store.scrub(budget: 20_000) }
         note([], failure, "scrub", &record)
+    }
+
+    /// One block of a pack becomes unreadable. Only the chunks with a frame in that block may be lost.
+    private mutating func loseSector(_ record: inout RunRecorder) {
+        guard let packs = try? disk.names(Self.directory + "/packs"), !packs.isEmpty else { return }
+        let path = Self.directory + "/packs/" + packs[sectorChance.below(packs.count)]
+        guard let bytes = disk.content(path), !bytes.isEmpty else { return }
+        let block = disk.makeUnreadable(path, at: sectorChance.below(bytes.count))
+        for offset in stride(from: 0, to: min(bytes.count, block.upperBound), by: ChunkFrame.alignment) {
+            let found: ChunkFrame? = bytes.withUnsafeBytes { try? ChunkFrame(header: UnsafeRawBufferPointer(rebasing: $0[offset...])) }
+            if let found, offset + found.frameSize > block.lowerBound { decayed.insert(found.id) }
+        }
+        record.line("\(path) is unreadable at \(block.lowerBound)", block.lowerBound)
     }
 
     private mutating func decay(_ record: inout RunRecorder) {

@@ -12,6 +12,15 @@ final class FileBytes {
     /// Sectors that the disk has yet to get; asked by number only.
     private var dirty: Set<Int> = []
 
+    /// Reads fail in units of a page.
+    static let block = 4_096
+    /// Blocks whose reads fail until they are written again.
+    var unreadable: [Int] = []
+
+    func isUnreadable(_ from: Int, _ to: Int) -> Bool { from < to && unreadable.contains { Self.overlaps($0, from, to) } }
+
+    private static func overlaps(_ number: Int, _ from: Int, _ to: Int) -> Bool { number * block < to && from < (number + 1) * block }
+
     private func sectors(_ from: Int, _ to: Int) -> ClosedRange<Int>? {
         from < to ? (from / Self.sector)...((to - 1) / Self.sector) : nil
     }
@@ -19,6 +28,7 @@ final class FileBytes {
     func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
         let end = offset + bytes.count
         guard end > offset else { return }
+        unreadable.removeAll { Self.overlaps($0, offset, end) }
         // The bytes of a hole are new too: the disk may hold others there, of before a truncation.
         for number in sectors(min(offset, cached.count), end) ?? 0...0 { dirty.insert(number) }
         if cached.count < end { cached.append(contentsOf: [UInt8](repeating: 0, count: end - cached.count)) }

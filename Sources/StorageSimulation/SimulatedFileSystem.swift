@@ -3,7 +3,7 @@ package import Storage
 
 /// A file system in memory that behaves as badly as POSIX allows: what was not synced is lost or torn at a power failure
 /// in any combination, names are not durable before their directory is synced, a sync fails once and then seems to
-/// succeed, the disk is full, bits decay. Used by one thread at a time. Everything that happens by chance is drawn
+/// succeed, the disk is full, bits decay, sectors cannot be read. Used by one thread at a time. Everything that happens by chance is drawn
 /// from the seed.
 package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     var chance: SeededGenerator
@@ -56,6 +56,13 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     package func rot(_ path: String, at offset: UInt64) {
         guard case .file(let bytes)? = entry(path) else { return }
         bytes.rot(Int(offset), bit: chance.below(8))
+    }
+
+    /// Reads of the block that holds this offset fail with EIO until the block is written again. Returns the block's range.
+    @discardableResult package func makeUnreadable(_ path: String, at offset: Int) -> Range<Int> {
+        let number = offset / FileBytes.block
+        if case .file(let bytes)? = entry(path) { bytes.unreadable.append(number) }
+        return (number * FileBytes.block)..<((number + 1) * FileBytes.block)
     }
 
     /// What a file holds, as programs see it.
@@ -248,6 +255,7 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
         try system.check("read", path, life: life)
         let start = min(Int(offset), bytes.cached.count)
         let count = min(out.count, bytes.cached.count - start)
+        if bytes.isUnreadable(start, start + count) { throw .io(operation: "read", path: path, errno: 5) }
         bytes.cached.withUnsafeBytes { source in
             if count > 0 { out.copyMemory(from: UnsafeRawBufferPointer(rebasing: source[start..<start + count])) }
         }

@@ -16,6 +16,8 @@ import Testing
         let disk = SimulatedFileSystem(seed: 1)
         let store = try ChunkStore("/data/chunks", system: disk)
         let copy = Self.copy(Self.bytes)
+        // The first put of a store also syncs the index. The sync that fails here is that of the pack.
+        try store.put([Self.copy([1, 2, 3])])
         disk.failingSyncs = 1
         var read: [UInt8]?
         #expect(throws: StorageError.self) { try store.putForReaders([copy]) { read = try? store.get(copy.reference.id) } }
