@@ -27,7 +27,7 @@ package struct UpkeepSettings: Hashable, Sendable {
 /// placement wants here is looked for in the store, and fetched where it is not: whatever was the
 /// reason, a failed copy, a disk that was replaced, decay, a long absence. The same walk makes the
 /// marks of garbage collection; when it has come to the end, what is stored and not named is swept,
-/// unless the round could not confirm that its replicas are current. See
+/// except for what a replica that is not confirmed as current may name (`staleSince`). See
 /// docs/rfcs/2026-11-21-names-not-summaries.md.
 struct ChunkUpkeep {
     enum Phase: Hashable {
@@ -95,6 +95,22 @@ struct ChunkUpkeep {
     var maySweep = false
     /// The groups of this round.
     var groups: [GroupID] = []
+    /// When the catalog was confirmed as current in this round; nil until then.
+    var catalogConfirmed: Instant?
+    /// The same of the last round that confirmed the catalog.
+    var previousConfirmation: Instant?
+    /// The groups whose replicas this round has confirmed as current.
+    var confirmedGroups = OrderedTable<GroupID, Bool>()
+    /// For each replica that could not be confirmed, the last time at which it was current. Later commits may be unknown here, but
+    /// they rely only on chunks touched since one grace period before that time, and the sweep keeps those.
+    var staleSince = OrderedTable<GroupID, Instant>()
+    /// The sweep keeps the chunks touched since this time.
+    var horizon = Instant.zero
+    /// A round that an operator requested and that has not begun, with the time that replaces the grace period.
+    var requested: (id: UInt64, horizon: Instant?)?
+    /// Set while this round is a requested one.
+    var serving: (outcome: CollectionOutcome, horizon: Instant?)?
+    var lastOutcome: CollectionOutcome?
     var scans: [Scan] = []
     var audits = OrderedTable<WaitToken, GroupID>()
     var missing = BoundedQueue<Missing>(capacity: Self.missingLimit)
@@ -131,6 +147,19 @@ struct ChunkUpkeep {
     /// Whether something has come, while it waited, of this adoption or of one behind whose pushes its own may stand. Later ones do not
     /// count: a push that was lost would be waited for as long as anybody writes.
     func hasMoved(upTo adoption: Adoption) -> Bool { moves.contains { $0.number <= adoption.number && $0.at > adoption.since } }
+
+    /// Ends the round. The next periodic one begins at `next`.
+    mutating func endRound(hasSwept: Bool, next: Instant) {
+        marks.end()
+        phase = .idle
+        due = next
+        guard var outcome = serving?.outcome else { return }
+        let width = Int(ranges.upperBound.prefix) - Int(ranges.lowerBound.prefix) + 1
+        outcome.hasSwept = hasSwept
+        outcome.passes = (255 + width) / width
+        lastOutcome = outcome
+        serving = nil
+    }
 
     /// The next part of the name space, after one pass over `ranges` is through.
     mutating func advanceRanges() {

@@ -13,7 +13,7 @@ package enum ChunkWork: Sendable {
     /// and where it is lost nothing is done: it is told again.
     case vouch([ChunkReference], to: NodeID)
     /// Of the next `limit` chunks stored behind `after`, those that nobody has touched within `idle`:
-    /// answers `idle`.
+    /// answers `idle`. A negative `idle` lists them all.
     case listIdle(after: ChunkID?, limit: Int, idle: Duration, WaitToken)
     /// Deletes those of them that nobody has touched within `idle`: answers `swept`.
     case sweep([ChunkID], idle: Duration, WaitToken)
@@ -31,4 +31,8 @@ package enum ChunkReport: Sendable {
     case failed(WaitToken)
     /// Chunks were found that have decayed; they are set apart.
     case decayed
+    /// The store refuses all work until the node restarts.
+    case storeFailed(String)
+    /// An operator requests a round now. Its result appears in `NodeState.lastCollection`.
+    case collect(CollectionRequest)
 }

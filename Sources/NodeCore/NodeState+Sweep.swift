@@ -19,7 +19,8 @@ extension NodeState {
 
     /// One turn: the next page of stored names, or the next batch of those to be deleted.
     mutating func sweepTurn(into effects: inout [Effect]) {
-        guard upkeep.waiting == nil, let idle = try? upkeep.marks.idle(now: now) else { return }
+        guard upkeep.waiting == nil, upkeep.marks.isMarking else { return }
+        let idle: Duration = now - upkeep.horizon
         if upkeep.candidates.isEmpty, upkeep.isLastPage {
             endSweep()
             return
@@ -32,15 +33,17 @@ extension NodeState {
             effects.append(.chunks(.sweep(batch, idle: idle, token)))
             return
         }
-        effects.append(.chunks(.listIdle(after: upkeep.cursor, limit: ChunkUpkeep.page, idle: idle, token)))
+        // A requested round lists touched chunks too. The sweep keeps them, and the store counts their bytes for the report.
+        let listed: Duration = upkeep.serving == nil ? idle : Duration.zero - settings.garbage.grace
+        effects.append(.chunks(.listIdle(after: upkeep.cursor, limit: ChunkUpkeep.page, idle: listed, token)))
     }
 
     private mutating func endSweep() {
         counters.sweeps += 1
-        upkeep.marks.end()
+        let next = now + (upkeep.foundMissing ? settings.upkeep.interval / 10 : settings.upkeep.interval)
+        let isComplete = upkeep.maySweep
+        upkeep.endRound(hasSwept: isComplete, next: next)
         upkeep.advanceRanges()
-        upkeep.phase = .idle
-        upkeep.due = now + (upkeep.foundMissing ? settings.upkeep.interval / 10 : settings.upkeep.interval)
     }
 
     mutating func chunkReport(_ report: ChunkReport, into effects: inout [Effect]) {
@@ -66,7 +69,17 @@ extension NodeState {
             upkeep.waiting = nil
             upkeep.candidates = []
             upkeep.isLastPage = true
-        case .decayed: hastenUpkeep()
+            upkeep.maySweep = false
+        case .decayed:
+            // A round in progress may have audited the chunk already.
+            upkeep.foundMissing = true
+            hastenUpkeep()
+        case .storeFailed(let reason): effects.append(.publish(.fault(reason)))
+        case .collect(let request):
+            var horizon: Instant?
+            if let idle = request.idle { horizon = now - idle }
+            upkeep.requested = (id: request.id, horizon: horizon)
+            beginRoundIfDue(into: &effects)
         }
     }
 

@@ -16,13 +16,27 @@ extension NodeState {
         purgeDeleted(into: &effects)
         beginAdoptions(into: &effects)
         if upkeep.due == nil, knowsCatalog { upkeep.due = now + settings.upkeep.firstRound }
-        guard upkeep.phase == .idle, let due = upkeep.due, due <= now, upkeep.missing.isEmpty, upkeep.repairs == 0 else { return }
+        beginRoundIfDue(into: &effects)
+    }
+
+    /// A requested round does not wait for repairs: on a full disk they fail until it has run.
+    mutating func beginRoundIfDue(into effects: inout [Effect]) {
+        guard upkeep.phase == .idle else { return }
+        if let request = upkeep.requested {
+            upkeep.requested = nil
+            upkeep.serving = (outcome: CollectionOutcome(id: request.id), horizon: request.horizon)
+        } else {
+            guard let due = upkeep.due, due <= now, upkeep.missing.isEmpty, upkeep.repairs == 0 else { return }
+        }
         upkeep.phase = .confirming
         upkeep.maySweep = false
         upkeep.foundMissing = false
         upkeep.groups = []
+        upkeep.catalogConfirmed = nil
+        upkeep.confirmedGroups = OrderedTable()
         upkeep.marks.begin(ranges: upkeep.ranges, groups: [], now: now)
-        begin(.background(.confirmNames), deadline: now + .seconds(60), into: &effects)
+        let limit: Duration = upkeep.serving == nil ? .seconds(60) : .seconds(10)
+        begin(.background(.confirmNames), deadline: now + limit, into: &effects)
     }
 
     private mutating func noteAbsences() {
@@ -40,11 +54,13 @@ extension NodeState {
     // MARK: Confirming
 
     /// Brings the replicas here to a state that holds all that was committed when the round began.
+    /// A group whose leader does not answer is left out of `confirmedGroups`.
     mutating func performConfirmation(_ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
         let index = try patientReadIndex(.catalog, &progress, into: &effects)
         try waitApplied(.catalog, index, Step(.applied), &progress)
         if progress.attempt == 0 {
             progress.attempt = 1
+            upkeep.catalogConfirmed = now
             upkeep.groups = catalog.filesystems.values.filter { $0.isActive && hasFiles($0.group) }.map(\.group)
             upkeep.marks.begin(ranges: upkeep.ranges, groups: upkeep.groups, now: now)
         }
@@ -58,9 +74,9 @@ extension NodeState {
                 do throws(Interrupt) {
                     let index = try readIndex(group, Step(.readIndex, 100_000 + number), &progress, into: &effects)
                     try waitApplied(group, index, Step(.applied, 1 + number), &progress)
+                    upkeep.confirmedGroups[group] = true
                 } catch {
-                    guard case .waiting = error else { throw error }
-                    isWaiting = true
+                    if case .waiting = error { isWaiting = true }
                 }
             }
             if isWaiting { throw .waiting }
@@ -72,11 +88,34 @@ extension NodeState {
 
     private func hasFiles(_ group: GroupID) -> Bool { groups.with(group) { $0.machine.files != nil } ?? false }
 
-    /// Without the leaders' word nothing is swept; what is missing is fetched all the same.
-    mutating func finishConfirmation(isConfirmed: Bool, into effects: inout [Effect]) {
+    /// Sets how far back the sweep keeps touched chunks. Returns false if there is no safe horizon: the catalog is not confirmed,
+    /// or a replica has not been current since this node started.
+    private mutating func chooseHorizon() -> Bool {
+        guard let confirmed = upkeep.catalogConfirmed, let idle = try? upkeep.marks.idle(now: now) else { return false }
+        var horizon: Instant = upkeep.serving?.horizon ?? (now - idle)
+        var stale = OrderedTable<GroupID, Instant>()
+        var isKnown = true
+        for record in catalog.filesystems.values where record.isActive && !upkeep.confirmedGroups.contains(record.group) {
+            // A planned replica that has not begun receives chunks too.
+            guard hasFiles(record.group) || record.plan.contains(settings.id) else { continue }
+            let since: Instant = upkeep.staleSince[record.group] ?? upkeep.previousConfirmation ?? startedAt
+            stale[record.group] = since
+            horizon = min(horizon, since - settings.garbage.grace)
+            if since == startedAt { isKnown = false }
+            let name: String = record.name ?? record.id.description
+            upkeep.serving?.outcome.unconfirmed.append(name)
+        }
+        upkeep.staleSince = stale
+        upkeep.previousConfirmation = confirmed
+        upkeep.horizon = horizon
+        return isKnown
+    }
+
+    /// What is missing is fetched whether or not the round may sweep.
+    mutating func finishConfirmation(into effects: inout [Effect]) {
         guard upkeep.phase == .confirming else { return }
-        upkeep.maySweep = isConfirmed && !mayHoldUnknownNames
-        if isConfirmed, !upkeep.maySweep { counters.sweepsHeldBack += 1 }
+        let hasHorizon = chooseHorizon()
+        upkeep.maySweep = hasHorizon
         upkeep.phase = .scanning
         upkeep.scans = []
         var states = OrderedTable<GroupID, NamespaceState>()
@@ -105,15 +144,6 @@ extension NodeState {
 
     private mutating func markOnly(_ names: ChunkUpkeep.Scan.Names) {
         upkeep.scans.append(ChunkUpkeep.Scan(finishes: nil, repairs: nil, placement: nil, names: names))
-    }
-
-    /// Whether chunks may lie here of a file system whose replica here has not begun, so that nobody here
-    /// knows their names.
-    private var mayHoldUnknownNames: Bool {
-        catalog.filesystems.contains { entry in
-            let record = entry.value
-            return record.isActive && record.plan.contains(settings.id) && !hasFiles(record.group)
-        }
     }
 
     /// Who is away for a while only keeps its place.
@@ -186,9 +216,9 @@ extension NodeState {
         let interval = settings.upkeep.interval
         // A round that marked all it could ends with the sweep.
         guard upkeep.maySweep, upkeep.marks.isMarking else {
-            upkeep.marks.end()
-            upkeep.phase = .idle
-            upkeep.due = now + (upkeep.foundMissing ? interval / 10 : interval)
+            counters.sweepsHeldBack += 1
+            let next = now + (upkeep.foundMissing ? interval / 10 : interval)
+            upkeep.endRound(hasSwept: false, next: next)
             return
         }
         beginSweep()
