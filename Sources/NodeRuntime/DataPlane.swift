@@ -25,6 +25,8 @@ final class DataPlane: Sendable {
     /// Stages by id; each has a queue of its own, so that its writes stay in order.
     private let stages = Mutex<[StageID: StageQueue]>([:])
     let exchange: ChunkExchange
+    let pins: PinExchange
+    let collector: GarbageCollector
 
     private final class StageQueue: Sendable {
         let queue: DispatchQueue
@@ -35,7 +37,8 @@ final class DataPlane: Sendable {
         }
     }
 
-    init(store: ChunkStore, buffers: BufferTable, network: PeerNetwork, logger: Logger, post: @escaping @Sendable (Event) -> Void) {
+    init(store: ChunkStore, buffers: BufferTable, network: PeerNetwork, logger: Logger, loop: NodeLoop) {
+        let post: @Sendable (Event) -> Void = { loop.post($0) }
         self.store = store
         content = ContentReader(store: store)
         self.buffers = buffers
@@ -44,6 +47,17 @@ final class DataPlane: Sendable {
         self.post = post
         let transfers = BoundedExecutor(label: "atoll.data", width: 4)
         exchange = ChunkExchange(store: store, network: network, workers: transfers, logger: logger, post: post)
+        let pins = PinExchange(store: store, network: network, loop: loop)
+        self.pins = pins
+        collector = GarbageCollector(store: store, loop: loop, pins: pins)
+        store.onFault { fault in
+            switch fault {
+            case .quarantined(let finding):
+                logger.warning("a chunk was quarantined and will be fetched from another replica", metadata: ["where": "\(finding)"])
+                post(.chunks(.decayed))
+            case .indexFailed(let reason): post(.chunks(.storeFailed(reason)))
+            }
+        }
     }
 
     // MARK: Stages
@@ -100,6 +114,24 @@ final class DataPlane: Sendable {
     /// What stages have stored is named by nobody until they are finished; it is not garbage.
     func touchStages() {
         for entry in stages.withLock({ Array($0.values) }) { entry.queue.async { [store] in store.touch(entry.stage.storedChunks) } }
+    }
+
+    /// Touches the chunks of all open stages and waits for that. Returns false if a stage stays busy beyond the limit.
+    func pinStages(within limit: Duration) async -> Bool {
+        let entries = stages.withLock { Array($0.values) }
+        let remaining = Countdown(entries.count)
+        for entry in entries {
+            entry.queue.async { [store] in
+                store.touch(entry.stage.storedChunks)
+                remaining.value.withLock { $0 -= 1 }
+            }
+        }
+        return await pollUntil(within: limit) { remaining.value.withLock { $0 == 0 } }
+    }
+
+    private final class Countdown: Sendable {
+        let value: Mutex<Int>
+        init(_ count: Int) { value = Mutex(count) }
     }
 
     // MARK: Reading

@@ -33,17 +33,19 @@ final class Maintenance: Sendable {
         steps.schedule(deadline: .now() + .seconds(Self.period), repeating: .seconds(Self.period), leeway: .seconds(1))
         steps.setEventHandler {
             count += 1
-            do throws(StorageError) {
+            // Each task runs even if another fails.
+            Self.attempt("measure the disk", logger) { () throws(StorageError) in
                 if count % Self.measuring == 0 { measured(try store.space()) }
+            }
+            Self.attempt("compact", logger) { () throws(StorageError) in
                 let reclaimed = try store.compact(budget: Self.compactionBytes)
-                if reclaimed.removedPacks > 0 { logger.info("space given back", metadata: ["bytes": "\(reclaimed.freedBytes)"]) }
-                guard count > calmUntil else { return }
+                if reclaimed.freedBytes > 0 { logger.info("space given back", metadata: ["bytes": "\(reclaimed.freedBytes)"]) }
+            }
+            guard count > calmUntil else { return }
+            Self.attempt("scrub", logger) { () throws(StorageError) in
                 let step = try store.scrub(budget: budget)
                 if step.isRoundComplete { calmUntil = count + Int(scrubPause.components.seconds) / Self.period }
-                for finding in step.findings { logger.warning("decay found", metadata: ["where": "\(finding)"]) }
                 if !step.corrupt.isEmpty { decayed() }
-            } catch {
-                logger.warning("upkeep of the chunk store failed", metadata: ["error": "\(error)"])
             }
         }
         let touches = DispatchSource.makeTimerSource(queue: queue)
@@ -52,6 +54,12 @@ final class Maintenance: Sendable {
         touches.setEventHandler(handler: touchStages)
         timers = [steps, touches]
         for timer in timers { timer.activate() }
+    }
+
+    private static func attempt(_ purpose: String, _ logger: Logger, _ body: () throws(StorageError) -> Void) {
+        do throws(StorageError) { try body() } catch {
+            logger.warning("upkeep of the chunk store failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
+        }
     }
 
     func stop() { for timer in timers { timer.cancel() } }

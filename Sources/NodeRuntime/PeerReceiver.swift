@@ -46,6 +46,10 @@ final class PeerReceiver: PeerNetworkDelegate, GossipSocketDelegate {
                 let message: Message = try large.value()
                 try large.finish()
                 post(.message(from: from, message, attachment: nil))
+            case PinMessage.tag:
+                let message: PinMessage = try reader.value()
+                try reader.finish()
+                data.pins.received(message, from: from)
             case let other: throw .badValue(what: "frame", value: UInt64(other))
             }
         } catch {

@@ -10,7 +10,8 @@ struct APIRoutes: Sendable {
 
     var all: [APIRoute] {
         let routes = cluster + gossipKeys + nodes + filesystems + nfsState + apps + environments + tokens + sessionRoutes + files + faults
-        return routes + [document(of: routes)]
+        let documented = routes + collection
+        return documented + [document(of: documented)]
     }
 
     /// Routes that the document leaves out of no list: itself too.
