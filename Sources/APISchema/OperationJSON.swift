@@ -52,6 +52,8 @@ extension FileOperation: JSONEncodable {
         case .rollback: "rollback"
         case .conflicts: "conflicts"
         case .resolveConflict: "resolve_conflict"
+        case .configureRetention: "configure_retention"
+        case .prune: "prune"
         case .clone: "clone"
         }
     }
@@ -185,6 +187,8 @@ extension FileOperation: JSONEncodable {
             writer.field("limit", limit)
         case .rollback(let version): writer.field("to", version.rawValue)
         case .resolveConflict(let index): writer.field("index", index)
+        case .configureRetention(let change): change.writeFields(to: &writer)
+        case .prune(let rule): rule.writeFields(to: &writer)
         case .clone(let target, let version):
             writer.field("into", target.description)
             if let version { writer.field("version", version.rawValue) }

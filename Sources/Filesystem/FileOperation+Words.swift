@@ -48,6 +48,8 @@ extension FileOperation {
         case .rollback: "rollback"
         case .conflicts: "conflicts"
         case .resolveConflict: "resolve_conflict"
+        case .configureRetention: "configure_retention"
+        case .prune: "prune"
         case .clone: "clone"
         }
     }
@@ -75,14 +77,14 @@ extension FileOperation {
         case .client(.lock(let inode, _, _, _, _)), .client(.unlock(let inode, _, _)), .client(.testLock(let inode, _, _, _)),
             .client(.delegate(let inode, _, _)), .client(.giveBack(let inode, _)):
             "\(inode)"
-        case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client: "session"
+        case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client, .configureRetention, .prune: "session"
         }
     }
 
     /// Only volumes have these.
     package var isForVolumes: Bool {
         switch self {
-        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict: true
+        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .configureRetention, .prune: true
         default: false
         }
     }
@@ -91,7 +93,7 @@ extension FileOperation {
     package var isChange: Bool {
         switch self {
         case .write, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange, .copy, .copyRange,
-            .setXattr, .removeXattr, .rollback, .resolveConflict, .commit, .make, .allocate:
+            .setXattr, .removeXattr, .rollback, .resolveConflict, .commit, .make, .allocate, .configureRetention, .prune:
             true
         case .open(_, let mode): mode != .read
         case .lookup(_, let opening): opening.writes || opening.makes
@@ -180,7 +182,7 @@ extension FileOperation {
         case .asClient(let operation, _): operation.changesNothing
         case .write, .sync, .flush, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes,
             .zeroRange, .allocate, .make, .copy, .copyRange, .setXattr, .removeXattr, .lock, .unlock, .commit, .rollback, .resolveConflict,
-            .clone:
+            .clone, .configureRetention, .prune:
             false
         }
     }

@@ -80,6 +80,9 @@ package enum FileOperation: Hashable, Sendable {
     case rollback(to: VersionID)
     case conflicts(limit: UInt32)
     case resolveConflict(index: UInt64)
+    /// These two destroy history, so the session API does not accept them: their own routes check the caller's rights.
+    case configureRetention(RetentionChange)
+    case prune(PruneRule)
     /// Gives a file system that was made for it the tree of this one, or of a version of it. Metadata only.
     case clone(into: FilesystemID, version: VersionID?)
 }

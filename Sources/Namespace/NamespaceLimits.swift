@@ -30,6 +30,8 @@ package enum NamespaceLimits {
     package static let treeObjects: UInt32 = 100_000
     /// Entries, and references to open inodes, that one holder may register.
     package static let references = 1_000_000
+    /// Versions that a volume may be set to keep.
+    package static let versions: UInt32 = 100_000
 }
 
 /// What a file system was made with, and may be changed by `configure`, except for the salt.
@@ -37,7 +39,7 @@ package struct NamespaceSettings: Hashable, Sendable {
     /// Places directory cookies and page boundaries. Any value; draw it at random when the file
     /// system is made and show it to no client: who knows it can slow the file system down.
     package var salt: UInt64
-    /// Inodes that may exist, the root included. Default: no limit.
+    /// Inodes that may exist, the root included. Default: no limit. Volumes must have none: a prune uses this field (`isPruning`).
     package var maximumInodes: UInt64?
     /// Bytes of content that may be stored (holes are free, shared chunks count each time). Default:
     /// no limit.

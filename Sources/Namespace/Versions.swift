@@ -114,7 +114,7 @@ package struct VersionHistory: Sendable {
         }
     }
 
-    private static func age(of version: VersionRecord, _ now: WallTime) -> UInt64 {
+    static func age(of version: VersionRecord, _ now: WallTime) -> UInt64 {
         let (age, overflow) = now.nanoseconds.subtractingReportingOverflow(version.time.nanoseconds)
         return overflow || age < 0 ? 0 : UInt64(age)
     }

@@ -222,7 +222,7 @@ extension NodeState {
             return try nfsNameOperation(operation, session, &progress)
         case .allocate(let path, let offset, let length, let extend):
             return try nfsAllocate(path, offset, length, extend: extend, session, operation, &progress)
-        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone:
+        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone, .configureRetention, .prune:
             throw .failure(FileFailure(.notSupported, operation: operation.name, object: operation.object, cause: "only volumes have it"))
         }
     }

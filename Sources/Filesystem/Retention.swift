@@ -1,0 +1,92 @@
+package import Namespace
+package import Primitives
+
+/// Which versions a volume keeps. A commit drops the versions that exceed either limit.
+package struct Retention: Hashable, Sendable {
+    package static let standard = Retention(versions: 1_000, ageSeconds: nil)
+    package static let versionRange: ClosedRange<UInt32> = 1...NamespaceLimits.versions
+    /// 100 years.
+    package static let maximumAgeSeconds: UInt64 = 3_153_600_000
+
+    package var versions: UInt32
+    /// Nil for no age limit.
+    package var ageSeconds: UInt64?
+
+    package init(versions: UInt32, ageSeconds: UInt64?) {
+        self.versions = versions
+        self.ageSeconds = ageSeconds
+    }
+
+    package init(_ settings: NamespaceSettings) {
+        let configured = settings.configured
+        self.init(versions: configured.versionsKept, ageSeconds: configured.versionAgeKept.map { $0 / 1_000_000_000 })
+    }
+}
+
+/// New retention limits. A nil field keeps its value.
+package struct RetentionChange: Hashable, Sendable {
+    package var versions: UInt32?
+    /// 0 removes the age limit.
+    package var ageSeconds: UInt64?
+
+    package init(versions: UInt32? = nil, ageSeconds: UInt64? = nil) {
+        self.versions = versions
+        self.ageSeconds = ageSeconds
+    }
+
+    package var isEmpty: Bool { versions == nil && ageSeconds == nil }
+
+    package var isInRange: Bool { Retention.versionRange.contains(versions ?? 1) && (ageSeconds ?? 0) <= Retention.maximumAgeSeconds }
+
+    /// Requires `isInRange`.
+    package func applied(to settings: NamespaceSettings) -> NamespaceSettings {
+        var changed = settings.configured
+        if let versions { changed.versionsKept = versions }
+        if let ageSeconds { changed.versionAgeKept = ageSeconds == 0 ? nil : ageSeconds * 1_000_000_000 }
+        return changed
+    }
+}
+
+/// Which versions a prune drops. It never drops the newest version, nor one that an unresolved conflict references.
+package enum PruneRule: Hashable, Sendable {
+    case keep(UInt32)
+    case olderThan(seconds: UInt64)
+
+    package func plan(for state: NamespaceState, author: String, time: WallTime) -> PrunePlan {
+        switch self {
+        case .keep(let count): return PrunePlan(state, keeping: count, author: author, time: time)
+        case .olderThan(let seconds):
+            return PrunePlan(state, olderThan: min(seconds, Retention.maximumAgeSeconds) * 1_000_000_000, author: author, time: time)
+        }
+    }
+}
+
+/// The space that a volume uses, before compression and replication.
+package struct VolumeUsage: Hashable, Sendable {
+    package var retention: Retention
+    /// Versions that exist now.
+    package var versions: UInt64
+    /// File content of the newest version, as a quota counts it.
+    package var liveBytes: UInt64
+    /// Chunks that only older versions reference.
+    package var historyBytes: UInt64
+
+    package init(retention: Retention, versions: UInt64, liveBytes: UInt64, historyBytes: UInt64) {
+        self.retention = retention
+        self.versions = versions
+        self.liveBytes = liveBytes
+        self.historyBytes = historyBytes
+    }
+}
+
+/// What a prune removes.
+package struct PruneEstimate: Hashable, Sendable {
+    package var versions: UInt64
+    /// Chunks that only those versions reference, before compression and replication.
+    package var bytes: UInt64
+
+    package init(versions: UInt64, bytes: UInt64) {
+        self.versions = versions
+        self.bytes = bytes
+    }
+}

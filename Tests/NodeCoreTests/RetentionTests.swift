@@ -1,0 +1,145 @@
+import Filesystem
+import Namespace
+import NodeCore
+import Primitives
+import Replication
+import Testing
+
+/// Changing the retention of a volume, pruning it, and measuring its history.
+@Suite struct RetentionTests {
+    /// Three nodes, a volume, and a session on the first node.
+    private struct Setup {
+        let cluster: TestCluster
+        let volume: FilesystemID
+        let session: SessionID
+
+        init() throws {
+            let cluster = TestCluster(
+                [.init(name: "us", nodes: 1), .init(name: "eu", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: ClusterTests.roundTrip,
+                seed: 3, settings: UpkeepTests.settings)
+            try #require(cluster.settle())
+            let volume = try cluster.create(.volume, "v", region: "us", on: 0)
+            cluster.run(for: .seconds(10))
+            self.cluster = cluster
+            self.volume = volume
+            session = try cluster.open(volume, on: 0, options: SessionOptions(idleLimit: .seconds(86_400)))
+        }
+
+        /// Replaces one file with `content(index)` and commits it, for each index.
+        func save(_ indices: ClosedRange<Int>) throws {
+            for index in indices {
+                try cluster.put(RetentionTests.content(index), as: "checkpoint", session, on: 0)
+                _ = try cluster.commit(session, on: 0)
+            }
+        }
+
+        func perform(_ operation: FileOperation) throws { _ = try cluster.perform(operation, session, on: 0) }
+
+        func state(on node: Int = 0) -> NamespaceState { cluster.hosts[node].state.namespace(of: volume)! }
+
+        var versions: [UInt64] { state().history.versions.map { $0.id.rawValue } }
+
+        func isStored(_ index: Int) -> Bool {
+            let id: ChunkID = SHA256.hash(RetentionTests.content(index))
+            return cluster.hosts.contains { $0.chunks[id] != nil }
+        }
+    }
+
+    private static func content(_ index: Int) -> [UInt8] { ClusterDriver.bytes(9_000, seed: UInt64(index)) }
+
+    @Test func pruneKeepsTheNewestVersionsAndTheRetention() throws {
+        let setup = try Setup()
+        try setup.perform(.configureRetention(RetentionChange(versions: 100_000, ageSeconds: Retention.maximumAgeSeconds)))
+        try setup.save(1...5)
+        let before = setup.state()
+        #expect(before.historyBytes() == 36_000)
+        let plan = PruneRule.keep(2).plan(for: before, author: "", time: before.history.latest.time)
+        #expect(before.historyBytes(without: plan.dropped) == 9_000)
+
+        try setup.perform(.prune(.keep(2)))
+        #expect(setup.versions == [4, 5, 6])
+        #expect(setup.state().settings == before.settings)
+        #expect(setup.state().tree.digest == before.tree.digest)
+        #expect(setup.state().historyBytes() == 9_000)
+
+        try setup.perform(.prune(.keep(2)))
+        #expect(setup.versions == [4, 5, 6], "repeating a prune changes nothing")
+        setup.cluster.run(for: .seconds(5))
+        #expect(setup.state(on: 1).namespaceDigest == setup.state().namespaceDigest)
+    }
+
+    @Test func historyBytesLeaveOutChunksThatAreStillLive() throws {
+        let setup = try Setup()
+        try setup.save(1...2)
+        try setup.save(1...2)
+        #expect(setup.state().historyBytes() == 9_000, "the first content counts once, the second is live")
+        try setup.cluster.put(Self.content(1), as: "other", setup.session, on: 0)
+        _ = try setup.cluster.commit(setup.session, on: 0)
+        #expect(setup.state().historyBytes() == 0)
+    }
+
+    @Test func pruneByAgeKeepsTheNewestVersion() throws {
+        let setup = try Setup()
+        try setup.save(1...2)
+        setup.cluster.run(for: .seconds(60))
+        try setup.save(3...4)
+        try setup.perform(.prune(.olderThan(seconds: 30)))
+        #expect(setup.versions == [3, 4, 5])
+        setup.cluster.run(for: .seconds(60))
+        try setup.perform(.prune(.olderThan(seconds: 30)))
+        #expect(setup.versions == [4, 5, 6])
+        #expect(Retention(setup.state().settings) == Retention.standard)
+    }
+
+    @Test func commitsApplyTheConfiguredRetention() throws {
+        let setup = try Setup()
+        try setup.perform(.configureRetention(RetentionChange(versions: 3)))
+        try setup.save(1...5)
+        #expect(setup.versions == [3, 4, 5])
+        try setup.perform(.configureRetention(RetentionChange(ageSeconds: 30)))
+        #expect(Retention(setup.state().settings) == Retention(versions: 3, ageSeconds: 30))
+        setup.cluster.run(for: .seconds(60))
+        try setup.save(6...6)
+        #expect(setup.versions == [6])
+        try setup.perform(.configureRetention(RetentionChange(ageSeconds: 0)))
+        #expect(Retention(setup.state().settings) == Retention(versions: 3, ageSeconds: nil))
+        #expect(throws: FileFailure.self) { try setup.perform(.configureRetention(RetentionChange(versions: 100_001))) }
+    }
+
+    @Test func aSessionOnAPrunedVersionReadsAndCommits() throws {
+        let setup = try Setup()
+        let cluster = setup.cluster
+        try setup.save(1...1)
+        let old = try cluster.open(setup.volume, on: 1, options: SessionOptions(idleLimit: .seconds(86_400)))
+        try setup.save(2...3)
+        try setup.perform(.prune(.keep(1)))
+        cluster.run(for: .seconds(400))
+        #expect(!setup.isStored(2), "no version and no session references it")
+
+        let handle = try cluster.openFile("checkpoint", .read, old, on: 1).handle
+        let read = try cluster.perform(.read(handle: handle, offset: 0, length: 100_000), old, on: 1)
+        #expect(read.data == Self.content(1))
+        try cluster.put(Self.content(9), as: "result", old, on: 1)
+        let receipt = try cluster.commit(old, on: 1)
+        #expect(receipt.version == VersionID(5))
+        #expect(receipt.conflicts.isEmpty)
+    }
+
+    @Test func theLeaderRestoresTheRetentionAfterAnAbandonedPrune() throws {
+        let setup = try Setup()
+        let cluster = setup.cluster
+        try setup.perform(.configureRetention(RetentionChange(versions: 50, ageSeconds: 86_400)))
+        try setup.save(1...3)
+        let configured = setup.state().settings
+        let end = cluster.now + .seconds(60)
+        _ = cluster.begin(on: 0) { .operation($0, setup.session, .prune(.keep(1)), payload: nil, deadline: end) }
+        let hasBegun = cluster.run(for: .seconds(10)) { setup.state().settings.isPruning }
+        try #require(hasBegun)
+        cluster.crash(0)
+        let isLeftBehind = cluster.run(for: .seconds(30)) { setup.state(on: 1).settings.isPruning }
+        try #require(isLeftBehind)
+        #expect(Retention(setup.state(on: 1).settings) == Retention(versions: 50, ageSeconds: 86_400))
+        let isRestored = cluster.run(for: .seconds(60)) { setup.state(on: 1).settings == configured }
+        #expect(isRestored)
+    }
+}
