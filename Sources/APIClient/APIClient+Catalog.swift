@@ -32,6 +32,8 @@ package struct NewFilesystem: Sendable {
     package var rootOwner: UInt32?
     package var rootGroup: UInt32?
     package var rootMode: UInt32?
+    /// For a volume: the limits that differ from the default retention.
+    package var retention = RetentionChange()
 
     package init(
         kind: FilesystemKind, name: String?, environment: String = "main", region: RegionID? = nil, mode: Mode = .failIfExists,
@@ -70,6 +72,7 @@ extension APIClient {
                 if let owner = new.rootOwner { $0.field("root_owner", owner) }
                 if let group = new.rootGroup { $0.field("root_group", group) }
                 if let mode = new.rootMode { $0.field("root_permissions", mode) }
+                new.retention.writeFields(to: &$0)
             }
         }
         return try FilesystemReport(json: try await json(call))
@@ -85,6 +88,7 @@ extension APIClient {
                 $0.field("region", new.region?.name)
                 $0.field("durability", new.durability)
                 if let version { $0.field("version", version.rawValue) }
+                new.retention.writeFields(to: &$0)
             }
         }
         call.timeout = .seconds(600)

@@ -7,7 +7,16 @@ internal import Replication
 
 /// File systems as things of the catalog: create, list, look up, rename, delete.
 extension APIRoutes {
-    var filesystems: [APIRoute] {
+    /// The fields of a request that creates or clones a file system.
+    private static let creationFields: [String] = [
+        "kind", "name", "environment", "region", "mode", "owner", "durability", "max_lag_s", "max_lag_bytes", "replicas_per_region",
+        "voter_regions", "copies_per_region", "version", "background_commit_s", "kept_versions", "kept_age_s", "quota_bytes", "root_owner",
+        "root_group", "root_permissions",
+    ]
+
+    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes }
+
+    private var lifecycleRoutes: [APIRoute] {
         [
             APIRoute(
                 method: .post, path: "/v1/filesystems", name: "createFilesystem",
@@ -39,7 +48,7 @@ extension APIRoutes {
                 method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem", about: "Gives it another name.", takes: .json,
                 takesSchema: "Rename", givesSchema: "Filesystem"
             ) { request in
-                let json = try await request.json()
+                let json = try await request.json(knownFields: ["name"])
                 let record = try await record(request, write: true)
                 try Self.require(record.environment, write: true, request)
                 let outcome = try await change(.renameFilesystem(.id(record.id), to: try json.string("name")), request)
@@ -62,18 +71,26 @@ extension APIRoutes {
     }
 
     private func createFilesystem(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json()
+        let json = try await request.json(knownFields: Self.creationFields)
         guard let kind = FilesystemKind.allCases.first(where: { $0.word == json["kind"]?.text }) else {
             throw JSON.invalid("kind", "must be nfs or volume")
         }
         let (record, created) = try await makeFilesystem(kind, json, origin: nil, request)
+        if created {
+            do {
+                try await setAgeLimit(json, of: record.id, request)
+            } catch {
+                _ = try? await change(.deleteFilesystem(.id(record.id), allowMissing: true), request)
+                throw error
+            }
+        }
         var report = FilesystemReport(record)
         report.wasCreated = created
         return .json(status: created ? .created : .ok, report)
     }
 
     private func cloneFilesystem(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json()
+        let json = try await request.json(knownFields: Self.creationFields)
         let source = try await record(request, write: false)
         let version = try json.optionalUnsigned("version").map(VersionID.init)
         guard version == nil || source.kind == .volume else { throw JSON.invalid("version", "a network file system has no versions") }
@@ -94,6 +111,7 @@ extension APIRoutes {
             do {
                 _ = try await service.perform(
                     .clone(into: made.id, version: version), session: session, payload: nil, within: max(request.within, .seconds(600)))
+                try await setAgeLimit(json, of: made.id, request)
             } catch {
                 _ = try? await change(.deleteFilesystem(.id(made.id), allowMissing: true), request)
                 throw error
@@ -106,6 +124,12 @@ extension APIRoutes {
             await service.closeSession(session)
             throw error
         }
+    }
+
+    /// The catalog has no field for an age limit, so a new volume gets it through its own log.
+    private func setAgeLimit(_ json: JSON, of volume: FilesystemID, _ request: APIRequest) async throws {
+        guard let age = try RetentionChange(json: json).ageSeconds, age > 0 else { return }
+        try await setRetention(RetentionChange(ageSeconds: age), of: volume, request)
     }
 
     /// Creates what the request describes, or finds it.
@@ -127,7 +151,11 @@ extension APIRoutes {
         var options = FilesystemOptions()
         if origin == nil { options.version = try json.small("version", default: options.version) }
         options.backgroundCommitSeconds = try json.small("background_commit_s", default: options.backgroundCommitSeconds)
-        options.keptVersions = try json.small("kept_versions", default: options.keptVersions)
+        let retention = try RetentionChange(json: json)
+        guard kind == .volume || (retention.ageSeconds ?? 0) == 0 else {
+            throw JSON.invalid("kept_age_s", "a network file system has no versions")
+        }
+        if let versions = retention.versions { options.keptVersions = versions }
         options.quotaBytes = try json.unsigned("quota_bytes", default: options.quotaBytes)
         options.origin = origin
         options.root = try Self.rootDirectory(json)
