@@ -25,8 +25,9 @@ struct ClusterExamination {
         } else {
             rows = await StatusRows.collect(cluster)
         }
+        let history = await HistoryExamination(cluster: cluster, nodes: reports.map { $0.node }).findings()
         return faults + states(rows) + (await members(rows)) + groups(rows) + versions(reports.map { ($0.node.name, $0.answer.version) })
-            + certificates
+            + certificates + history
             + (await links(isWhole: reports.count == cluster.nodes.count))
     }
 

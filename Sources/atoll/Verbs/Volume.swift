@@ -12,7 +12,7 @@ struct Volume: AsyncParsableCommand {
             VolumeCreate.self, VolumeList.self, VolumeLs.self, VolumePut.self, VolumeGet.self, VolumeRm.self, VolumeCp.self,
             VolumeRename.self,
             VolumeDelete.self, VolumeCommit.self, VolumeReload.self, VolumeHistory.self, VolumeDiff.self, VolumeRollback.self,
-            VolumeConflicts.self, VolumeStatus.self, VolumeClone.self,
+            VolumeConflicts.self, VolumeStatus.self, VolumeClone.self, VolumeConfigure.self, VolumePrune.self,
         ])
 }
 
@@ -32,6 +32,7 @@ struct VolumeCreate: AsyncParsableCommand {
             In how many regions it has voters, the nearest ones: 5 (default) outlive the loss of two, 3 of one and commit sooner, 1 of none. \
             With fewer than five regions 5 are 3.
             """) var voterRegions: UInt32?
+    @OptionGroup var retention: RetentionOptions
     @OptionGroup var root: RootOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -52,7 +53,7 @@ struct VolumeCreate: AsyncParsableCommand {
         }
         try await FilesystemVerb(kind: .volume, verb: "create", target: target).create(
             name, region: home, durability: durability, maximumLag: maxLag, maximumLagBytes: maxLagBytes, voterRegions: voterRegions,
-            root: root, json: output.json)
+            retention: try retention.change("volume create"), root: root, json: output.json)
     }
 }
 

@@ -93,7 +93,7 @@ struct VolumeReload: AsyncParsableCommand {
 
 struct VolumeStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show a volume: versions, what is staged here, who leads.")
+        commandName: "status", abstract: "Show a volume: versions, staged changes, space used, replication lag.")
     @Argument(help: "A volume, or the mount point of one (with a / in it).") var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -104,12 +104,13 @@ struct VolumeStatus: AsyncParsableCommand {
             let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
             let sessions = StagedSessions(connection, verb.operation)
             if let session = try mount?.session(connection, verb.operation) ?? sessions.find(volume) {
-                try await Self.show(sessions, session, volume, output.json)
+                guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
+                Self.show(status, volume, usage: await Self.measure(volume, connection), output.json)
             } else {
                 // Nothing is staged: a session for the moment tells the versions.
                 try await verb.session(volume, connection, readOnly: true) { files in
                     guard case .session(let status) = try await files.perform(.sessionStatus) else { return }
-                    Self.show(status, volume, output.json)
+                    Self.show(status, volume, usage: await Self.measure(volume, connection), output.json)
                 }
             }
         }
@@ -117,15 +118,26 @@ struct VolumeStatus: AsyncParsableCommand {
 
     static func show(_ sessions: StagedSessions, _ session: SessionID, _ volume: FilesystemReport, _ json: Bool) async throws {
         guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
-        show(status, volume, json)
+        show(status, volume, usage: nil, json)
     }
 
-    private static func show(_ status: SessionStatus, _ volume: FilesystemReport, _ json: Bool) {
+    /// Nil, with a warning, if the node runs an older version or takes too long: the rest of the status is still shown.
+    private static func measure(_ volume: FilesystemReport, _ connection: Connection) async -> VolumeUsage? {
+        do {
+            return try await connection.client.usage(of: volume.id, within: .seconds(10))
+        } catch {
+            Terminal.error("warning: cannot measure live and history bytes: \(Terminal.escaped(error.cause))")
+            return nil
+        }
+    }
+
+    private static func show(_ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, _ json: Bool) {
         guard !json else {
             return Show.json { writer in
                 writer.object {
                     $0.field("volume", volume)
                     $0.field("session", status)
+                    if let usage { $0.field("usage", usage) }
                 }
             }
         }
@@ -133,6 +145,11 @@ struct VolumeStatus: AsyncParsableCommand {
         Terminal.line("This session reads \(status.version); the newest known here is \(status.latest).")
         Terminal.line(
             status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
+        if let usage {
+            let history = "\(Show.bytes(usage.historyBytes)) in \(RetentionText.versions(usage.versions))"
+            Terminal.line("Live data: \(Show.bytes(usage.liveBytes)). History: \(history).")
+            Terminal.line("It keeps \(usage.retention.summary).")
+        }
         var table = Table("Region", ">Has", ">Lag s", ">Commits", ">Bytes", "In touch")
         for region in status.lag {
             let tenths = region.time.inNanoseconds / 100_000_000

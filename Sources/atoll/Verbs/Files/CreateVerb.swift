@@ -36,13 +36,14 @@ struct RootOptions: ParsableArguments {
 extension FilesystemVerb {
     func create(
         _ name: String, region: String?, durability: String?, maximumLag: Double? = nil, maximumLagBytes: UInt64? = nil,
-        voterRegions: UInt32? = nil, root: RootOptions, json: Bool
+        voterRegions: UInt32? = nil, retention: RetentionChange = RetentionChange(), root: RootOptions, json: Bool
     ) async throws {
         var new = NewFilesystem(
             kind: kind, name: name, environment: target.environment, region: region.map { RegionID($0) }, durability: durability)
         new.maximumLag = maximumLag
         new.maximumLagBytes = maximumLagBytes
         new.voterRegions = voterRegions
+        new.retention = retention
         try root.apply(to: &new, operation)
         try await run { [new] connection in
             let report: FilesystemReport
@@ -51,11 +52,13 @@ extension FilesystemVerb {
             } catch {
                 throw error.naming("'\(name)'")
             }
+            let kept = try await confirmedRetention(retention, of: report, connection)
             guard !json else { return Show.json { report.write(to: &$0) } }
             Terminal.line("Created \(kind.noun) '\(name)' (\(report.id)) in environment '\(report.environment)'.")
             Terminal.line(
                 kind == .nfs
                     ? "It lives in \(report.location): \(report.durability)." : "It is kept in \(report.location); \(report.durability).")
+            if kind == .volume { showRetention(kept) }
             Terminal.line("")
             Terminal.line(snippet(name))
         }

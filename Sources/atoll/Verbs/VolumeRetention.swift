@@ -1,0 +1,86 @@
+import APIClient
+import APISchema
+import ArgumentParser
+import Filesystem
+import Primitives
+
+struct VolumeConfigure: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "configure", abstract: "Change which versions a volume keeps.",
+        discussion: "The next commit drops the versions that exceed the new limits. `atoll volume prune` drops versions now.")
+    @Argument var name: String
+    @OptionGroup var retention: RetentionOptions
+    @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        let verb = FilesystemVerb(kind: .volume, verb: "configure", target: target)
+        let change = try retention.change(verb.operation)
+        guard !change.isEmpty else {
+            throw CommandFailure.usage(
+                verb.operation, name, "no setting was given",
+                hint: "give --keep-versions or --keep-for; `atoll volume status` shows the current retention")
+        }
+        try await verb.run { connection in
+            let volume = try await verb.find(name, connection)
+            let names = FailureNames(volume, verb.operation)
+            let current: Retention = try await names.run { try await connection.client.configure(volume.id, change) }
+            guard !output.json else { return Show.json { current.write(to: &$0) } }
+            Terminal.line("Volume '\(volume.label)' now keeps \(current.summary).")
+            Terminal.line("The next commit drops older versions; `atoll volume prune` drops them now.")
+        }
+    }
+}
+
+struct VolumePrune: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "prune", abstract: "Drop old versions of a volume now.",
+        discussion: """
+            The newest version stays, and so does any version that an unresolved conflict references. The retention does not change. \
+            Run `atoll gc` afterwards to free the disk space at once.
+            """)
+    @Argument var name: String
+    @Option(help: ArgumentHelp("Keep this many of the newest versions, 1 to 100,000.", valueName: "n"))
+    var keep: UInt32?
+    @Option(help: ArgumentHelp("Drop the versions older than this, such as 90m, 12h or 7d.", valueName: "duration"))
+    var olderThan: String?
+    @Flag(help: "Show what would be dropped, and change nothing.") var dryRun = false
+    @OptionGroup var confirm: ConfirmOptions
+    @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
+
+    private func pruneRule(_ operation: String) throws -> PruneRule {
+        if let keep, olderThan == nil { return .keep(try RetentionText.count(keep, "--keep", operation)) }
+        if let olderThan, keep == nil { return .olderThan(seconds: try RetentionText.seconds(olderThan, "--older-than", operation)) }
+        throw CommandFailure.usage(operation, name, "exactly one of --keep and --older-than is required")
+    }
+
+    func run() async throws {
+        let verb = FilesystemVerb(kind: .volume, verb: "prune", target: target)
+        let rule = try pruneRule(verb.operation)
+        try await verb.run { connection in
+            let volume = try await verb.find(name, connection)
+            let names = FailureNames(volume, verb.operation)
+            if !dryRun, !confirm.yes {
+                let preview: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: true) }
+                guard preview.removed.versions > 0 else { return show(PruneReport(removed: preview.removed, isDryRun: false), volume) }
+                try Terminal.confirm(
+                    "Irrevocably drop \(Self.summary(preview.removed, volume))?", yes: false, operation: verb.operation, object: name)
+            }
+            let report: PruneReport = try await names.run { try await connection.client.prune(volume.id, rule, dryRun: dryRun) }
+            show(report, volume)
+        }
+    }
+
+    private func show(_ report: PruneReport, _ volume: FilesystemReport) {
+        guard !output.json else { return Show.json { report.write(to: &$0) } }
+        guard report.removed.versions > 0 else { return Terminal.line("Volume '\(volume.label)' has no versions to prune.") }
+        guard !report.isDryRun else { return Terminal.line("Would drop \(Self.summary(report.removed, volume)).") }
+        Terminal.line("Dropped \(Self.summary(report.removed, volume)).")
+        Terminal.line("Run `atoll gc` to free the disk space now. Data that a mount still reads stays until it reloads or unmounts.")
+    }
+
+    private static func summary(_ removed: PruneEstimate, _ volume: FilesystemReport) -> String {
+        "\(RetentionText.versions(removed.versions)) of volume '\(volume.label)' (\(Show.bytes(removed.bytes)))"
+    }
+}
