@@ -55,7 +55,7 @@ extension NodeState {
                 begin(.background(.bootstrap), deadline: now + .seconds(30), into: &effects)
             }
         case .repairChunks(_, let chunks): finishRepair(chunks, failure, into: &effects)
-        case .confirmNames: finishConfirmation(isConfirmed: failure == nil, into: &effects)
+        case .confirmNames: finishConfirmation(into: &effects)
         case .commitSession(let id): finishBackgroundCommit(id, failure, into: &effects)
         case .awaitChunks(let group, let version, let chunks): finishAwaitChunks(group, version, chunks, failure, into: &effects)
         case .admit(let token, _):

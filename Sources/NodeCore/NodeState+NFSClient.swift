@@ -59,7 +59,7 @@ extension NodeState {
         _ place: Step, _ requests: [FileRequest], _ session: SessionContext, _ operation: FileOperation, payload: Payload? = nil,
         change: Bool = false, _ progress: inout RequestProgress
     ) throws(Interrupt) -> (results: [FileResult], data: Payload?) {
-        let answer = try compound(place, requests, session, payload: payload, change: change, &progress)
+        let answer = try conditionalCompound(place, requests, session, payload: payload, change: change, &progress)
         if case .failed(let failure)? = answer.results.last { throw .failure(failure.about(operation)) }
         guard answer.results.count == requests.count else {
             throw .failure(

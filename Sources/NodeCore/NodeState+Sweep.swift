@@ -21,6 +21,12 @@ extension NodeState {
     mutating func sweepTurn(into effects: inout [Effect]) {
         guard upkeep.waiting == nil, upkeep.marks.isMarking else { return }
         let idle: Duration = now - upkeep.horizon
+        if hasHaltedGroup {
+            // Entries that a halted replica has not applied may reference any of the candidates.
+            counters.sweepsHeldBack += 1
+            upkeep.candidates = []
+            upkeep.isLastPage = true
+        }
         if upkeep.candidates.isEmpty, upkeep.isLastPage {
             endSweep()
             return

@@ -42,7 +42,7 @@ extension LiveNode: NodeService {
         let bytes = payload.map { Payload(buffer: data.buffers.insert($0), length: UInt32($0.readableBytes)) }
         switch await ask({ .operation($0, session, operation, payload: bytes, deadline: end) }) {
         case .outcome(let outcome, let buffer): return (outcome, buffer.flatMap { data.buffers.remove($0) })
-        case .failed(let failure): throw explained(failure)
+        case .failed(let failure): throw await namingHistory(in: explained(failure), session: session)
         case .session, .catalog: preconditionFailure("an operation was answered with another reply")
         }
     }
@@ -84,6 +84,8 @@ extension LiveNode: NodeService {
         let id = waiters.ask({ loop.post($0) }, { .operation($0, session, operation, payload: bytes, deadline: end) }) { [self] reply in
             switch reply {
             case .outcome(let outcome, let buffer): then(.success((outcome, buffer.flatMap { data.buffers.remove($0) })))
+            case .failed(let failure) where failure.code == .noSpace:
+                Task { then(.failure(await self.namingHistory(in: failure, session: session))) }
             case .failed(let failure): then(.failure(explained(failure)))
             case .session, .catalog: preconditionFailure("an operation was answered with another reply")
             }

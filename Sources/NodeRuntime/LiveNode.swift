@@ -25,6 +25,7 @@ package final class LiveNode: Sendable {
 
     let config: NodeConfig
     let logger: Logger
+    let historyMeter = HistoryMeter()
     let clock: NodeClock
     let loop: NodeLoop
     let network: PeerNetwork

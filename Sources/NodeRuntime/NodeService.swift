@@ -8,7 +8,7 @@ package typealias FileAnswer = Result<(outcome: FileOutcome, data: ByteBuffer?),
 
 /// What the front ends of a node (HTTP, S3, NFS, mounts) may ask of it. `NodeRuntime.Node` is the
 /// live one; tests of front ends bring their own. Every call is bounded by a deadline.
-package protocol NodeService: Sendable {
+package protocol NodeService: VolumeUsageService {
     /// Where front ends are to have their connections; nil for threads of their own.
     var eventLoop: (any EventLoop)? { get }
 

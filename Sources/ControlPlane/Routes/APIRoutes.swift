@@ -6,12 +6,11 @@ internal import NodeRuntime
 struct APIRoutes: Sendable {
     let service: any NodeService
     let configuration: HTTPServerConfiguration
-    let sessions = SessionRegistry()
 
     var all: [APIRoute] {
-        let routes = cluster + gossipKeys + nodes + filesystems + nfsState + apps + environments + tokens + sessionRoutes + files + faults
-        let documented = routes + collection
-        return documented + [document(of: documented)]
+        let clientRoutes: [APIRoute] = filesystems + nfsState + apps + environments + tokens + sessionRoutes + files
+        let routes: [APIRoute] = cluster + gossipKeys + nodes + requiringCatalog(clientRoutes) + faults + collection
+        return routes + [document(of: routes)]
     }
 
     /// Routes that the document leaves out of no list: itself too.

@@ -76,7 +76,7 @@ struct ClusterExamination {
     private func groups(_ rows: [StatusRows.Row]) -> [Finding] {
         var views: [UInt64: [(node: String, report: GroupReport)]] = [:]
         for row in rows { for report in row.groups { views[report.id.rawValue, default: []].append((row.node.name, report)) } }
-        var out: [Finding] = []
+        var out: [Finding] = HaltedReplicas.findings(rows)
         for (group, members) in views.sorted(by: { $0.key < $1.key }) {
             let what = members[0].report.filesystem.map { "file system \($0)" } ?? (group == 0 ? "catalog" : "group \(group)")
             let voters = Set(members.flatMap { $0.report.voters.map(\.rawValue) })
