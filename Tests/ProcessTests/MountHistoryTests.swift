@@ -41,6 +41,22 @@ extension Processes {
             #expect(result.status == 0 && result.output.contains("underneath"), "\(result)")
         }
 
+        @Test(.enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
+        func twoMountsAreConsistentWhileListed() throws {
+            let cluster = try LocalCluster(regions: ["a"])
+            defer { cluster.end() }
+            #expect(cluster.run(["nfs", "create", "share"]).status == 0)
+            let first = try LiveMount(cluster, "nfs/share", at: "first")
+            defer { first.end() }
+            let second = try LiveMount(cluster, "nfs/share", at: "second")
+            defer { second.end() }
+            let result = cluster.run(["check", "mount", "--operations", "3000", first.path, second.path])
+            #expect(result.status == 0 && result.output.contains("0 of 300 reads wrong, 0 of 300 appended lines lost"), "\(result)")
+            let unrelated = cluster.run(["check", "mount", first.path, cluster.folder.path])
+            #expect(unrelated.status == 1 && unrelated.errors.contains("two mounts of one network file system"), "\(unrelated)")
+            #expect(cluster.run(["nfs", "ls", "share"]).output.isEmpty)
+        }
+
         /// However it ends, its mount and its nodes end with it.
         @Test(
             .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"), arguments: [SIGKILL, SIGTERM])

@@ -12,6 +12,10 @@ struct CheckMount: AsyncParsableCommand {
             open, in histories of 200 calls from a seed. Each answer is compared, and in the end of a history all that is there. Without a \
             directory a cluster of one node is started, and both kinds of file system are tried in mounts of it; with --faults it has two \
             regions of two nodes. What differs from the model is made as short as can be, and told with the command that repeats it.
+
+            With two directories, which must be mounts of one network file system, it checks close-to-open consistency instead: the mounts \
+            rewrite, read and append in turns while background threads list, stat and follow the files. Without a directory and without \
+            --faults, that check follows the histories on the network file system.
             """)
 
     enum Kind: String, CaseIterable, ExpressibleByArgument, Sendable {
@@ -40,6 +44,8 @@ struct CheckMount: AsyncParsableCommand {
     var scratch: String?
     @Argument(help: "Try this directory: a mount, or that of another file system.")
     var directory: String?
+    @Argument(help: "A second mount of the same network file system: check close-to-open consistency between the two.")
+    var secondDirectory: String?
 
     func validate() throws {
         guard (1...1_000_000_000).contains(operations) else { throw ValidationError("--operations must be 1 to 1000000000") }
@@ -57,6 +63,10 @@ struct CheckMount: AsyncParsableCommand {
             faults: faults)
         if let directory {
             let place = LocalFiles.absolute(directory)
+            if let secondDirectory {
+                let second = LocalFiles.absolute(secondDirectory)
+                return try await Interruptible.run("check mount") { try await trial.run(between: place, and: second, stop: $0) }
+            }
             return try await Interruptible.run("check mount") { try await trial.run(in: place, stop: $0) }
         }
         try MountPoint.requireFUSE()
@@ -80,6 +90,11 @@ struct MountTrial: Sendable {
 
     func run(in directory: String, stop: StopFlag) async throws {
         try tell(directory, try await histories(directory, stop).run(), repeats: directory)
+    }
+
+    /// A round is a rewrite, a read and an append: about ten system calls.
+    func run(between first: String, and second: String, stop: StopFlag) async throws {
+        try await CloseToOpenCheck(first, second, seed: seed, rounds: max(1, operations / 10), stop: stop).run()
     }
 
     func run(inMountsBelow folder: String, stop: StopFlag) async throws {
@@ -112,6 +127,15 @@ struct MountTrial: Sendable {
             return (try result.get(), broken)
         }
         try tell("a \(kind == .nfs ? "network file system" : "volume")", outcome, faults: broken, repeats: "--kind \(kind.rawValue)")
+        if kind == .nfs, faults == nil { try await runBetweenMounts(of: "nfs/\(kind.name)", cluster, place, stop) }
+    }
+
+    private func runBetweenMounts(of source: String, _ cluster: BenchCluster, _ place: String, _ stop: StopFlag) async throws {
+        try await BenchedMount.run(source, of: cluster, region: BenchCluster.region, at: place + "-a") { first in
+            try await BenchedMount.run(source, of: cluster, region: BenchCluster.region, at: place + "-b") { second in
+                try await run(between: first.path, and: second.path, stop: stop)
+            }
+        }
     }
 
     private func tell(_ place: String, _ outcome: HistoryRun.Outcome, faults: Int = 0, repeats: String) throws {
