@@ -51,6 +51,8 @@ extension FUSEOperations {
         }
         table.release = { request, number, info in
             let handle = info!.pointee.fh
+            // close(2) has returned already, so the next request may be for one of these locks.
+            FUSESession.of(request!).files.volumeLocks.release(UInt64(number), through: handle)
             FUSESession.of(request!).files.willRelease(handle)
             FUSESession.of(request!).carryOut(request!, .init(.release, UInt64(number)), isRelease: true) { asked throws(FileFailure) in
                 await asked.session.files.release(handle)
@@ -111,7 +113,8 @@ extension FUSEOperations {
                     try await request.session.files.unlock(key, asked.range)
                 } else {
                     try await request.session.files.lock(
-                        key, through: open, asked.range, exclusive: Int32(asked.l_type) == F_WRLCK, waitsUntil: interruption)
+                        key, through: open, asked.range, exclusive: Int32(asked.l_type) == F_WRLCK, waitsUntil: interruption,
+                        by: request.thread)
                 }
                 request.done()
             }
@@ -130,7 +133,7 @@ extension FUSEOperations {
                     try await request.session.files.unlock(key, whole)
                 } else {
                     try await request.session.files.lock(
-                        key, through: open, whole, exclusive: operation & LOCK_EX != 0, waitsUntil: interruption)
+                        key, through: open, whole, exclusive: operation & LOCK_EX != 0, waitsUntil: interruption, by: request.thread)
                 }
                 request.done()
             }

@@ -46,8 +46,10 @@ package struct MountOptions: Sendable {
     /// How long the kernel believes attributes and names (seconds). Missing names are asked for each time on a network
     /// file system, so that whoever waits for a file sees it at once.
     package var attributeSeconds: Double
-    /// Volumes: `flock` and `fcntl` locks hold within this machine only, and are not refused.
+    /// Volumes: the kernel handles `flock` and `fcntl` locks instead of `VolumeLocks`, and lock files of flufl.lock are allowed.
     package var localLocks = false
+    /// Volumes: `flock` and `fcntl` locks fail with EOPNOTSUPP.
+    package var refusesLocks = false
     /// Whether other users than the one who mounts may use it; needs root.
     package var allowsOthers = false
     /// Objects that the kernel may know before it is asked to let go of some. Of each the mount keeps some 600 bytes.

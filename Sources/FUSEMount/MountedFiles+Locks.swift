@@ -19,17 +19,20 @@ struct Locker {
 }
 
 // Locks that hold between hosts, of network file systems. The seam's owner of a lock is an open handle, so that each
-// owner here has a handle of its own for as long as it holds something.
+// owner here has a handle of its own for as long as it holds something. Locks on a volume go to `VolumeLocks` instead.
 
 extension MountedFiles {
     /// How often a lock that is waited for is asked for.
     private static let (firstPause, longestPause) = (Duration.milliseconds(20), Duration.milliseconds(500))
 
     private func requireLocks() throws(FileFailure) {
-        guard options.kind == .nfs else {
+        guard options.kind == .nfs || !options.refusesLocks else {
             throw .refused(.notSupported, "lock", "a volume has no locks that hold between hosts")
         }
     }
+
+    /// `report` is called once, with the id of the first process that requests a lock on a volume.
+    package func onFirstLock(_ report: @escaping @Sendable (Int32) -> Void) { volumeLocks.firstUse.set(report) }
 
     /// A handle to lock by.
     func openToLock(_ number: UInt64) async throws(FileFailure) -> HandleID {
@@ -57,9 +60,14 @@ extension MountedFiles {
     /// Waits, where it shall, until it is free or `interruption` is over. What was granted is told whatever happened meanwhile: a program that hears
     /// of a failure has nothing to give back.
     func lock(
-        _ key: LockKey, through open: UInt64, _ range: LockRange, exclusive: Bool, waitsUntil interruption: Flight? = nil
+        _ key: LockKey, through open: UInt64, _ range: LockRange, exclusive: Bool, waitsUntil interruption: Flight? = nil,
+        by process: Int32 = 0
     ) async throws(FileFailure) {
         try requireLocks()
+        if options.kind == .volume {
+            volumeLocks.noteUse(by: process)
+            return try await volumeLocks.lock(key, through: open, range, exclusive: exclusive, waitsUntil: interruption)
+        }
         try await shareMemory(key.node, writes: false)
         let handle = try await locker(key, through: open)
         var pause = Self.firstPause
@@ -102,6 +110,7 @@ extension MountedFiles {
     /// Goes on though whoever asks is to end and does not wait for it: others may have the same open file, and would have its lock.
     func unlock(_ key: LockKey, _ range: LockRange) async throws(FileFailure) {
         try requireLocks()
+        if options.kind == .volume { return try volumeLocks.unlock(key, range) }
         guard let handle = state.withLock({ $0.lockers[key]?.handle }) else { return }
         let flight = Flight()
         let work = Task { () async -> FileFailure? in
@@ -129,6 +138,7 @@ extension MountedFiles {
 
     func test(_ key: LockKey, through open: UInt64, _ range: LockRange, exclusive: Bool) async throws(FileFailure) -> RangeLock? {
         try requireLocks()
+        if options.kind == .volume { return volumeLocks.conflict(key, range, exclusive: exclusive) }
         try await shareMemory(key.node, writes: false)
         let operation = FileOperation.testLock(handle: try await locker(key, through: open), range: range, exclusive: exclusive)
         guard case .lock(let found) = try await ask(operation) else { throw unexpected(operation) }
@@ -137,11 +147,13 @@ extension MountedFiles {
 
     /// All that a process holds of an object, when it closes the file.
     func releaseLocks(_ number: UInt64, ofProcess owner: UInt64) async {
+        volumeLocks.release(LockKey(node: number, kind: .process, owner: owner))
         await release(state.withLock { $0.lockers.removeValue(forKey: LockKey(node: number, kind: .process, owner: owner)) }, of: number)
     }
 
     /// All that is left when an open file ends.
     func releaseLocks(_ number: UInt64, through open: UInt64) async {
+        volumeLocks.release(number, through: open)
         while true {
             let locker = state.withLock { state -> Locker? in
                 // In any order: each has a handle of its own.

@@ -80,6 +80,7 @@ package final class MountedFiles: Sendable {
     /// On this machine's disk, where the mount keeps something there.
     let chunks: ChunkCache?
     let lists = ExtentLists()
+    let volumeLocks = VolumeLocks()
     /// Tells the kernel that what it keeps of an object is old; set while the mount is served.
     let notify = Hook<@Sendable (UInt64, Staleness) async -> Void>()
 
