@@ -45,6 +45,11 @@ static inline int atoll_stat_anew(int file) {
     return (int)syscall(SYS_statx, file, "", 0x1000 | 0x2000, 0x7ff, status);
 }
 
+// mount(2) of an empty tmpfs with MS_RDONLY, MS_NOSUID, MS_NODEV and MS_NOEXEC.
+static inline int atoll_mount_empty(const char *source, const char *path) {
+    return (int)syscall(SYS_mount, source, path, "tmpfs", 1UL | 2UL | 4UL | 8UL, "mode=0555");
+}
+
 // The calling thread alone moves to a new network namespace, or to that of the descriptor.
 static inline int atoll_unshare_network(void) { return (int)syscall(SYS_unshare, ATOLL_CLONE_NEWNET); }
 static inline int atoll_enter_network(int namespace_file) { return (int)syscall(SYS_setns, namespace_file, ATOLL_CLONE_NEWNET); }

@@ -77,9 +77,8 @@ extension Processes {
             if let expected { #expect(result.output == expected, "\(mount.path): \(line)", sourceLocation: location) }
         }
 
-        /// The cache of the guides. gdbm takes a lock of the whole file, which a volume refuses; SQLite takes those of ranges.
+        /// The cache of the guides. gdbm takes a lock of the whole file; SQLite takes those of ranges.
         private func shelves(_ mount: LiveMount, on back: String, by python: String = "python3") throws {
-            let isVolume = mount.path.hasSuffix("volume-data")
             let script = """
                 import shelve, dbm, dbm.\(back)
                 dbm._defaultmod = dbm._modules["dbm.\(back)"] = dbm.\(back)
@@ -90,11 +89,7 @@ extension Processes {
                 """
             try Data(script.utf8).write(to: mount.cluster.folder.appendingPathComponent("cache-user.py"))
             let result = LiveMount.shell("\(python) '\(mount.cluster.folder.path)/cache-user.py'", in: mount.path)
-            if isVolume, back != "dumb" {
-                #expect(result.status != 0, "\(back): a lock that holds nowhere else was granted: \(result.output)")
-            } else {
-                #expect(result.status == 0 && result.output == "None\n{'value': 42}\n", "\(back): \(result.output)")
-            }
+            #expect(result.status == 0 && result.output == "None\n{'value': 42}\n", "\(back): \(result.output)")
         }
 
         /// A writer that is killed at some moment leaves the old checkpoint or the new one, whole.

@@ -67,7 +67,6 @@ extension Processes {
 
         /// Programs that know nothing of it.
         private func programs(_ mount: LiveMount) throws {
-            let isVolume = mount.path.hasSuffix("v")
             if LiveMount.has("git") {
                 let repository = mount.cluster.folder.appendingPathComponent("repository").path
                 let line = """
@@ -84,12 +83,7 @@ extension Processes {
             guard LiveMount.has("sqlite3") else { return print("sqlite3 is not here: it is not tried") }
             let made = LiveMount.shell(
                 "sqlite3 db 'create table t(x); insert into t values (40), (2); select sum(x) from t;'", in: mount.path)
-            if isVolume {
-                // It wants locks that hold between hosts, which a volume does not have, and does not pretend to.
-                #expect(made.status != 0, "\(made.output)")
-            } else {
-                #expect(made.output == "42\n", "\(made.output)")
-            }
+            #expect(made.output == "42\n", "\(made.output)")
         }
 
         // MARK: What the contract says (contract.md §2)

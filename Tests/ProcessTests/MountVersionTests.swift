@@ -102,7 +102,7 @@ extension Processes {
             let conflicts = cluster.run(["volume", "conflicts", "data"])
             #expect(conflicts.output.contains("shared.db"), "\(conflicts)")
 
-            let strict = try LiveMount(cluster, "volume/data", at: "strict", ["--region", "a", "--commit-every", "0"])
+            let strict = try LiveMount(cluster, "volume/data", at: "strict", ["--region", "a", "--commit-every", "0", "--refuse-locks"])
             defer { strict.end() }
             #expect(ask(strict, "insert into t values (1000)").status != 0)
             // Readers who say that nobody writes it need no lock.

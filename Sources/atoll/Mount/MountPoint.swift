@@ -38,17 +38,23 @@ struct MountPoint: Sendable {
     }
 
     /// What is mounted there, the last where there are several (proc(5), mountinfo).
-    var mounted: Mounted? {
-        guard let text = try? LocalFiles.text("/proc/self/mountinfo") else { return nil }
-        var found: Mounted?
-        for line in text.split(separator: "\n") {
+    var mounted: Mounted? { Self.table().flatMap { mounts(in: $0).last } }
+
+    /// The mountinfo of a process; nil if it cannot be read.
+    static func table(of process: String = "self") -> [UInt8]? { try? LocalFiles.read("/proc/\(process)/mountinfo") }
+
+    /// The mounts at this path in a mountinfo table.
+    func mounts(in table: [UInt8]) -> [Mounted] {
+        var found: [Mounted] = []
+        for line in String(decoding: table, as: UTF8.self).split(separator: "\n") {
             let halves = line.components(separatedBy: " - ")
             guard halves.count >= 2 else { continue }
             let (fields, rest) = (halves[0].split(separator: " "), halves[1].split(separator: " "))
             guard fields.count > 4, rest.count > 1, Self.unescaped(fields[4]) == path else { continue }
             let user = rest.last?.split(separator: ",").first { $0.hasPrefix("user_id=") }?.dropFirst(8)
-            found = Mounted(
+            let mount = Mounted(
                 type: String(rest[0]), source: Self.unescaped(rest[1]), device: String(fields[2]), user: user.flatMap { uid_t($0) })
+            found.append(mount)
         }
         return found
     }

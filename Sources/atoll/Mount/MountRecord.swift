@@ -27,6 +27,12 @@ struct MountRecord: Codable, Sendable {
     var failure: String?
     /// Where its process writes what it has to say.
     var log: String?
+    /// The mount's device number, such as `0:52`. Older versions do not write it.
+    var device: String?
+    /// The absolute path of the file with the mount's token.
+    var tokenFile: String?
+    /// A warning that has reached only the log; `atoll unmount` prints it.
+    var warning: String?
 
     var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
 
@@ -73,6 +79,23 @@ struct MountRecord: Codable, Sendable {
     private static func read(_ file: String) -> MountRecord? {
         guard let bytes = try? LocalFiles.read(file) else { return nil }
         return try? JSONDecoder().decode(MountRecord.self, from: Data(bytes))
+    }
+
+    /// The record of the live mount that this process sees at `point`. Runs and the host can each have a mount at one path, and a
+    /// program may have lost ATOLL_RUN, so the device number decides.
+    static func serving(_ point: MountPoint) -> MountRecord? {
+        let device = point.mounted?.device
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []
+        let runs: [String] = names.filter { $0.hasPrefix("run-") }.map { machine + "/" + $0 }
+        for place in [folder, machine] + runs {
+            guard let record = read("\(place)/\(name(point)).json"), record.process.state != .gone else { continue }
+            if let recorded = record.device {
+                if recorded == device { return record }
+            } else if place == folder {
+                return record
+            }
+        }
+        return nil
     }
 
     /// That of a mount of this file system at the same place whose process is gone. One that `atoll run` left is moved here: of

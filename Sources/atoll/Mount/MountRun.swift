@@ -29,7 +29,7 @@ struct MountRun {
         let files = FilesystemVerb(kind: kind, verb: "mount", target: target, requireLocal: verb.distance.requireLocal)
         try await Connection.run(verb.cluster, .region(verb.region), "mount") { connection in
             let found = try await files.find(name, connection)
-            let served = try await begin(found, connection)
+            let served = try await begin(found, connection, isGuarded: false)
             Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
                 // What is open stays usable while the last commit is made.
                 if !served.mount.hasEnded { _ = point.unmount(lazily: true) }
@@ -56,10 +56,11 @@ struct MountRun {
         (target.cluster, target.environment, target.region, target.timeout) = (verb.cluster, verb.environment, verb.region, nil)
         let files = FilesystemVerb(kind: kind, verb: "run", target: target, requireLocal: verb.distance.requireLocal)
         return try await Connection.run(verb.cluster, .region(verb.region), "run") { connection in
-            let served = try await begin(try await files.find(name, connection), connection)
+            let served = try await begin(try await files.find(name, connection), connection, isGuarded: true)
             let result: Swift.Result<Result, any Error>
             do { result = .success(try await body()) } catch { result = .failure(error) }
-            _ = point.unmount(lazily: true)
+            // If the program has unmounted it, the guard is on top and must stay.
+            if let top = point.mounted, !MountGuard.matches(top) { _ = point.unmount(lazily: true) }
             served.over.leave()
             try await end(served)
             return try result.get()
@@ -76,12 +77,14 @@ struct MountRun {
         let tasks: [Task<Void, Never>]
     }
 
-    private func begin(_ found: FilesystemReport, _ connection: Connection) async throws -> Served {
+    /// `isGuarded` puts a `MountGuard` under the mount.
+    private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
         let endpoint = try await endpoint(found, connection)
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = verb.readOnly || verb.at != nil
-        options.localLocks = verb.localLocks
+        options.localLocks = verb.locks.localLocks
+        options.refusesLocks = verb.locks.refuseLocks
         options.allowsOthers = geteuid() == 0
         if let seconds = verb.attributeCache { options.attributeSeconds = seconds }
         if let path = verb.subPath {
@@ -102,26 +105,28 @@ struct MountRun {
             await endpoint.end(closes: !endpoint.isAdopted)
             throw CommandFailure("mount", point.path, error.description, hint: "choose a file that you may write")
         }
-        do { try mount.mount() } catch {
+        if let refusal = attach(mount, isGuarded: isGuarded) {
             // What the last mount had staged stays for the next attempt.
             await endpoint.end(closes: !endpoint.isAdopted)
             if let path = verb.record { unlink(LocalFiles.absolute(path)) }
-            throw CommandFailure("mount", point.path, error.description, hint: MountPoint.hint)
+            throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
         point.readAhead(kibibytes: 1_024)
         let record = SharedRecord(
             MountRecord(
                 mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
-                state: "serving", failure: nil, log: nil), at: point)
+                state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection)), at: point)
         endpoint.moved.set { record.moved(to: $0) }
+        let warning = LockWarning(source: options.source, point: point, record: record)
+        files.onFirstLock { warning.show(lockedBy: $0) }
         let over = reader(mount)
         do { try record.write() } catch {
             _ = point.unmount(lazily: true)
             await endpoint.end(closes: !endpoint.isAdopted)
             throw error
         }
-        if verb.localLocks {
+        if verb.locks.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
         let tasks =
@@ -129,6 +134,20 @@ struct MountRun {
             + [Task { await files.renewOpenFiles() }] + background(endpoint, found.id.kind)
         return Served(
             endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
+    }
+
+    /// Mounts, and returns the reason if the kernel refuses.
+    private func attach(_ mount: FUSESession, isGuarded: Bool) -> String? {
+        if isGuarded, !MountGuard.install(at: point) { return "cannot mount a tmpfs under it: \(MountPoint.words)" }
+        do throws(MountFailure) { try mount.mount() } catch { return error.description }
+        return nil
+    }
+
+    /// The absolute path of the file that this mount's token came from; nil for ATOLL_TOKEN.
+    private func tokenFile(_ connection: Connection) -> String? {
+        if let directory = connection.directory { return LocalFiles.absolute(directory.tokenFile) }
+        guard let file = verb.cluster.tokenFile ?? ProcessInfo.processInfo.environment["ATOLL_TOKEN_FILE"] else { return nil }
+        return LocalFiles.absolute(file)
     }
 
     private func recorder(_ options: FUSEMount.MountOptions, home: RegionID) throws(MountFailure) -> MountRecorder? {

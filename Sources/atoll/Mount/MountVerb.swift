@@ -33,8 +33,7 @@ struct MountVerb: AsyncParsableCommand {
     var commitEvery: UInt64?
     @Option(help: ArgumentHelp("How long names and attributes are believed (default 3; a volume's 1).", valueName: "seconds"))
     var attributeCache: Double?
-    @Flag(help: "Of a volume: flock and fcntl locks hold within this machine, instead of being refused.")
-    var localLocks = false
+    @OptionGroup var locks: VolumeLockOptions
     @Option(help: ArgumentHelp("Write a line for each request to this file.", valueName: "file"))
     var accessLog: String?
     @Option(help: ArgumentHelp("Write what programs do there to this file, for `atoll compare --trace`.", valueName: "file"))
@@ -59,9 +58,10 @@ struct MountVerb: AsyncParsableCommand {
         if let attributeCache, !(0...3_600).contains(attributeCache) { throw ValidationError("--attribute-cache takes 0 to 3600 seconds") }
         guard foreground || !endWithInput else { throw ValidationError("--end-with-input goes with --foreground") }
         let (kind, _) = try parts()
-        guard kind == .volume || (at == nil && commitEvery == nil && !localLocks) else {
+        guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
             throw ValidationError("--at, --commit-every and --local-locks are for volumes")
         }
+        guard kind == .volume || !locks.refuseLocks else { throw ValidationError("--refuse-locks is for volumes") }
     }
 
     /// The kind and the name.

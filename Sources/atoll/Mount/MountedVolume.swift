@@ -14,7 +14,7 @@ struct MountedVolume {
     init?(_ text: String, _ operation: String) throws {
         guard text.contains("/") else { return nil }
         point = MountPoint(text)
-        guard let record = MountRecord.read(point), record.process.state != .gone else {
+        guard let record = MountRecord.serving(point) else {
             throw CommandFailure(
                 operation, point.path, "no volume is mounted there",
                 hint: "`atoll mount volume/NAME \(point.path)` mounts one; `findmnt -t fuse.atoll` shows what is mounted")
@@ -26,18 +26,26 @@ struct MountedVolume {
         self.record = record
     }
 
-    /// The node that has the session.
+    /// The node that has the session, with the mount's own token unless --token-file names another.
     func target(_ options: TargetOptions) -> TargetOptions {
         var target = options
         guard options.cluster.endpoint == nil else { return target }
         let directory = ClusterDirectory(options.cluster.dataDirectory)
-        if LocalFiles.exists(directory.tokenFile), ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"] == nil {
+        if let file = record.tokenFile, Self.isReadableFile(file) {
+            target.cluster.tokenFile = options.cluster.tokenFile ?? file
+        } else if LocalFiles.exists(directory.tokenFile), ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"] == nil {
             target.cluster.tokenFile = options.cluster.tokenFile ?? directory.tokenFile
         }
         target.cluster.endpoint = record.address
         target.cluster.cluster.dataDirectory = nil
         target.region = nil
         return target
+    }
+
+    /// False for a pipe such as `<(…)`, which only the mount could read.
+    private static func isReadableFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && access(path, R_OK) == 0
     }
 
     /// The node has what programs wrote there, of files that are still open too. The session may be another node's by then.

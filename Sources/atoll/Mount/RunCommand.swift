@@ -24,6 +24,12 @@ enum RunCommand {
         }
     }
 
+    /// The command's process id while it runs.
+    static var process: pid_t? {
+        let pid = child.load(ordering: .sequentiallyConsistent)
+        return pid > 0 ? pid : nil
+    }
+
     private static func isIgnored(_ number: Int32) -> Bool {
         var action = sigaction()
         guard sigaction(number, nil, &action) == 0 else { return false }

@@ -17,38 +17,12 @@ struct RunMount: ExpressibleByArgument, Sendable {
         (source, path) = (words[0], words[1])
     }
 
+    var isVolume: Bool { source.hasPrefix("volume/") }
+
     /// As mounts are given to programs: canonical, absolute, and not where the system has its own.
     var obstacle: String? {
         guard path.hasPrefix("/"), path == (path as NSString).standardizingPath else { return "\(path) is no canonical absolute path" }
         guard !["/", "/root", "/tmp"].contains(path) else { return "\(path) is no place for a mount" }
         return nil
     }
-}
-
-/// A directory for a mount of `atoll run`, made where there is none and taken away again.
-struct RunPlace {
-    let path: String
-    private var made: [String] = []
-
-    init(_ path: String) throws {
-        self.path = path
-        var missing: [String] = []
-        var current = path
-        while access(current, F_OK) != 0, current != "/" {
-            missing.append(current)
-            current = (current as NSString).deletingLastPathComponent
-        }
-        for folder in missing.reversed() {
-            guard mkdir(folder, 0o755) == 0 else {
-                throw CommandFailure("run", folder, MountPoint.words, hint: "make it, or choose another place")
-            }
-            made.insert(folder, at: 0)
-        }
-        var status = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
-            throw CommandFailure("run", path, "it is no directory", hint: "choose a directory")
-        }
-    }
-
-    func remove() { for folder in made { rmdir(folder) } }
 }

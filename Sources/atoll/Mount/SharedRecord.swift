@@ -23,6 +23,8 @@ final class SharedRecord: Sendable {
 
     func finishes() { change { $0.state = "finishing" } }
 
+    func warn(_ text: String) { change { $0.warning = text } }
+
     func failed(_ words: String) { change { ($0.state, $0.failure) = ("failed", words) } }
 
     private func change(_ body: (inout MountRecord) -> Void) {

@@ -52,6 +52,7 @@ struct UnmountVerb: AsyncParsableCommand {
     }
 
     private func finish(_ point: MountPoint, _ record: MountRecord) async throws {
+        if let warning = record.warning { Terminal.error(warning) }
         if await !record.process.waitUntilGone(Self.notice) {
             if lazy {
                 return Terminal.error("its process (\(record.owner.pid)) ends, and commits, when the last file there is closed")

@@ -25,6 +25,7 @@ struct Run: AsyncParsableCommand {
     @Option(help: ArgumentHelp("A file system and its place; :ro for reading only. Several are possible.", valueName: "source:path[:ro]"))
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
+    @OptionGroup var locks: VolumeLockOptions
     @Option(
         help: ArgumentHelp(
             "With one --mount: write what the program does there to this file, for `atoll compare --trace`.", valueName: "file"))
@@ -44,6 +45,9 @@ struct Run: AsyncParsableCommand {
             }
         }
         guard Set(mount.map(\.source)).count == mount.count else { throw ValidationError("--mount: a file system has one place") }
+        guard locks.words.isEmpty || mount.contains(where: \.isVolume) else {
+            throw ValidationError("--local-locks and --refuse-locks apply to volumes, and no --mount names one")
+        }
         guard record == nil || mount.count == 1 else {
             throw ValidationError("--record goes with one --mount: a trace is of one file system")
         }
@@ -55,7 +59,7 @@ struct Run: AsyncParsableCommand {
         guard RunNamespace.isInside else { try RunNamespace.enter() }
         let inheritance = RunCommand.Inheritance()
         try MountRecord.makeFolder()
-        let status = try await withApp { variables in try await mounted(mount[...], variables, inheritance) }
+        let status = try await withApp { variables in try await mounted(mount[...], [], variables, inheritance) }
         rmdir(MountRecord.folder)
         guard status & 0x7f == 0 else { Signals.end(by: status & 0x7f) }
         throw ExitCode(status >> 8 & 0xff)
@@ -63,21 +67,50 @@ struct Run: AsyncParsableCommand {
 
     // MARK: Mounts
 
-    private func mounted(_ left: ArraySlice<RunMount>, _ variables: [String: String?], _ inheritance: RunCommand.Inheritance) async throws
-        -> Int32
-    {
-        guard let first = left.first else { return try await RunCommand.run(try words(), environment: variables, inheritance: inheritance) }
+    /// Mounts `left` one by one, then runs the program. `points` are mounted already.
+    private func mounted(
+        _ left: ArraySlice<RunMount>, _ points: [MountPoint], _ variables: [String: String?], _ inheritance: RunCommand.Inheritance
+    ) async throws -> Int32 {
+        guard let first = left.first else { return try await runProgram(points, variables, inheritance) }
         let place = try RunPlace(first.path)
-        defer { place.remove() }
+        defer { place.release() }
         var words = [first.source, first.path, "-e", environment] + cache.words
         if first.readOnly { words.append("--read-only") }
+        if first.isVolume { words += locks.words }
         if let region { words += ["--region", region] }
         if let record { words += ["--record", record] }
         if let folder = cluster.dataDirectory { words += ["--data-dir", folder] }
         if let endpoint = cluster.endpoint { words += ["--endpoint", endpoint] }
         if let file = cluster.tokenFile { words += ["--token-file", file] }
         let verb = try MountVerb.parse(words)
-        return try await MountRun(verb, MountPoint(first.path)).run { try await mounted(left.dropFirst(), variables, inheritance) }
+        let all = points + [place.point]
+        return try await MountRun(verb, place.point).run { try await mounted(left.dropFirst(), all, variables, inheritance) }
+    }
+
+    private func runProgram(_ points: [MountPoint], _ variables: [String: String?], _ inheritance: RunCommand.Inheritance) async throws
+        -> Int32
+    {
+        var variables = variables
+        let endpoint = cluster.endpoint ?? ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"]
+        if cluster.dataDirectory != nil || endpoint == nil {
+            // Absolute, so that it still names the cluster after the program changes its directory.
+            variables.updateValue(ClusterDirectory(cluster.dataDirectory).path, forKey: "ATOLL_CLUSTER")
+        }
+        let line = try Self.reenteringDirectory(points) + words()
+        let watch = RunWatch(points)
+        try watch.start()
+        defer { watch.stop() }
+        let status = try await RunCommand.run(line, environment: variables, inheritance: inheritance)
+        try watch.check()
+        return status
+    }
+
+    /// A command prefix for a working directory at or below a mount point. The inherited directory is the local one that the mount
+    /// hides, so the program must enter it again by name.
+    private static func reenteringDirectory(_ points: [MountPoint]) -> [String] {
+        let directory = FileManager.default.currentDirectoryPath
+        guard points.contains(where: { (directory + "/").hasPrefix($0.path + "/") }) else { return [] }
+        return ["/bin/sh", "-c", #"cd -P "$1" && shift && exec "$@""#, "atoll run", directory]
     }
 
     /// Where regions are network namespaces the program enters one by itself: this process stays where it is.
