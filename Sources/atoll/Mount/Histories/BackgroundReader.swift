@@ -1,7 +1,7 @@
 import Foundation
 
 /// A program that looks at a file again and again while others write it. Its replies race with theirs; what it sees is not checked.
-enum BackgroundReader: CaseIterable, Sendable {
+enum BackgroundReader: Sendable {
     /// As `ls`: the kernel gets the attributes of every entry.
     case lister
     /// As `stat`.

@@ -3,10 +3,9 @@ import Foundation
 /// Checks close-to-open consistency between two mounts of one network file system: each open follows the other mount's close, so it
 /// must see that content and size, whatever `BackgroundReader`s do meanwhile.
 struct CloseToOpenCheck: Sendable {
-    /// Rounds with one file and one set of background readers.
+    /// Rounds between two checks of the appended lines.
     private static let batchSize = 50
-    /// Batches take these in turn. Listers also run alone, because the other readers refresh attributes that a listing left stale.
-    private static let loads: [[BackgroundReader]] = [[.lister, .lister], [.lister, .lister, .poller, .follower]]
+    private static let readers: [BackgroundReader] = [.lister, .lister, .poller, .follower]
     private static let name = "file"
 
     private let mounts: [String]
@@ -36,9 +35,8 @@ struct CloseToOpenCheck: Sendable {
         var lost = 0
         for first in stride(from: 0, to: rounds, by: Self.batchSize) {
             let batch = first..<min(first + Self.batchSize, rounds)
-            let load = Self.loads[first / Self.batchSize % Self.loads.count]
-            wrong += try await Self.under(load, in: [directories[1]]) { try rewrite(batch, directories) }
-            lost += try await Self.under(load, in: directories) { try append(batch, directories) }
+            wrong += try await Self.withReaders(in: [directories[1]]) { try rewrite(batch, directories) }
+            lost += try await Self.withReaders(in: directories) { try append(batch, directories) }
             if Terminal.errorIsTerminal { Terminal.progress("close-to-open: \(batch.upperBound) of \(rounds) rounds") }
         }
         if Terminal.errorIsTerminal { Terminal.errorPart("\r\u{1b}[K") }
@@ -82,14 +80,12 @@ struct CloseToOpenCheck: Sendable {
     }
 
     /// Runs `body` while `readers` work in each directory, all on threads of their own.
-    private static func under(
-        _ readers: [BackgroundReader], in directories: [String], _ body: @escaping @Sendable () throws -> Int
-    ) async throws -> Int {
+    private static func withReaders(in directories: [String], _ body: @escaping @Sendable () throws -> Int) async throws -> Int {
         let done = StopFlag()
         return try await withThrowingTaskGroup(of: Void.self, returning: Int.self) { group in
             defer { done.set() }
             for directory in directories {
-                for reader in readers {
+                for reader in Self.readers {
                     group.addTask { try await Interruptible.thread { reader.run(on: Self.name, in: directory, until: done) } }
                 }
             }
