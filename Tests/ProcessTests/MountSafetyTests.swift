@@ -39,6 +39,20 @@ extension Processes {
             #expect(LiveMount.shell("ls; cat changed out/result", in: job.path).output == "changed\nout\nsecond\nnew\n1\n3\n")
         }
 
+        @Test func aMountOutlivesItsVersionAndItsNode() throws {
+            let cluster = try LocalCluster(regions: ["a"])
+            defer { cluster.end() }
+            #expect(cluster.run(["volume", "create", "data", "--keep-versions", "1"]).status == 0)
+            let job = try LiveMount(cluster, "volume/data", at: "job", ["--commit-every", "0"])
+            defer { job.end() }
+            try job.write("mine", "1")
+            #expect(cluster.run(["volume", "put", "data", "-", "/theirs"], input: Data("2".utf8)).status == 0)
+            for verb in ["kill", "restart"] { try #require(cluster.run(["fault", verb, cluster.nodes[0].name]).status == 0) }
+            #expect(LiveMount.shell("sync .", in: job.path).status == 0, "\(job.log)")
+            #expect(cluster.run(["volume", "ls", "data"]).output == "mine\ntheirs\n")
+            #expect(job.log.contains("no longer kept"))
+        }
+
         @Test func replacedAndRemovedObjects() throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }

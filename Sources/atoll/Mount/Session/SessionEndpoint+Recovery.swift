@@ -107,12 +107,16 @@ extension SessionEndpoint {
         let (version, origin, isTorn) = state.withLock { ($0.version, $0.origin, $0.journal.isTorn) }
         if isVolume, options.version == nil { (options.startsAt, options.origin) = (version, origin) }
         if !isVolume { options.succeeds = SessionPredecessor(node: lost.nodeID, session: lost.session) }
-        let session = try await node.client.openSession(filesystem, options: options, within: .seconds(10))
+        let (session, isPruned) = try await openSuccessor(on: node, options)
         let link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
         // Those of the lost one, which may be back where this one comes to nothing.
         let numbers = state.withLock { $0.numbers }
         do throws(FileFailure) {
+            if isPruned, !state.withLock({ $0.journal.fitsAnyVersion }) {
+                loseStaged("it changes files of \(version), which the volume no longer keeps")
+            }
             if isVolume { try await stageAgain(link, isTorn: isTorn) }
+            if isVolume { try await adoptView(of: link, expecting: origin ?? SnapshotOrigin(version: version)) }
             try await openAgain(link, keepsLocks: !wasEnded)
         } catch {
             state.withLock { $0.numbers = numbers }
@@ -127,6 +131,28 @@ extension SessionEndpoint {
             state.contact = .now
         }
         Terminal.error("the node at \(node.address) serves this mount now")
+    }
+
+    /// Begins on the newest version if the mount's own has been pruned.
+    private func openSuccessor(on node: RegionNodes.Node, _ options: SessionOptions) async throws(FileFailure) -> (
+        session: SessionID, isPruned: Bool
+    ) {
+        do throws(FileFailure) {
+            return (try await node.client.openSession(filesystem, options: options, within: .seconds(10)), false)
+        } catch {
+            guard error.code == .notFound, options.startsAt != nil else { throw error }
+        }
+        var newest = options
+        (newest.startsAt, newest.origin) = (nil, nil)
+        return (try await node.client.openSession(filesystem, options: newest, within: .seconds(10)), true)
+    }
+
+    /// Warns if the new session could not rebuild what the mount saw.
+    private func adoptView(of link: Link, expecting wanted: SnapshotOrigin) async throws(FileFailure) {
+        guard options.version == nil, case .session(let status) = try await ask(.sessionStatus, link) else { return }
+        state.withLock { ($0.version, $0.origin) = (status.version, status.origin) }
+        guard status.origin ?? SnapshotOrigin(version: status.version) != wanted else { return }
+        Terminal.error("warning: the versions that this mount saw are no longer kept; it now sees \(status.version), as after a reload")
     }
 
     // MARK: What was staged

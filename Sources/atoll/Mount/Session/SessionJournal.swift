@@ -54,6 +54,16 @@ struct SessionJournal {
         entries.append(Entry(change: change, subjects: subjects))
     }
 
+    /// Whether it writes only to files that it creates. Writes to other files would mix with what a later version holds there.
+    var fitsAnyVersion: Bool {
+        var made: Set<InodeID> = []
+        for entry in entries {
+            if case .made(_, _, let number) = entry.change { made.insert(number) }
+            if entry.change.isCopy || entry.change.isOfContent && !entry.subjects.allSatisfy(made.contains) { return false }
+        }
+        return true
+    }
+
     mutating func takeSurplus() -> [KeptWrite] {
         defer { surplus = [] }
         return surplus
