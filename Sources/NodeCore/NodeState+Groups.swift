@@ -1,6 +1,7 @@
 import Consensus
 import Filesystem
 import Membership
+import Namespace
 import Primitives
 import Replication
 

@@ -142,7 +142,11 @@ struct VolumeStatus: AsyncParsableCommand {
             }
         }
         Terminal.line("Volume '\(volume.label)' (\(volume.id)) in \(volume.location); \(volume.durability).")
-        Terminal.line("This session reads \(status.version); the newest known here is \(status.latest).")
+        var reads = "\(status.version)"
+        if let origin = status.origin, !origin.ownVersions.isEmpty {
+            reads = "\(origin.version) and its own commits up to \(status.version)"
+        }
+        Terminal.line("This session reads \(reads); the newest known here is \(status.latest).")
         Terminal.line(
             status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
         if let usage {
