@@ -106,7 +106,7 @@ extension MountedFiles {
         }
         // Once for each change, not for each open: an invalidation makes the kernel discard the attribute replies in flight, and the
         // reader that waited for one would stop at the old size. Concurrent opens wait for the same invalidation.
-        if let own, let notify = notify.function { await notify(number, opened.keepsCache ? .attributes : .content) }
+        if own != nil, let notify = notify.function { await notify(number, opened.keepsCache ? .attributes : .content) }
         await pending?.wait()
         if let own {
             state.withLock { if $0.invalidations[number] === own { $0.invalidations[number] = nil } }
