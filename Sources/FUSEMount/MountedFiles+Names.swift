@@ -124,7 +124,7 @@ extension MountedFiles {
     }
 
     /// close(2) returns before the kernel sends RELEASE. Waits while releases keep coming; false if `isInUse` holds after the last.
-    private func awaitCloses(_ operation: String, while isInUse: (borrowing State) -> Bool) async throws(FileFailure) -> Bool {
+    private func awaitCloses(_ operation: String, while isInUse: (State) -> Bool) async throws(FileFailure) -> Bool {
         var lastClose = ContinuousClock.now
         let end = lastClose + options.closingPatience
         while state.withLock({ isInUse($0) }) {

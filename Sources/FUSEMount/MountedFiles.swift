@@ -235,7 +235,7 @@ package final class MountedFiles: Sendable {
     }
 
     /// What stat(2) reports of an object that the file system no longer has. Nil where the kernel is to look its name up again.
-    private func lastAttributes(ofRemoved number: UInt64, _ state: borrowing State) -> FileAttributes? {
+    private func lastAttributes(ofRemoved number: UInt64, _ state: State) -> FileAttributes? {
         guard number != NodeTable.root, let node = state.nodes[number], let known = node.attributes else { return nil }
         var last = Self.told(known, node)
         let isOpen = node.opens > 0 || node.isDirectory && state.directories.values.contains { $0.node == number }
