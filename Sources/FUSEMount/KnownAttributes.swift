@@ -3,8 +3,8 @@ import Primitives
 
 /// The newest attributes that the mount has received for an object. They replace those of any older reply before it reaches the kernel.
 ///
-/// Smaller than `FileAttributes`, because a mount keeps one for each of hundreds of thousands of objects.
-struct KnownAttributes {
+/// A mount keeps one for each of hundreds of thousands of objects. As a class it takes no space in the unused slots of their table.
+final class KnownAttributes: Sendable {
     /// How two replies are ordered.
     enum Order {
         /// Network file systems: the change counter never goes back.

@@ -62,7 +62,7 @@ import Testing
     /// Names of what programs use are not touched.
     @Test func whatIsUsedStays() async throws {
         beKernel()
-        let file = give(0)
+        let file = try await mount.lookup(NodeTable.root, place(0).name).number
         let open = try await mount.open(file, flags: O_RDONLY).handle
         _ = give(1, .directory)
         _ = await walk(2..<5_000)

@@ -11,6 +11,8 @@ import Testing
     func promisesAreKept(seed: UInt64) throws {
         let world = try RandomWorld(seed: seed)
         try world.run(operations: 300)
+        // Until a fault has hit a client.
+        for operations in stride(from: 600, through: 6_000, by: 300) where world.failures == 0 { try world.run(operations: operations) }
         try world.settle()
         #expect(world.violations == [], "seed \(seed)")
         // A run that did nothing would prove nothing.
