@@ -1,7 +1,6 @@
 package import Namespace
-package import Primitives
 
-/// Which versions a volume keeps. A commit drops the versions that exceed either limit.
+/// Which versions a volume keeps. A commit drops the versions that exceed either limit; expired versions also go without one.
 package struct Retention: Hashable, Sendable {
     package static let standard = Retention(versions: 1_000, ageSeconds: nil)
     package static let versionRange: ClosedRange<UInt32> = 1...NamespaceLimits.versions
@@ -18,8 +17,7 @@ package struct Retention: Hashable, Sendable {
     }
 
     package init(_ settings: NamespaceSettings) {
-        let configured = settings.configured
-        self.init(versions: configured.versionsKept, ageSeconds: configured.versionAgeKept.map { $0 / 1_000_000_000 })
+        self.init(versions: settings.versionsKept, ageSeconds: settings.versionAgeKept.map { $0 / 1_000_000_000 })
     }
 }
 
@@ -40,7 +38,7 @@ package struct RetentionChange: Hashable, Sendable {
 
     /// Requires `isInRange`.
     package func applied(to settings: NamespaceSettings) -> NamespaceSettings {
-        var changed = settings.configured
+        var changed = settings
         if let versions { changed.versionsKept = versions }
         if let ageSeconds { changed.versionAgeKept = ageSeconds == 0 ? nil : ageSeconds * 1_000_000_000 }
         return changed
@@ -52,11 +50,10 @@ package enum PruneRule: Hashable, Sendable {
     case keep(UInt32)
     case olderThan(seconds: UInt64)
 
-    package func plan(for state: NamespaceState, author: String, time: WallTime) -> PrunePlan {
+    package var limit: VersionLimit {
         switch self {
-        case .keep(let count): return PrunePlan(state, keeping: count, author: author, time: time)
-        case .olderThan(let seconds):
-            return PrunePlan(state, olderThan: min(seconds, Retention.maximumAgeSeconds) * 1_000_000_000, author: author, time: time)
+        case .keep(let count): return .count(count)
+        case .olderThan(let seconds): return .age(nanoseconds: min(seconds, Retention.maximumAgeSeconds) * 1_000_000_000)
         }
     }
 }

@@ -116,6 +116,9 @@ extension NamespaceOperation: XDRCodable {
                 writer.write(standIn.extents)
                 writer.write(standIn.change)
             }
+        case .pruneVersions(let limit):
+            writer.write(UInt32(28))
+            writer.write(limit)
         default: preconditionFailure("every operation has a wire form")
         }
     }
@@ -146,6 +149,7 @@ extension NamespaceOperation: XDRCodable {
             let (source, target, copy) = (try reader.value(InodeID.self), try reader.value(InodeID.self), try reader.value(RangeCopy.self))
             let standIn = try reader.bool() ? InlineStandIn(extents: try reader.array(), change: try reader.uint64()) : nil
             return .copyRange(source: source, target: target, copy, standIn: standIn)
+        case 28: return .pruneVersions(try reader.value(VersionLimit.self))
         default: throw .badValue(what: "namespace operation", value: UInt64(tag))
         }
     }

@@ -58,6 +58,8 @@ package enum NamespaceOperation: Hashable, Sendable {
     case commitChanges(VolumeChanges, CommitInfo)
     case rollback(to: VersionID, CommitInfo)
     case resolveConflict(id: UInt64, ConflictResolution)
+    /// Drops old versions. It makes no version and changes no setting. Requires feature level 5.
+    case pruneVersions(VersionLimit)
 }
 
 extension InodeID {

@@ -39,7 +39,7 @@ package struct NamespaceSettings: Hashable, Sendable {
     /// Places directory cookies and page boundaries. Any value; draw it at random when the file
     /// system is made and show it to no client: who knows it can slow the file system down.
     package var salt: UInt64
-    /// Inodes that may exist, the root included. Default: no limit. Volumes must have none: a prune uses this field (`isPruning`).
+    /// Inodes that may exist, the root included. Default: no limit.
     package var maximumInodes: UInt64?
     /// Bytes of content that may be stored (holes are free, shared chunks count each time). Default:
     /// no limit.
@@ -47,7 +47,7 @@ package struct NamespaceSettings: Hashable, Sendable {
     /// Versions kept. Default 1,000, range 1 to 100,000: each costs what changed in it. The latest is
     /// always kept, and so is one that an unresolved conflict names.
     package var versionsKept: UInt32
-    /// Versions older than this, in nanoseconds, are dropped when a commit is made. Default: never.
+    /// Versions older than this, in nanoseconds, are dropped by a commit or by `pruneVersions`. Default: never.
     package var versionAgeKept: UInt64?
     /// Unresolved conflicts kept. Default 1,000, range 0 to 100,000; the oldest go first.
     package var conflictsKept: UInt32

@@ -47,6 +47,9 @@ extension NamespaceState {
         case .commitChanges(let changes, let info): return try commit(changes, info, context)
         case .rollback(let version, let info): return try rollback(to: version, info, context)
         case .resolveConflict(let id, let resolution): return try resolveConflict(id, resolution, context)
+        case .pruneVersions(let limit):
+            history = prunedHistory(limit, at: context.time)
+            return .done
         default: preconditionFailure("every operation is carried out")
         }
     }
@@ -86,7 +89,7 @@ extension NamespaceState {
 extension NamespaceOperation {
     var mayBeBatched: Bool {
         switch self {
-        case .batch, .commitChanges, .rollback, .resolveConflict, .configure: false
+        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .pruneVersions: false
         default: true
         }
     }
@@ -118,6 +121,7 @@ extension NamespaceOperation {
         case .commitChanges: "commit"
         case .rollback: "rollback"
         case .resolveConflict: "resolve conflict"
+        case .pruneVersions: "prune"
         }
     }
 }

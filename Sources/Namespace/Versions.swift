@@ -95,11 +95,16 @@ package struct VersionHistory: Sendable {
 
     fileprivate mutating func drop(after version: VersionID) { versions.removeAll { $0.id > version } }
 
-    /// Drops what the settings no longer keep. `pinned` ascends; nobody asks for it where nothing is old.
+    /// Drops what the settings no longer keep.
     mutating func prune(_ settings: NamespaceSettings, now: WallTime, pinned: @autoclosure () -> [VersionID]) {
-        let kept = Int(settings.versionsKept)
+        prune(keeping: settings.versionsKept, age: settings.versionAgeKept, now: now, pinned: pinned())
+    }
+
+    /// Drops the versions that exceed either limit, except the latest and the `pinned`, which is evaluated only if a version is old.
+    mutating func prune(keeping count: UInt32, age ageKept: UInt64?, now: WallTime, pinned: @autoclosure () -> [VersionID]) {
+        let kept = Int(count)
         var isOld = versions.count > kept
-        if let age = settings.versionAgeKept, let first = versions.first { isOld = isOld || Self.age(of: first, now) > age }
+        if let age = ageKept, let first = versions.first { isOld = isOld || Self.age(of: first, now) > age }
         guard isOld else { return }
         let pinned = pinned()
         let surplus = versions.count - kept
@@ -107,14 +112,14 @@ package struct VersionHistory: Sendable {
         var index = -1
         versions.removeAll { version in
             index += 1
-            guard index < last, index < surplus || settings.versionAgeKept.map({ Self.age(of: version, now) > $0 }) ?? false else {
+            guard index < last, index < surplus || ageKept.map({ Self.age(of: version, now) > $0 }) ?? false else {
                 return false
             }
             return !pinned.contains(version.id)
         }
     }
 
-    static func age(of version: VersionRecord, _ now: WallTime) -> UInt64 {
+    private static func age(of version: VersionRecord, _ now: WallTime) -> UInt64 {
         let (age, overflow) = now.nanoseconds.subtractingReportingOverflow(version.time.nanoseconds)
         return overflow || age < 0 ? 0 : UInt64(age)
     }

@@ -23,7 +23,7 @@ extension NodeState {
                 state.call(group, .propose(envelope: envelope), fixed: state.settings.id, token: token)
             }
         case .endHolds(let group, let holder): try performEndOfHolds(group, holder, &progress)
-        case .restoreRetention(let group, let seen): try performRetentionRestore(group, seen, &progress)
+        case .expireVersions(let group): try performVersionExpiry(group, &progress)
         case .awaitChunks(let group, let version, let chunks): try performAwaitChunks(group, version, chunks, &progress)
         case .commitSession(let id): try performBackgroundCommit(id, &progress, into: &effects)
         case .dropUploads(let group, let session):
@@ -65,7 +65,7 @@ extension NodeState {
             let done = progress.lacking.isEmpty ? Answer.done : .lacking(progress.lacking)
             answer(call, to: node, failure.map { .failed($0) } ?? done, into: &effects)
         case .readAhead: readaheadsUnderWay -= 1
-        case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .restoreRetention: break
+        case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break
         }
     }
 }

@@ -130,14 +130,16 @@ extension NodeState {
     /// Whether every node can apply the commands of `level`.
     func supports(_ level: FeatureLevel) -> Bool { featureLevel >= level }
 
-    /// The error for an operation that needs a higher feature level than the cluster has. It names a node that holds the level down.
+    /// The error for an operation that needs a higher feature level than the cluster has. It names the nodes to upgrade.
     func unsupported(_ level: FeatureLevel, operation: String, object: String, alternative: String? = nil) -> FileFailure {
-        let older = catalog.nodes.values.first { $0.state != .removed && $0.featureLevel < level }
-        let name = older?.name ?? "a node"
+        let older: [String] = catalog.nodes.values.filter { $0.state != .removed && $0.featureLevel < level }.map(\.name)
+        var names = older.isEmpty ? "a node" : older.prefix(8).joined(separator: ", ")
+        if older.count > 8 { names += " and \(older.count - 8) more" }
+        let verb = older.count > 1 ? "run" : "runs"
         let otherwise = alternative.map { ", or \($0)" } ?? ""
         return FileFailure(
             .notSupported, operation: operation, object: object,
-            cause: "it needs feature level \(level), and \(name) runs an older version", hint: "upgrade every node\(otherwise)")
+            cause: "it needs feature level \(level), and \(names) \(verb) an older version", hint: "upgrade every node\(otherwise)")
     }
 
     mutating func performCatalog(_ envelope: [UInt8], operation: String, _ progress: inout RequestProgress, into effects: inout [Effect])

@@ -106,7 +106,7 @@ extension NodeState {
             } catch { throw .failure(error.about(operation)) }
         case .rollback(let version): return try volumeRollback(version, session, operation, &progress, into: &effects)
         case .configureRetention(let change): return try volumeConfigure(change, session, operation, &progress, into: &effects)
-        case .prune(let rule): return try volumePrune(rule, session, operation, &progress, into: &effects)
+        case .prune(let rule): return try volumePrune(rule, session, operation, &progress)
         case .clone: throw .failure(unexpected(operation))
         case .conflicts(let limit): return .conflicts(try latest(session, operation).conflictSummaries(limit: Int(min(limit, 10_000))))
         case .resolveConflict(let index):

@@ -235,7 +235,7 @@ package struct NodeState {
         case .housekeeping:
             housekeeping(into: &effects)
             upkeepDue(into: &effects)
-            recoverAbandonedPrunes(into: &effects)
+            expireVersions(into: &effects)
             effects.append(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1)))
         }
     }

@@ -98,7 +98,6 @@ struct RequestProgress {
     /// Chunks that no node gave.
     var lacking: [ChunkID] = []
     var clone: CloneWork?
-    var prune: PrunePlan?
     /// A background commit: files open for writing are left out.
     var leavesOutOpenFiles = false
     var isBackgroundCommit = false
@@ -165,8 +164,8 @@ enum BackgroundWork {
     case expireSession(GroupID, NodeID, SessionID)
     /// Files that were held open in a time that is over.
     case endHolds(GroupID, holder: UInt64)
-    /// Restores a volume's retention if it still has these temporary settings of a prune after a timeout.
-    case restoreRetention(GroupID, NamespaceSettings)
+    /// Drops a volume's versions that exceed its age limit.
+    case expireVersions(GroupID)
     /// Chunks of a version that this node should have and that may still be on their way.
     case awaitChunks(GroupID, VersionID, [ChunkReference])
     /// What a session has staged, committed for it (`SessionOptions.commitEvery`).

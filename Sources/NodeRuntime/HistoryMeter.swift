@@ -37,7 +37,7 @@ actor HistoryMeter {
     }
 
     func estimate(_ rule: PruneRule, of id: FilesystemID, _ state: NamespaceState, at time: WallTime) -> PruneEstimate {
-        let dropped = rule.plan(for: state, author: "", time: time).dropped
+        let dropped = state.versionsDropped(by: rule.limit, at: time)
         guard !dropped.isEmpty else { return PruneEstimate(versions: 0, bytes: 0) }
         let before = historyBytes(of: id, state)
         let after = state.historyBytes(without: dropped)

@@ -142,6 +142,7 @@ import Testing
                     change: 3)),
             .copyRange(source: .root, target: InodeID(5), RangeCopy(source: 6, target: 7, length: 8), standIn: nil),
             .resolveConflict(id: 3, .restore(path: [65, 66], CommitInfo(author: "x"))),
+            .pruneVersions(.count(2)), .pruneVersions(.age(nanoseconds: 7)), .pruneVersions(.configuredAge),
         ]
         var decodedAnyway = 0
         for operation in operations {
@@ -157,6 +158,15 @@ import Testing
             }
         }
         #expect(decodedAnyway > 0)
+    }
+
+    @Test func pruneWireFormIsFixed() {
+        let byCount: [UInt8] = [0, 0, 0, 28, 0, 0, 0, 1, 0, 0, 0, 9]
+        let byAge: [UInt8] = [0, 0, 0, 28, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 7]
+        let byConfiguredAge: [UInt8] = [0, 0, 0, 28, 0, 0, 0, 3]
+        #expect(NamespaceOperation.pruneVersions(.count(9)).xdrBytes == byCount)
+        #expect(NamespaceOperation.pruneVersions(.age(nanoseconds: 7)).xdrBytes == byAge)
+        #expect(NamespaceOperation.pruneVersions(.configuredAge).xdrBytes == byConfiguredAge)
     }
 
     /// The wire form of a command, byte by byte: it is in logs that outlive this code.

@@ -1,4 +1,5 @@
 import Filesystem
+import Namespace
 import NodeCore
 import Primitives
 import Replication
@@ -71,6 +72,24 @@ import Testing
         _ = try cluster.change(.removeNode(NodeID(3), force: true), on: 0).get()
         #expect(cluster.catalog.featureLevel == FeatureLevel.newest)
         _ = try cluster.create(.nfs, "f", region: "us", on: 0, options: options)
+    }
+
+    @Test func pruningNamesTheNodesToUpgrade() throws {
+        let cluster = TestCluster([.init(name: "us", nodes: 3)], roundTrip: { _, _ in 1 }, seed: 5, older: [1, 2])
+        try #require(cluster.settle())
+        let volume = try cluster.create(.volume, "v", region: "us", on: 0)
+        let session = try cluster.open(volume, on: 0, options: SessionOptions(idleLimit: .seconds(86_400)))
+        _ = try cluster.perform(.configureRetention(RetentionChange(ageSeconds: 30)), session, on: 0)
+        try cluster.put([1], as: "file", session, on: 0)
+        _ = try cluster.commit(session, on: 0)
+
+        var refusal: FileFailure?
+        do { _ = try cluster.perform(.prune(.keep(1)), session, on: 0) } catch { refusal = error as? FileFailure }
+        #expect(refusal?.code == .notSupported)
+        #expect(refusal?.cause == "it needs feature level 5, and node2, node3 run an older version")
+        cluster.run(for: .seconds(60))
+        let versions = cluster.hosts[0].state.namespace(of: volume)?.history.versions.count
+        #expect(versions == 2, "nor does the leader drop expired versions")
     }
 
     /// The first release declares no level. Its records have all its features, and are stored as it stored them.

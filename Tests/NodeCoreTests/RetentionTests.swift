@@ -53,17 +53,18 @@ import Testing
         try setup.save(1...5)
         let before = setup.state()
         #expect(before.historyBytes() == 36_000)
-        let plan = PruneRule.keep(2).plan(for: before, author: "", time: before.history.latest.time)
-        #expect(before.historyBytes(without: plan.dropped) == 9_000)
+        let dropped = before.versionsDropped(by: .count(2), at: before.history.latest.time)
+        #expect(dropped.map(\.rawValue) == [0, 1, 2, 3])
+        #expect(before.historyBytes(without: dropped) == 9_000)
 
         try setup.perform(.prune(.keep(2)))
-        #expect(setup.versions == [4, 5, 6])
+        #expect(setup.versions == [4, 5])
         #expect(setup.state().settings == before.settings)
         #expect(setup.state().tree.digest == before.tree.digest)
         #expect(setup.state().historyBytes() == 9_000)
 
         try setup.perform(.prune(.keep(2)))
-        #expect(setup.versions == [4, 5, 6], "repeating a prune changes nothing")
+        #expect(setup.versions == [4, 5], "repeating a prune changes nothing")
         setup.cluster.run(for: .seconds(5))
         #expect(setup.state(on: 1).namespaceDigest == setup.state().namespaceDigest)
     }
@@ -84,10 +85,10 @@ import Testing
         setup.cluster.run(for: .seconds(60))
         try setup.save(3...4)
         try setup.perform(.prune(.olderThan(seconds: 30)))
-        #expect(setup.versions == [3, 4, 5])
+        #expect(setup.versions == [3, 4])
         setup.cluster.run(for: .seconds(60))
         try setup.perform(.prune(.olderThan(seconds: 30)))
-        #expect(setup.versions == [4, 5, 6])
+        #expect(setup.versions == [4])
         #expect(Retention(setup.state().settings) == Retention.standard)
     }
 
@@ -121,25 +122,31 @@ import Testing
         #expect(read.data == Self.content(1))
         try cluster.put(Self.content(9), as: "result", old, on: 1)
         let receipt = try cluster.commit(old, on: 1)
-        #expect(receipt.version == VersionID(5))
+        #expect(receipt.version == VersionID(4))
         #expect(receipt.conflicts.isEmpty)
     }
 
-    @Test func theLeaderRestoresTheRetentionAfterAnAbandonedPrune() throws {
+    @Test func versionsExpireOnAnIdleVolume() throws {
+        let setup = try Setup()
+        try setup.perform(.configureRetention(RetentionChange(ageSeconds: 120)))
+        try setup.save(1...3)
+        setup.cluster.run(for: .seconds(30))
+        #expect(setup.versions == [0, 1, 2, 3])
+        setup.cluster.run(for: .seconds(150))
+        #expect(setup.versions == [3])
+        #expect(setup.state(on: 1).namespaceDigest == setup.state().namespaceDigest)
+    }
+
+    @Test func aPruneKeepsTheVersionThatAConflictReferences() throws {
         let setup = try Setup()
         let cluster = setup.cluster
-        try setup.perform(.configureRetention(RetentionChange(versions: 50, ageSeconds: 86_400)))
-        try setup.save(1...3)
-        let configured = setup.state().settings
-        let end = cluster.now + .seconds(60)
-        _ = cluster.begin(on: 0) { .operation($0, setup.session, .prune(.keep(1)), payload: nil, deadline: end) }
-        let hasBegun = cluster.run(for: .seconds(10)) { setup.state().settings.isPruning }
-        try #require(hasBegun)
-        cluster.crash(0)
-        let isLeftBehind = cluster.run(for: .seconds(30)) { setup.state(on: 1).settings.isPruning }
-        try #require(isLeftBehind)
-        #expect(Retention(setup.state(on: 1).settings) == Retention(versions: 50, ageSeconds: 86_400))
-        let isRestored = cluster.run(for: .seconds(60)) { setup.state(on: 1).settings == configured }
-        #expect(isRestored)
+        try setup.save(1...1)
+        let other = try cluster.open(setup.volume, on: 1, options: SessionOptions(idleLimit: .seconds(86_400)))
+        try cluster.put(Self.content(9), as: "checkpoint", other, on: 1)
+        try setup.save(2...2)
+        let receipt = try cluster.commit(other, on: 1)
+        try #require(!receipt.conflicts.isEmpty)
+        try setup.perform(.prune(.keep(1)))
+        #expect(setup.versions == [2, 3])
     }
 }

@@ -154,7 +154,8 @@ final class TestCluster {
             endpoints: [
                 NodeEndpoint(key: "gossip", host: "host\(index + 1)", port: 1),
                 NodeEndpoint(key: "peer", host: "host\(index + 1)", port: 2),
-            ], weight: weight, store: store, beginsRegion: beginsRegion)
+            ], weight: weight, store: store, beginsRegion: beginsRegion
+        ).declaring(older.contains(index) ? FeatureLevel(2) : FeatureLevel.newest)
     }
 
     private func state(

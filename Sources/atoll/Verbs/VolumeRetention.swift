@@ -7,7 +7,8 @@ import Primitives
 struct VolumeConfigure: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "configure", abstract: "Change which versions a volume keeps.",
-        discussion: "The next commit drops the versions that exceed the new limits. `atoll volume prune` drops versions now.")
+        discussion: "Expired versions are dropped within seconds, surplus ones by the next commit. `atoll volume prune` drops versions now."
+    )
     @Argument var name: String
     @OptionGroup var retention: RetentionOptions
     @OptionGroup var target: TargetOptions
@@ -27,7 +28,7 @@ struct VolumeConfigure: AsyncParsableCommand {
             let current: Retention = try await names.run { try await connection.client.configure(volume.id, change) }
             guard !output.json else { return Show.json { current.write(to: &$0) } }
             Terminal.line("Volume '\(volume.label)' now keeps \(current.summary).")
-            Terminal.line("The next commit drops older versions; `atoll volume prune` drops them now.")
+            Terminal.line("Expired versions are dropped shortly, surplus ones by the next commit or `atoll volume prune`.")
         }
     }
 }
