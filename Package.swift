@@ -180,6 +180,7 @@ let package = Package(
             dependencies: [
                 "atoll", "Primitives", "Filesystem", "Transport", "APISchema", "APIClient", "FUSEMount", "Router", "CLinux", nioCore,
             ],
+            exclude: ["Fixtures"],
             swiftSettings: mixed),
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]
