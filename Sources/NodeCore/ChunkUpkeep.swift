@@ -102,8 +102,12 @@ struct ChunkUpkeep {
     /// The groups whose replicas this round has confirmed as current.
     var confirmedGroups = OrderedTable<GroupID, Bool>()
     /// For each replica that could not be confirmed, the last time at which it was current. Later commits may be unknown here, but
-    /// they rely only on chunks touched since one grace period before that time, and the sweep keeps those.
+    /// they rely only on chunks touched for that group since one grace period before that time, and the sweep keeps those.
     var staleSince = OrderedTable<GroupID, Instant>()
+    var touches = GroupTouches()
+    /// The states that the last requested round marked, and when. The next requested round marks them too, even after periodic
+    /// rounds: `atoll gc` does not pin what a session shares with them.
+    var lastRequested: (states: OrderedTable<GroupID, NamespaceState>, at: Instant)?
     /// The sweep keeps the chunks touched since this time.
     var horizon = Instant.zero
     /// A round that an operator requested and that has not begun, with the time that replaces the grace period.
@@ -147,6 +151,13 @@ struct ChunkUpkeep {
     /// Whether something has come, while it waited, of this adoption or of one behind whose pushes its own may stand. Later ones do not
     /// count: a push that was lost would be waited for as long as anybody writes.
     func hasMoved(upTo adoption: Adoption) -> Bool { moves.contains { $0.number <= adoption.number && $0.at > adoption.since } }
+
+    /// Moves the horizon back for each unconfirmed group whose record of touches has overflowed.
+    mutating func coverOverflows(grace: Duration) {
+        for (group, since) in staleSince where !touches.isComplete(for: group, since: since - grace) {
+            horizon = min(horizon, since - grace)
+        }
+    }
 
     /// Ends the round. The next periodic one begins at `next`.
     mutating func endRound(hasSwept: Bool, next: Instant) {

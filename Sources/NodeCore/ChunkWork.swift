@@ -11,7 +11,7 @@ package enum ChunkWork: Sendable {
     case cancelFetch(WaitToken)
     /// Tells a peer that these are in use, so that it keeps them for another grace. Nothing is answered,
     /// and where it is lost nothing is done: it is told again.
-    case vouch([ChunkReference], to: NodeID)
+    case vouch([ChunkReference], to: NodeID, group: GroupID)
     /// Of the next `limit` chunks stored behind `after`, those that nobody has touched within `idle`:
     /// answers `idle`. A negative `idle` lists them all.
     case listIdle(after: ChunkID?, limit: Int, idle: Duration, WaitToken)
@@ -27,6 +27,8 @@ package enum ChunkReport: Sendable {
     /// `next` is nil where the store has no more.
     case idle(WaitToken, [ChunkID], next: ChunkID?)
     case swept(WaitToken, chunks: UInt64, bytes: UInt64)
+    /// A peer pushes or pins these chunks for the group's file system, or for an unknown one. Reported before the store touches them.
+    case touched([ChunkReference], group: GroupID?)
     /// The store could not be asked.
     case failed(WaitToken)
     /// Chunks were found that have decayed; they are set apart.

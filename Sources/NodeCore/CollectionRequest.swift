@@ -36,7 +36,8 @@ package struct LogPosition: Hashable, Sendable {
     }
 }
 
-/// The chunks that a node's volume sessions see or have staged, and that the current version does not reference.
+/// The chunks that a node's volume sessions see or have staged, and that the current version does not reference, and those of
+/// files that were removed while open.
 package struct SessionChunks: Sendable {
     var scans: [ChunkScan] = []
 

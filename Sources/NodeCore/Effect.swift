@@ -45,7 +45,8 @@ package enum Effect: Sendable {
     case makeBuffer([UInt8], WaitToken)
     /// A part of a buffer as a buffer of its own, which outlives the whole; answers `bytesRead`.
     case sliceBuffer(BufferID, offset: UInt32, length: UInt32, WaitToken)
-    case pushChunks([ChunkReference], to: NodeID, WaitToken)
+    /// The receiver reports `group` to its core as `chunks(.touched)`. It is nil if the chunks belong to several file systems.
+    case pushChunks([ChunkReference], to: NodeID, WaitToken, group: GroupID?)
     /// Parts of it come as `chunks(.arrived)`, its end as `chunksFetched`. `isBackground`: no reader waits for them.
     case fetchChunks([ChunkReference], from: NodeID, WaitToken, isBackground: Bool)
     indirect case chunks(ChunkWork)

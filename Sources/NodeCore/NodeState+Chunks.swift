@@ -19,6 +19,7 @@ extension NodeState {
     /// Begins to copy chunks that are durable here; the number names the placement.
     mutating func place(_ chunks: [ChunkReference], of group: GroupID, into effects: inout [Effect]) -> UInt64? {
         guard !chunks.isEmpty, let wanted = placement(of: group) else { return nil }
+        upkeep.touches.record(chunks, for: group, now: now)
         let id = nextPlacement
         nextPlacement += 1
         var entry = Placement(chunks: chunks, rule: wanted.rule, home: settings.region, now: now)
@@ -38,13 +39,13 @@ extension NodeState {
             for index in share.indices {
                 let length = UInt64(chunks[index].length)
                 if !part.isEmpty, part.count == Self.pushLimit || bytes + length > Self.pushBytes {
-                    shares.append(ChunkPush(placement: id, node: node, region: share.region, indices: part))
+                    shares.append(ChunkPush(placement: id, group: group, node: node, region: share.region, indices: part))
                     (part, bytes) = ([], 0)
                 }
                 part.append(index)
                 bytes += length
             }
-            shares.append(ChunkPush(placement: id, node: node, region: share.region, indices: part))
+            shares.append(ChunkPush(placement: id, group: group, node: node, region: share.region, indices: part))
             // From the end: a reader who can not wait fetches from the beginning, and what both send crosses the link twice.
             shares[first...].reverse()
         }
@@ -95,7 +96,9 @@ extension NodeState {
             // with those of the pushes before it, which take the same link.
             let timeout = Duration.seconds(30) + .milliseconds(Int64(outbox.bytesUnderWay / 262))
             pushes[token] = PushFlight(node: node, parts: parts, bytes: bytes, timeoutAt: now + timeout)
-            effects.append(.pushChunks(chunks, to: node, token))
+            let first: GroupID = parts[0].group
+            let isOneGroup = parts.allSatisfy { $0.group == first }
+            effects.append(.pushChunks(chunks, to: node, token, group: isOneGroup ? first : nil))
         }
     }
 
@@ -219,7 +222,7 @@ extension NodeState {
         }
         for (node, chunks) in byNode {
             for start in stride(from: 0, to: chunks.count, by: 4_096) {
-                effects.append(.chunks(.vouch(Array(chunks[start..<min(start + 4_096, chunks.count)]), to: node)))
+                effects.append(.chunks(.vouch(Array(chunks[start..<min(start + 4_096, chunks.count)]), to: node, group: group)))
             }
         }
     }

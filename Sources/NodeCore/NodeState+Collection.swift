@@ -1,7 +1,7 @@
 import Consensus
 import Filesystem
 import Namespace
-import Primitives
+package import Primitives
 import Replication
 
 // Queries by which the host finds the chunks that are in use without a committed reference, for `atoll gc`.
@@ -18,11 +18,24 @@ extension NodeState {
 
     package func haveEnded(_ keys: [UInt64]) -> Bool { keys.allSatisfy { requests.peek($0) == nil } }
 
+    /// The proposals to file systems that await an answer. A commit is still sent, and can succeed, after its session has closed.
+    package var proposalsInFlight: [CallID] {
+        calls.calls.keys(where: { (call: OutgoingCall) -> Bool in
+            guard case .propose = call.body else { return false }
+            return call.group != GroupID.catalog
+        })
+    }
+
+    package func haveEnded(proposals: [CallID]) -> Bool { proposals.allSatisfy { !calls.calls.contains($0) } }
+
+    /// The volumes for which a session holds the contents of the NFS server's journal.
+    package var journaledVolumes: [FilesystemID] { sessions.values.filter { $0.volume?.journal != nil }.map(\.filesystem) }
+
     private static func usesChunks(_ kind: RequestKind) -> Bool {
         switch kind {
         case .operation(_, _, let operation, _):
             switch operation {
-            // These can wait for long. A volume commit references only what its session does.
+            // These can wait for long. A volume commit is covered by its session, and then by `proposalsInFlight`.
             case .lock, .reload, .commit: return false
             default: return true
             }
@@ -49,6 +62,7 @@ extension NodeState {
             let current = groups[session.group]?.machine.files?.namespace.tree
             for tree in volume.trees { chunks.scans.append(ChunkScan(tree, besides: current)) }
         }
+        for (_, tree) in openFiles.trees { chunks.scans.append(ChunkScan(tree, besides: nil)) }
         return chunks
     }
 }

@@ -145,6 +145,7 @@ extension NodeState {
     /// Fetches those of these chunks that are not here; the data plane knows which are, and says at the end which it
     /// has for good: what has arrived can be read earlier than it is durable.
     mutating func fetchMissing(_ chunks: [ChunkReference], of group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
+        upkeep.touches.record(chunks, for: group, now: now)
         let value = try step(Step(.read), &progress) { node, token in node.laterEffects.append(.chunks(.claim(chunks, token))) }
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)

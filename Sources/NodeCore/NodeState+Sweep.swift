@@ -20,7 +20,9 @@ extension NodeState {
     /// One turn: the next page of stored names, or the next batch of those to be deleted.
     mutating func sweepTurn(into effects: inout [Effect]) {
         guard upkeep.waiting == nil, upkeep.marks.isMarking else { return }
+        upkeep.coverOverflows(grace: settings.garbage.grace)
         let idle: Duration = now - upkeep.horizon
+        upkeep.candidates = upkeep.touches.untouched(upkeep.candidates, by: upkeep.staleSince.keys)
         if hasHaltedGroup {
             // Entries that a halted replica has not applied may reference any of the candidates.
             counters.sweepsHeldBack += 1
@@ -40,7 +42,9 @@ extension NodeState {
             return
         }
         // A requested round lists touched chunks too. The sweep keeps them, and the store counts their bytes for the report.
-        let listed: Duration = upkeep.serving == nil ? idle : Duration.zero - settings.garbage.grace
+        // So does a round with an unconfirmed group: the store then retains its older touches, which an overflow would need.
+        let listsIdleOnly = upkeep.serving == nil && upkeep.staleSince.isEmpty
+        let listed: Duration = listsIdleOnly ? idle : Duration.zero - settings.garbage.grace
         effects.append(.chunks(.listIdle(after: upkeep.cursor, limit: ChunkUpkeep.page, idle: listed, token)))
     }
 
@@ -76,6 +80,7 @@ extension NodeState {
             upkeep.candidates = []
             upkeep.isLastPage = true
             upkeep.maySweep = false
+        case .touched(let chunks, let group): upkeep.touches.record(chunks, for: group, now: now)
         case .decayed:
             // A round in progress may have audited the chunk already.
             upkeep.foundMissing = true

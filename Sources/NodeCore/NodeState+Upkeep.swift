@@ -88,6 +88,12 @@ extension NodeState {
 
     private func hasFiles(_ group: GroupID) -> Bool { groups.with(group) { $0.machine.files != nil } ?? false }
 
+    private func isUnfinishedClone(_ record: FilesystemRecord) -> Bool {
+        guard record.options.origin != nil else { return false }
+        guard let state = groups[record.group]?.machine.files?.namespace else { return true }
+        return state.version == VersionID(0) && state.statistics.inodes <= 1
+    }
+
     /// Sets how far back the sweep keeps touched chunks. Returns false if there is no safe horizon: the catalog is not confirmed,
     /// or a replica has not been current since this node started.
     private mutating func chooseHorizon() -> Bool {
@@ -100,11 +106,14 @@ extension NodeState {
             guard hasFiles(record.group) || record.plan.contains(settings.id) else { continue }
             let since: Instant = upkeep.staleSince[record.group] ?? upkeep.previousConfirmation ?? startedAt
             stale[record.group] = since
-            horizon = min(horizon, since - settings.garbage.grace)
+            let cutoff: Instant = since - settings.garbage.grace
+            // `upkeep.touches` lacks the touches before a restart, and those for a clone.
+            if cutoff <= startedAt || isUnfinishedClone(record) { horizon = min(horizon, cutoff) }
             if since == startedAt { isKnown = false }
             let name: String = record.name ?? record.id.description
             upkeep.serving?.outcome.unconfirmed.append(name)
         }
+        upkeep.touches.expire(confirmed: confirmed, staleSince: stale, grace: settings.garbage.grace)
         upkeep.staleSince = stale
         upkeep.previousConfirmation = confirmed
         upkeep.horizon = horizon
@@ -132,6 +141,7 @@ extension NodeState {
             if let earlier = upkeep.earlier[group] { markOnly(.scan(ChunkScan(earlier, besides: state))) }
         }
         upkeep.earlier = states
+        markLastRequested(besides: states)
         for (_, session) in sessions {
             guard let volume = session.volume, !session.isDeleted else { continue }
             // Where the replica has left this node, nothing else here names what the session sees.
@@ -140,6 +150,18 @@ extension NodeState {
         for (group, tree) in openFiles.trees where groups.contains(group) { markOnly(.scan(ChunkScan(tree, besides: nil))) }
         for (_, placement) in placements where placement.pushesLeft > 0 { markOnly(.list(placement.chunks)) }
         armUpkeep(into: &effects)
+    }
+
+    /// After one grace period, sessions have pinned their chunks again and the states can be released.
+    private mutating func markLastRequested(besides states: OrderedTable<GroupID, NamespaceState>) {
+        if let last = upkeep.lastRequested, last.at + settings.garbage.grace < now { upkeep.lastRequested = nil }
+        guard upkeep.serving != nil else { return }
+        if let last = upkeep.lastRequested {
+            for (group, earlier) in last.states {
+                if let state = states[group] { markOnly(.scan(ChunkScan(earlier, besides: state))) }
+            }
+        }
+        upkeep.lastRequested = (states: states, at: now)
     }
 
     private mutating func markOnly(_ names: ChunkUpkeep.Scan.Names) {

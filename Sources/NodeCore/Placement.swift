@@ -43,6 +43,7 @@ struct Placement {
 /// Chunks on their way to one node.
 struct ChunkPush {
     let placement: UInt64
+    let group: GroupID
     let node: NodeID
     let region: RegionID
     let indices: [Int]

@@ -59,9 +59,10 @@ final class ChunkExchange: Sendable {
         self.post = post
     }
 
-    private func begin(_ pending: Pending, isBackground: Bool = false) -> UInt64 {
-        state.withLock { state in
-            let token = state.next | (isBackground ? DataMessage.backgroundBit : 0)
+    private func begin(_ pending: Pending, isBackground: Bool = false, group: GroupID? = nil) -> UInt64 {
+        let flags: UInt64 = TransferToken.bits(of: group) | (isBackground ? DataMessage.backgroundBit : 0)
+        return state.withLock { state in
+            let token = state.next | flags
             state.next += 1
             state.pending[token] = pending
             return token
@@ -75,8 +76,8 @@ final class ChunkExchange: Sendable {
 
     // MARK: Pushing
 
-    func push(_ chunks: [ChunkReference], to node: NodeID, _ wait: WaitToken) {
-        let token = begin(.push(to: node, wait, chunks))
+    func push(_ chunks: [ChunkReference], to node: NodeID, _ wait: WaitToken, group: GroupID? = nil) {
+        let token = begin(.push(to: node, wait, chunks), group: group)
         let total = chunks.reduce(0) { $0 + Int($1.length) }
         if total <= Self.unaskedBytes {
             sendChunks(chunks, to: node, token)
@@ -147,7 +148,9 @@ final class ChunkExchange: Sendable {
     }
 
     /// Tells a peer to keep what it has of these; its answer finds nobody who waits.
-    func vouch(_ chunks: [ChunkReference], to node: NodeID) { _ = send(.offer(token: Self.noToken, chunks), to: node) }
+    func vouch(_ chunks: [ChunkReference], to node: NodeID, group: GroupID) {
+        _ = send(.offer(token: Self.noToken | TransferToken.bits(of: group), chunks), to: node)
+    }
     private static let noToken: UInt64 = 0
 
     // MARK: Fetching
@@ -199,6 +202,7 @@ final class ChunkExchange: Sendable {
     func received(_ message: DataMessage, from node: NodeID, attachment: ByteBuffer?) {
         switch message {
         case .offer(let token, let chunks):
+            post(.chunks(.touched(chunks, group: TransferToken.group(of: token))))
             workers.run { [self] in
                 // Who offers goes by the answer, so what is here is kept from now on.
                 let have = (try? store.vouch(chunks.map(\.id))) ?? chunks.map { _ in false }
@@ -208,7 +212,9 @@ final class ChunkExchange: Sendable {
         case .want(let token, let positions):
             guard case .push(_, _, let chunks)? = state.withLock({ $0.pending[token] }) else { return }
             sendChunks(positions.filter { $0 < chunks.count }.map { chunks[Int($0)] }, to: node, token)
-        case .chunks(let token, let chunks, let frames): arrived(token, chunks, frames: frames, attachment, from: node)
+        case .chunks(let token, let chunks, let frames):
+            post(.chunks(.touched(chunks, group: TransferToken.group(of: token))))
+            arrived(token, chunks, frames: frames, attachment, from: node)
         case .stored(let token, let ok): end(token, ok: ok)
         case .fetch(let token, let chunks): answerFetch(token, chunks, to: node)
         case .fetched(let token, let chunks, let frames): fetched(token, chunks, frames: frames, attachment, from: node)

@@ -8,7 +8,7 @@ import Storage
 extension DataPlane {
     func perform(_ work: ChunkWork) {
         switch work {
-        case .vouch(let chunks, let node): exchange.vouch(chunks, to: node)
+        case .vouch(let chunks, let node, let group): exchange.vouch(chunks, to: node, group: group)
         case .cancelFetch(let token): exchange.cancelFetch(token)
         case .audit(let chunks, let token):
             answer(token, to: "look for chunks") { [store] () throws(StorageError) in

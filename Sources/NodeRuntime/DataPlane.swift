@@ -37,7 +37,7 @@ final class DataPlane: Sendable {
         }
     }
 
-    init(store: ChunkStore, buffers: BufferTable, network: PeerNetwork, logger: Logger, loop: NodeLoop) {
+    init(store: ChunkStore, buffers: BufferTable, network: PeerNetwork, logger: Logger, loop: NodeLoop, journalDirectory: String) {
         let post: @Sendable (Event) -> Void = { loop.post($0) }
         self.store = store
         content = ContentReader(store: store)
@@ -47,7 +47,7 @@ final class DataPlane: Sendable {
         self.post = post
         let transfers = BoundedExecutor(label: "atoll.data", width: 4)
         exchange = ChunkExchange(store: store, network: network, workers: transfers, logger: logger, post: post)
-        let pins = PinExchange(store: store, network: network, loop: loop)
+        let pins = PinExchange(store: store, network: network, loop: loop, journalDirectory: journalDirectory)
         self.pins = pins
         collector = GarbageCollector(store: store, loop: loop, pins: pins)
         store.onFault { fault in

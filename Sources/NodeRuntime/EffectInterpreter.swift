@@ -77,7 +77,7 @@ final class EffectInterpreter: Sendable {
             data.read(extents, under: under, offset: offset, length: length, token)
         case .makeBuffer(let bytes, let token): data.makeBuffer(bytes, token)
         case .sliceBuffer(let buffer, let offset, let length, let token): data.slice(buffer, offset: offset, length: length, token)
-        case .pushChunks(let chunks, let to, let token): data.exchange.push(chunks, to: to, token)
+        case .pushChunks(let chunks, let to, let token, let group): data.exchange.push(chunks, to: to, token, group: group)
         case .fetchChunks(let chunks, let from, let token, let isBackground):
             data.exchange.fetch(chunks, from: from, token, isBackground: isBackground)
         case .chunks(let work): data.perform(work)

@@ -84,7 +84,9 @@ struct NodeParts {
             seeds: seeds, restored: restored, seed: .random(in: 0 ... .max), now: clock.now, civil: clock.civil)
         let loop = NodeLoop(state: state, loop: loops[0], clock: clock)
         let post: @Sendable (Event) -> Void = { loop.post($0) }
-        let data = DataPlane(store: store, buffers: BufferTable(), network: network, logger: logger, loop: loop)
+        let data = DataPlane(
+            store: store, buffers: BufferTable(), network: network, logger: logger, loop: loop,
+            journalDirectory: DataDirectory.staged(config.dataDirectory))
         let snapshots = SnapshotExchange(snapshots: snapshotStore, log: log, network: network, logger: logger, post: post)
         let syncs = SyncExchange(network: network, post: post)
         let receiver = PeerReceiver(data: data, snapshots: snapshots, syncs: syncs, logger: logger, post: post)

@@ -34,13 +34,16 @@ final class PinExchange: Sendable {
     private let store: ChunkStore
     private let network: PeerNetwork
     private let loop: NodeLoop
+    /// Holds the NFS server's journals of uncommitted changes, one per volume.
+    private let journalDirectory: String
     private let executor = BoundedExecutor(label: "atoll.pins", width: 1)
     private let state = Mutex(State())
 
-    init(store: ChunkStore, network: PeerNetwork, loop: NodeLoop) {
+    init(store: ChunkStore, network: PeerNetwork, loop: NodeLoop, journalDirectory: String) {
         self.store = store
         self.network = network
         self.loop = loop
+        self.journalDirectory = journalDirectory
     }
 
     // MARK: Requesting
@@ -141,10 +144,19 @@ final class PinExchange: Sendable {
         let requests = await loop.read { $0.chunkRequests }
         let haveEnded = await pollUntil(within: Self.settleLimit) { await loop.read { $0.haveEnded(requests) } }
         guard haveEnded else { return "has a slow request in flight" }
+        let proposals = await loop.read { $0.proposalsInFlight }
+        let areAnswered = await pollUntil(within: Self.settleLimit) { await loop.read { $0.haveEnded(proposals: proposals) } }
+        guard areAnswered else { return "has a slow commit in flight" }
         let ends = await loop.read { $0.logEnds }
         let wanted = ends + positions
         let isApplied = await pollUntil(within: Self.settleLimit) { await loop.read { $0.hasApplied(wanted) } }
         guard isApplied else { return "has a replica that lags" }
+        guard let names = try? RecordFile.names(in: journalDirectory) else { return "cannot list \(journalDirectory)" }
+        let restored: [FilesystemID] = await loop.read { $0.journaledVolumes }
+        let journals: [FilesystemID] = names.compactMap { FilesystemID($0) }
+        if let volume = journals.first(where: { !restored.contains($0) }) {
+            return "has not restored the changes made over NFS to volume \(volume)"
+        }
         let uptime = await loop.read { $0.timeSinceStart }
         return store.hadPacksAtOpen && uptime < Self.restartPause ? "restarted less than a minute ago" : ""
     }

@@ -51,7 +51,7 @@ final class Host {
     var nextBuffer: UInt64 = 1
     var stages: [StageID: [(offset: UInt64, content: Content)]] = [:]  // looked up only
     /// Pushes and fetches under way, with the peer.
-    var transfers: [(token: WaitToken, peer: Int, failure: Event)] = []
+    var transfers: [(token: WaitToken, peer: Int, failure: Event, group: GroupID?)] = []
     var nextRequest: UInt64 = 1
     /// Who waits for which reply.
     var requests: [RequestID: Int] = [:]  // looked up only

@@ -9,12 +9,12 @@ extension World {
     mutating func perform(_ work: ChunkWork, _ node: Int) {
         switch work {
         case .cancelFetch(let token): hosts[node].transfers.removeAll { $0.token == token }
-        case .vouch(let chunks, let peer):
+        case .vouch(let chunks, let peer, let group):
             let to = Self.index(of: peer)
             guard hosts.indices.contains(to) else { return }
             let epoch = connections[link(node, to)].epoch
             transmit(
-                node, to, bytes: Int64(100 + 40 * chunks.count), isBulk: true, .vouched(from: node, to: to, epoch: epoch, chunks))
+                node, to, bytes: Int64(100 + 40 * chunks.count), isBulk: true, .vouched(from: node, to: to, epoch: epoch, chunks, group))
         case .audit(let chunks, let token): audit(chunks, token, node)
         case .claim(let chunks, let token):
             if let storage = storage(node) { return report(audit(chunks, token, touches: true, storage), node) }
@@ -63,10 +63,17 @@ extension World {
         return (count, count * options.chunkBytes)
     }
 
-    mutating func vouched(_ from: Int, _ to: Int, _ epoch: UInt32, _ chunks: [ChunkReference]) {
+    mutating func vouched(_ from: Int, _ to: Int, _ epoch: UInt32, _ chunks: [ChunkReference], _ group: GroupID) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch, mutant != .vouchIgnored else { return }
+        complete(.chunks(.touched(chunks, group: group)), to, after: 0)
         if let storage = storage(to) { return storage.touch(chunks.map(\.id)) }
         for chunk in chunks where hosts[to].disk.holds(chunk.id) { touch(chunk.id, to) }
+    }
+
+    /// Reports a push to the receiver's core. If the sender has abandoned it, its group is unknown, as with an older peer.
+    mutating func reportPush(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken) {
+        let group: GroupID? = hosts[from].transfers.first(where: { $0.token == token })?.group
+        complete(.chunks(.touched(chunks, group: group)), to, after: 0)
     }
 
     /// Somebody counts on this chunk from now on, by this machine's own clock.

@@ -132,7 +132,7 @@ extension World {
 
     // MARK: Copies
 
-    mutating func pushChunks(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken) {
+    mutating func pushChunks(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken, _ group: GroupID?) {
         let failure = Event.chunksPushed(token, ok: false)
         let isHere = chunks.count { read($0.id, from) != .missing } == chunks.count
         guard hosts.indices.contains(to), isHere else { return complete(failure, from, after: 1_000_000) }
@@ -141,7 +141,7 @@ extension World {
             return complete(failure, from, after: 1_000_000)
         }
         if mutant == .pushAckBeforeStore { return complete(.chunksPushed(token, ok: true), from, after: 1_000) }
-        hosts[from].transfers.append((token, to, failure))
+        hosts[from].transfers.append((token, to, failure, group))
     }
 
     /// A push of more is offered first, and only what is missing there is sent; as the live data plane does.
@@ -164,6 +164,7 @@ extension World {
 
     mutating func chunksOffered(_ from: Int, _ to: Int, _ epoch: UInt32, _ chunks: [ChunkReference], _ token: WaitToken) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        reportPush(chunks, from, to, token)
         var wanted: [ChunkReference] = []
         for chunk in chunks {
             if hosts[to].disk.holds(chunk.id) { touch(chunk.id, to) } else { wanted.append(chunk) }
@@ -189,7 +190,7 @@ extension World {
             node, source, bytes: Int64(100 + 40 * chunks.count), isBulk: false,
             .chunksAsked(from: node, to: source, epoch: epoch, chunks, token))
         guard isSent else { return complete(failure, node, after: 1_000_000) }
-        hosts[node].transfers.append((token, source, failure))
+        hosts[node].transfers.append((token, source, failure, nil))
     }
 
     mutating func chunksAsked(_ asker: Int, _ source: Int, _ epoch: UInt32, _ chunks: [ChunkReference], _ token: WaitToken) {
@@ -210,6 +211,7 @@ extension World {
         _ from: Int, _ to: Int, _ epoch: UInt32, _ chunks: [ChunkReference], _ missing: [ChunkID], _ token: WaitToken, _ isPush: Bool
     ) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        if isPush { reportPush(chunks, from, to, token) }
         var missing = missing
         var stored = chunks
         if let storage = storage(to) {

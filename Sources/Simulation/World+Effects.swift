@@ -35,7 +35,7 @@ extension World {
             guard let whole = hosts[node].buffers[buffer] else { preconditionFailure("a slice of \(buffer), which was dropped") }
             let payload = hosts[node].insert(whole.slice(UInt64(offset), UInt64(length)))
             complete(.bytesRead(token, payload), node, after: 1_000)
-        case .pushChunks(let chunks, let to, let token): pushChunks(chunks, node, Self.index(of: to), token)
+        case .pushChunks(let chunks, let to, let token, let group): pushChunks(chunks, node, Self.index(of: to), token, group)
         case .fetchChunks(let chunks, let from, let token, _): fetchChunks(chunks, node, Self.index(of: from), token)
         case .chunks(let work): perform(work, node)
         case .dropBuffer(let buffer): hosts[node].buffers[buffer] = nil

@@ -39,7 +39,7 @@ struct World {
         case chunksOffered(from: Int, to: Int, epoch: UInt32, [ChunkReference], WaitToken)
         case chunksWanted(from: Int, to: Int, life: UInt32, [ChunkReference], WaitToken)
         indirect case chunksStored(from: Int, to: Int, life: UInt32, [ChunkReference], missing: [ChunkID], WaitToken, isPush: Bool)
-        case vouched(from: Int, to: Int, epoch: UInt32, [ChunkReference])
+        case vouched(from: Int, to: Int, epoch: UInt32, [ChunkReference], GroupID)
         indirect case transferEnded(node: Int, life: UInt32, WaitToken, Event)
         indirect case stageStored(node: Int, life: UInt32, WaitToken, StoredContent, [(ChunkID, Content)])
         case client(Int, turn: UInt64)
@@ -208,7 +208,7 @@ struct World {
         case .chunksWanted(let from, let to, let life, let chunks, let token): chunksWanted(from, to, life, chunks, token)
         case .chunksStored(let from, let to, let life, let chunks, let missing, let token, let isPush):
             chunksStored(from, to, life, chunks, missing, token, isPush)
-        case .vouched(let from, let to, let epoch, let chunks): vouched(from, to, epoch, chunks)
+        case .vouched(let from, let to, let epoch, let chunks, let group): vouched(from, to, epoch, chunks, group)
         case .transferEnded(let node, let life, let token, let event): transferEnded(node, life, token, event)
         case .stageStored(let node, let life, let token, let content, let chunks): stageStored(node, life, token, content, chunks)
         case .client(let index, let turn): wake(index, turn)

@@ -1,4 +1,5 @@
 import Filesystem
+import Namespace
 import NodeCore
 import Primitives
 import Replication
@@ -38,10 +39,11 @@ import Testing
         let stuck = try volume(cluster, "stuck", seed: 1, policy: ReplicationPolicy(durability: .region))
         let gone = try volume(cluster, "gone", seed: 2)
         cluster.run(for: .seconds(150))
-        // Pushed for a commit that this replica may never have heard of.
+        // Pushed by an older peer, for a commit that this replica may never have heard of.
         let pushed = SHA256.hash([1, 2, 3])
         cluster.hosts[0].chunks[pushed] = [1, 2, 3]
         cluster.hosts[0].touched[pushed] = cluster.now
+        cluster.post(.chunks(.touched([ChunkReference(id: pushed, length: 3)], group: nil)), to: 0, after: .zero)
         cluster.crash(2)
         cluster.run(for: .seconds(30))
         _ = try cluster.change(.deleteFilesystem(.id(gone.id), allowMissing: false), on: 0)
@@ -55,6 +57,54 @@ import Testing
         cluster.restart(2)
         cluster.run(for: .seconds(300))
         #expect(cluster.hosts[0].chunks[pushed] == nil)
+    }
+
+    @Test func anOutageKeepsOnlyTheChunksOfItsOwnFileSystem() throws {
+        let cluster = try cluster()
+        // Its only voter is node 3.
+        let stuck = try volume(cluster, "stuck", seed: 1, policy: ReplicationPolicy(durability: .region))
+        let gone = try volume(cluster, "gone", seed: 2)
+        cluster.run(for: .seconds(150))
+        let unseen = ClusterDriver.bytes(9_000, seed: 3)
+        let writer = try cluster.open(stuck.id, on: 2)
+        try cluster.put(unseen, as: "unseen", writer, on: 2)
+        cluster.run(for: .seconds(2))
+        // Node 1 has the chunk, but never receives the commit.
+        cluster.cut = { a, b in a != b && (a == 2 || b == 2) }
+        let receipt = try cluster.commit(writer, on: 2)
+        cluster.run(for: .seconds(60))
+        let garbage = ClusterDriver.bytes(9_000, seed: 4)
+        let other = try cluster.open(gone.id, on: 1)
+        try cluster.put(garbage, as: "garbage", other, on: 1)
+        try cluster.put(unseen, as: "duplicate", other, on: 1)
+        _ = try cluster.commit(other, on: 1)
+        cluster.post(.closeSession(other), to: 1, after: .zero)
+        try #require(cluster.hosts[0].chunks[SHA256.hash(garbage)] != nil)
+        _ = try cluster.change(.deleteFilesystem(.id(gone.id), allowMissing: false), on: 0)
+        cluster.run(for: .seconds(400))
+        let outcome = try collect(cluster, id: 1, idle: .zero)
+        #expect(outcome.hasSwept && outcome.unconfirmed == ["stuck"])
+        let replica = try #require(cluster.hosts[0].state.namespace(of: stuck.id))
+        #expect(replica.version < receipt.version)
+        #expect(cluster.hosts[0].chunks[SHA256.hash(garbage)] == nil)
+        #expect(cluster.hosts[0].chunks[SHA256.hash(unseen)] != nil)
+    }
+
+    @Test func aCommitStaysInFlightAfterItsSessionHasClosed() throws {
+        let cluster = try cluster()
+        let remote = try volume(cluster, "remote", seed: 1)
+        let session = try cluster.open(remote.id, on: 0)
+        try cluster.put(ClusterDriver.bytes(9_000, seed: 2), as: "g", session, on: 0)
+        cluster.run(for: .seconds(2))
+        let commit = FileOperation.commit(CommitOptions())
+        let deadline: Instant = cluster.now + .seconds(60)
+        _ = cluster.begin(on: 0) { .operation($0, session, commit, payload: nil, deadline: deadline) }
+        cluster.post(.closeSession(session), to: 0, after: .milliseconds(5))
+        cluster.run(for: .milliseconds(10))
+        let proposals = cluster.hosts[0].state.proposalsInFlight
+        #expect(!cluster.hosts[0].state.haveEnded(proposals: proposals))
+        cluster.run(for: .seconds(5))
+        #expect(cluster.hosts[0].state.haveEnded(proposals: proposals))
     }
 
     @Test func roundsWithoutASweepAreCounted() throws {

@@ -30,7 +30,7 @@ import Testing
 
     /// Those to the last node.
     private func pushes(_ effects: [Effect]) -> [(chunks: [ChunkReference], token: WaitToken)] {
-        effects.compactMap { if case .pushChunks(let chunks, NodeID(3), let token) = $0 { (chunks, token) } else { nil } }
+        effects.compactMap { if case .pushChunks(let chunks, NodeID(3), let token, _) = $0 { (chunks, token) } else { nil } }
     }
 
     @Test func whatHasGatheredStaysWithinTheSizeOfAPush() throws {

@@ -44,9 +44,10 @@ extension TestCluster {
         let host = hosts[node]
         switch work {
         case .cancelFetch: break
-        case .vouch(let chunks, let to):
+        case .vouch(let chunks, let to, let group):
             let target = Int(to.rawValue) - 1
             guard !cut(node, target), hosts[target].isUp else { return }
+            post(.chunks(.touched(chunks, group: older.contains(node) ? nil : group)), to: target, after: .zero)
             for chunk in chunks where hosts[target].chunks[chunk.id] != nil { hosts[target].touched[chunk.id] = now }
         case .claim(let chunks, let token):
             for chunk in chunks where host.chunks[chunk.id] != nil { host.touched[chunk.id] = now }

@@ -120,10 +120,11 @@ extension TestCluster {
                 }
                 let part = Array(whole[Int(offset)..<Int(offset) + Int(length)])
                 post(.bytesRead(token, host.insert(part)), to: node, after: .zero)
-            case .pushChunks(let chunks, let to, let token):
+            case .pushChunks(let chunks, let to, let token, let group):
                 let target = index(of: to)
                 let ok = !cut(node, target) && hosts[target].isUp && !isStarved(target)
                 pushesSent += 1
+                if ok { post(.chunks(.touched(chunks, group: older.contains(node) ? nil : group)), to: target, after: .zero) }
                 let isStored = ok && copy(chunks, from: node, to: target)
                 if losesAcknowledgements(target) { continue }
                 post(.chunksPushed(token, ok: isStored), to: node, after: delay(node, target) * 2)
