@@ -26,6 +26,6 @@ limits:
   cache_bytes: 4294967296
   disk_reserve_bytes: 10737418240
   weight: 500
-# NFS for kernels, where every machine that reaches the port is trusted (docs/nfs.md).
+# NFS for kernels, where every machine that reaches the port is trusted (docs/guides/nfs.md).
 # nfs:
 #   port: 2049
