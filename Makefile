@@ -16,7 +16,8 @@ INPUT ?=
 REPORT ?= atoll-report
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
-.PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean
+.PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
+    docs docs-check lint
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -28,8 +29,31 @@ release: packages
 build: packages
 	$(BUILD_ENV) swift build $(DEBUG) --build-tests
 
-test: build test-packages
+test: build test-packages docs-check
 	./deploy/test.sh $(SCRATCH)/debug
+
+# The documentation tools use the debug build, or the program that ATOLL_BINARY names.
+ifdef ATOLL_BINARY
+DOCS_ATOLL := $(ATOLL_BINARY)
+else
+DOCS_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
+docs docs-check: build test-packages
+endif
+
+# Regenerates docs/reference/cli.md from the program's help.
+docs:
+	./deploy/docs/cli_reference.py "$(DOCS_ATOLL)"
+
+# Tests the checkers, then checks the links and the command reference, and runs docs/start.md against a real cluster.
+docs-check:
+	python3 -m unittest discover --quiet --start-directory deploy/docs
+	./deploy/docs/check_links.py
+	./deploy/docs/cli_reference.py --check "$(DOCS_ATOLL)"
+	./deploy/docs/run_start.py "$(DOCS_ATOLL)"
+
+# ruff, mypy --strict and shellcheck on deploy/docs. Installs them if they are missing.
+lint:
+	./deploy/docs/lint.sh $(SCRATCH)/lint
 
 # Every figure of docs/benchmarks.md that is measured on this machine, beside its aim. BENCH_PARTS chooses.
 bench: release
@@ -72,7 +96,7 @@ test-packages:
 	@./deploy/install-packages.sh $(TEST_PACKAGES) || echo "some tests will be skipped: not installed: $(TEST_PACKAGES)" >&2
 
 # What CI checks before the tests.
-check: format-check
+check: format-check lint
 
 format:
 	swift format -i -r --configuration .swift-format Package.swift Sources Tests
@@ -81,4 +105,4 @@ format-check:
 	swift format lint -s -r --configuration .swift-format Package.swift Sources Tests
 
 clean:
-	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(DEMO_DIR)
+	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(DEMO_DIR)

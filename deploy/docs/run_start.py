@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Runs the `sh` blocks of a page in order, in one bash shell with `set -e`, in an empty temporary directory.
+
+A block directly preceded by the line `<!-- not run -->` is skipped. However the run ends, mounts below the directory are
+unmounted and clusters in it are stopped.
+"""
+
+import argparse
+import contextlib
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from types import FrameType
+
+import markdown_text
+
+SKIP = "<!-- not run -->"
+CLEANUP_STEP_SECONDS = 60
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+def script_for(page: Path, finished: Path) -> str:
+    """Returns the page's commands. They create `finished` last, so that an early `exit 0` is noticed."""
+    blocks = markdown_text.parse(page.read_text(encoding="utf-8")).blocks
+    runnable = [block for block in blocks if block.language == "sh" and block.preceding_line != SKIP]
+    if not runnable:
+        raise ValueError("no `sh` block to run")
+    lines = ["set -e"]
+    for block in runnable:
+        # `set -e` ignores a failure on the left of `&&`; the status of a block's last command is checked regardless.
+        lines += [f"printf '\\n== %s\\n' {shlex.quote(f'{page}:{block.line}')}", block.code, "(exit $?)"]
+    return "\n".join([*lines, f": > {shlex.quote(str(finished))}", ""])
+
+
+def mounts_below(folder: Path) -> list[Path]:
+    """Returns the mount points below `folder`, innermost first, without touching them: a dead mount would block."""
+    fields = (line.split(b" ")[4] for line in Path("/proc/self/mountinfo").read_bytes().splitlines())
+    points = (Path(os.fsdecode(re.sub(rb"\\([0-7]{3})", lambda code: bytes([int(code[1], 8)]), field))) for field in fields)
+    return sorted((point for point in points if point.is_relative_to(folder)), reverse=True)
+
+
+def attempt(command: list[str], environment: dict[str, str]) -> bool:
+    try:
+        subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, timeout=CLEANUP_STEP_SECONDS, check=True)
+    except (OSError, subprocess.SubprocessError) as error:
+        print(f"cleanup: {error}", file=sys.stderr)
+        return False
+    return True
+
+
+def clean_up(folder: Path, environment: dict[str, str]) -> bool:
+    """Unmounts, stops clusters and removes `folder`. Keeps it and returns False if something is still running."""
+    for point in mounts_below(folder):
+        if not attempt(["atoll", "unmount", str(point)], environment):
+            attempt(["fusermount3", "-u", "-z", str(point)], environment)
+    remaining = mounts_below(folder)
+    clean = not remaining
+    for directory, children, names in os.walk(folder):
+        children[:] = [child for child in children if Path(directory, child) not in remaining]
+        if "cluster.json" in names:
+            children.clear()
+            clean &= attempt(["atoll", "down", "--data-dir", directory], environment)
+    if clean:
+        shutil.rmtree(folder)
+    else:
+        print(f"cleanup failed; {folder} was kept", file=sys.stderr)
+    return clean
+
+
+def run_shell(script: Path, work: Path, environment: dict[str, str], seconds: float) -> str | None:
+    """Returns why the script failed. Ends the shell's whole process group, background jobs included."""
+    shell = subprocess.Popen(["bash", str(script)], cwd=work, env=environment, stdin=subprocess.DEVNULL, start_new_session=True)
+    try:
+        status = shell.wait(seconds)
+    except subprocess.TimeoutExpired:
+        return f"timed out after {seconds:g} s"
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(shell.pid, signal.SIGKILL)
+        # A process blocked on a mount may end only when that is unmounted.
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            shell.wait(5)
+    return f"the last block shown failed with status {status}" if status else None
+
+
+def interrupt(number: int, _frame: FrameType | None) -> None:
+    raise SystemExit(128 + number)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("atoll", type=Path, help="the program to put on PATH as `atoll`")
+    parser.add_argument("--page", type=Path, default=Path("docs/start.md"))
+    parser.add_argument("--timeout", type=float, default=300, metavar="SECONDS", help="limit for all blocks together (default: 300)")
+    arguments = parser.parse_args()
+    if not (arguments.atoll.is_file() and os.access(arguments.atoll, os.X_OK)):
+        parser.error(f"{arguments.atoll} is not an executable file")
+
+    for number in STOP_SIGNALS:
+        signal.signal(number, interrupt)
+    folder = Path(tempfile.mkdtemp(prefix="atoll-start-")).resolve()
+    # The page must not reach a cluster that the caller's environment selects.
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("ATOLL_")}
+    environment |= {"PATH": f"{folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}", "TMPDIR": str(folder / "tmp")}
+    try:
+        for name in ("bin", "tmp", "work"):
+            (folder / name).mkdir()
+        (folder / "bin/atoll").symlink_to(arguments.atoll.resolve())
+        (folder / "page.sh").write_text(script_for(arguments.page, folder / "finished"), encoding="utf-8")
+        failure = run_shell(folder / "page.sh", folder / "work", environment, arguments.timeout)
+        if failure is None and not (folder / "finished").exists():
+            failure = "the shell exited before the last block"
+    except (OSError, ValueError) as error:
+        failure = str(error)
+    finally:
+        for number in STOP_SIGNALS:
+            signal.signal(number, signal.SIG_IGN)
+        clean = clean_up(folder, environment)
+    if failure:
+        print(f"{arguments.page}: {failure}", file=sys.stderr)
+        return 1
+    print(f"{arguments.page}: all blocks ran")
+    return 0 if clean else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

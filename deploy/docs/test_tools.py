@@ -1,0 +1,124 @@
+"""Shows that each documentation check passes on good input and fails on bad input. Needs no build: `atoll` is a stub."""
+
+import json
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import cli_reference
+
+
+class ToolTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name: str, text: str) -> Path:
+        path = self.root / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, encoding="utf-8")
+        return path
+
+    def stub(self, body: str) -> None:
+        self.write("atoll", f"#!/bin/sh\n{body}\n").chmod(0o755)
+
+    def expect(self, status: int, message: str, tool: str, *arguments: str) -> None:
+        command = [sys.executable, str(Path(__file__).resolve().with_name(tool)), *arguments]
+        result = subprocess.run(command, cwd=self.root, capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(result.returncode, status, result.stdout + result.stderr)
+        self.assertIn(message, result.stdout + result.stderr)
+
+
+class LinkTests(ToolTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("docs/a.md", "# A\n\n## The `df` command, v1.0\n\n## Twice\n\n## Twice\n\n```sh\n# Comment\n```\n")
+
+    def test_valid_links_pass(self) -> None:
+        self.write("README.md", "# R\n[a](docs/a.md#the-df-command-v10) [b](docs/a.md#twice-1) [c](#r) [d](https://example.org)")
+        self.write("docs/b.md", "`[x](gone.md)`\n\n```\n[x](gone.md)\n```\n")
+        self.write("Sources/A.swift", "// See docs/a.md#twice.")
+        self.expect(0, "broken links: 0", "check_links.py")
+
+    def test_broken_links_fail(self) -> None:
+        for text, message in (
+            ("\n[two\nlines](gone.md)", "b.md:3: gone.md: no such file"),
+            ("![picture](gone.svg)", "no such file"),
+            ('<img src="gone.svg">', "no such file"),
+            ("[label]: gone.md", "no such file"),
+            ("[`x`](a.md#comment)", "no such heading"),
+            ("[x](#gone)", "no such heading"),
+            ("[x](../..)", "outside the repository"),
+            ("```\n[x](gone.md)", "never closed"),
+        ):
+            with self.subTest(text):
+                self.write("docs/b.md", text)
+                self.expect(1, message, "check_links.py")
+
+    def test_broken_references_in_code_fail(self) -> None:
+        self.write("Sources/A.swift", "// See docs/gone.md.")
+        self.write("Makefile", "# docs/a.md#gone")
+        self.expect(1, "broken links: 2", "check_links.py")
+
+
+class StartTests(ToolTest):
+    def run_page(self, status: int, message: str, page: str, *arguments: str) -> None:
+        self.stub(f'echo "$1" >> "{self.root}/calls"')
+        self.write("docs/start.md", page)
+        self.expect(status, message, "run_start.py", "atoll", *arguments)
+
+    def calls(self) -> list[str]:
+        return (self.root / "calls").read_text(encoding="utf-8").split()
+
+    def test_blocks_share_a_shell_and_some_are_skipped(self) -> None:
+        page = '```sh\nx=up\ntest -z "$(ls -A)"\n```\n<!-- not run -->\n```sh\nfalse\n```\n```text\nfalse\n```\n```sh\natoll $x\n```'
+        self.run_page(0, "all blocks ran", page)
+        self.assertEqual(self.calls(), ["up"])
+
+    def test_a_failure_ends_the_run_and_stops_the_cluster(self) -> None:
+        self.run_page(1, "status 1", "```sh\nmkdir c\ntouch c/cluster.json\nfalse\natoll status\n```")
+        self.assertEqual(self.calls(), ["down"])
+
+    def test_the_time_limit_stops_the_cluster(self) -> None:
+        self.run_page(1, "timed out", "```sh\nmkdir c\ntouch c/cluster.json\nsleep 600\n```", "--timeout", "2")
+        self.assertEqual(self.calls(), ["down"])
+
+    def test_a_signal_stops_the_cluster(self) -> None:
+        self.run_page(143, "", "```sh\nmkdir c\ntouch c/cluster.json\nsleep 0.3\nkill $PPID\nsleep 600\n```")
+        self.assertEqual(self.calls(), ["down"])
+
+    def test_pages_that_do_not_run_to_the_end_fail(self) -> None:
+        self.run_page(1, "status 1", "```sh\nfalse && true\n```\n```sh\ntrue\n```")
+        self.run_page(1, "before the last block", "```sh\nexit 0\n```")
+        self.run_page(1, "no `sh` block", "# Empty")
+
+
+class ReferenceTests(ToolTest):
+    def program_with(self, option: str) -> None:
+        argument = {"kind": "flag", "names": [{"kind": "long", "name": option}], "abstract": "Does *it*."}
+        dump = {"command": {"commandName": "atoll", "subcommands": [{"commandName": "up", "arguments": [argument]}]}}
+        self.stub(f"cat '{self.write('dump.json', json.dumps(dump))}'")
+
+    def test_a_stale_page_fails_until_it_is_regenerated(self) -> None:
+        page = self.write("docs/reference/cli.md", f"# Introduction\n\n{cli_reference.MARKER}\n")
+        self.program_with("old")
+        self.expect(0, "wrote", "cli_reference.py", "atoll")
+        self.expect(0, "up to date", "cli_reference.py", "--check", "atoll")
+        self.program_with("new")
+        self.expect(1, "make docs", "cli_reference.py", "--check", "atoll")
+        self.assertNotIn("--new", page.read_text(encoding="utf-8"))
+        self.expect(0, "wrote", "cli_reference.py", "atoll")
+        self.assertRegex(page.read_text(encoding="utf-8"), r"(?s)^# Introduction.*`--new`: Does \\\*it\\\*")
+
+    def test_bad_input_fails(self) -> None:
+        self.write("docs/reference/cli.md", "# No marker\n")
+        self.program_with("old")
+        self.expect(1, "lacks the line", "cli_reference.py", "atoll")
+        self.write("docs/reference/cli.md", cli_reference.MARKER)
+        self.stub("echo not JSON")
+        self.expect(1, "cannot generate", "cli_reference.py", "atoll")
+
+
+if __name__ == "__main__":
+    unittest.main()
