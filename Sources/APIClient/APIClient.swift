@@ -20,7 +20,7 @@ package struct APIClientOptions: Sendable {
     /// of its own. Nil (default) for those bounds.
     package var end: ContinuousClock.Instant?
     /// Operations of sessions go over connections of their own, many at once on each, where the node has such
-    /// (docs/reference/http-api.md#many-operations-on-one-connection). Default no.
+    /// (docs/formats/wire.md#operations-connection). Default no.
     package var streamsOperations = false
 
     package init(

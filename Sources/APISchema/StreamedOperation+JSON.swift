@@ -1,7 +1,7 @@
 package import Filesystem
 internal import Primitives
 
-/// The API's connection for many operations (docs/reference/http-api.md#many-operations-on-one-connection).
+/// The API's connection for many operations (docs/formats/wire.md#operations-connection).
 package enum OperationStream {
     /// What a request for it names in the header `Upgrade`, with the version of all that is said there.
     package static let upgrade = "atoll-operations/1"

@@ -5,7 +5,7 @@ internal import CISAL
 /// that a chunk is the right one is proved by its SHA-256.
 ///
 /// By ISA-L, which uses the processor's instructions for it where there are some. A pure function, hence allowed here
-/// (docs/rfcs/2026-11-21-sha256-in-primitives.md).
+/// (docs/internals/architecture.md#determinism).
 package enum CRC32C {
     /// The library counts bytes in 31 bits.
     private static let step = 1 << 30

@@ -198,7 +198,7 @@ extension MountedFiles {
         return length
     }
 
-    /// fallocate(2): room, which is looked for and not set aside (docs/rfcs/2026-12-24-room-is-looked-for.md), holes and zeros.
+    /// fallocate(2): room, which is looked for and not set aside (docs/internals/storage.md#free-space), holes and zeros.
     func allocate(_ number: UInt64, mode: Int32, offset: UInt64, length: UInt64) async throws(FileFailure) {
         let (keepSize, punch, zero): (Int32, Int32, Int32) = (0x01, 0x02, 0x10)
         let (what, extends) = (mode & ~keepSize, mode & keepSize == 0)

@@ -50,7 +50,7 @@ package struct HeldDelegation: Hashable, Sendable, XDRCodable {
 }
 
 /// The delegations of one network file system. Part of the replicated state: what would break one is refused by the log itself,
-/// whoever leads (docs/rfcs/2026-12-20-nfs-delegations.md). A client has one of a file at most, and a file either some for reading or
+/// whoever leads (docs/internals/nfs-server.md#delegations). A client has one of a file at most, and a file either some for reading or
 /// one for writing.
 package struct DelegationTable: Hashable, Sendable {
     /// Delegations of one file system.

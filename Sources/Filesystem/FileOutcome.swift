@@ -193,7 +193,7 @@ extension FilesystemStatistics {
     }
 }
 
-/// What a commit answers: `contract.md` §2, *commit receipt*.
+/// What a commit answers: its receipt (docs/concepts/two-kinds.md).
 package struct CommitReceipt: Hashable, Sendable {
     package var version: VersionID
     package var digest: Digest
@@ -287,7 +287,7 @@ package struct SessionStatus: Hashable, Sendable {
     }
 }
 
-/// How far a region of a volume is behind: `contract.md` §2.
+/// How far a region of a volume is behind (docs/concepts/two-kinds.md#lag).
 package struct RegionLag: Hashable, Sendable {
     package var region: RegionID
     /// The newest version that it has whole, metadata and the chunks that it should hold.

@@ -1,6 +1,6 @@
 package import Primitives
 
-// Wire form of compounds and their answers (docs/reference/wire.md): a union per operation, the
+// Wire form of compounds and their answers (docs/formats/wire.md): a union per operation, the
 // discriminant first. New operations take new numbers; a reader refuses those that it does not know.
 
 extension FilePath: XDRCodable {

@@ -4,7 +4,7 @@ package import Primitives
 package struct NFSLockName: Hashable, Sendable {
     /// The registration; 0 is nobody's.
     package var client: UInt64
-    /// In the upper half what the owner's name comes to, by which it is known after a restart of the server (docs/reference/nfs.md);
+    /// In the upper half what the owner's name comes to, by which it is known after a restart of the server (docs/formats/nfs.md);
     /// below, a number of the server's for these locks.
     package var owner: UInt64
     package init(client: UInt64, owner: UInt64) {
@@ -16,7 +16,7 @@ package struct NFSLockName: Hashable, Sendable {
 }
 
 /// What an NFS server asks of a file system for its clients, so that what they have outlives it
-/// (docs/rfcs/2026-11-22-nfs-state.md).
+/// (docs/internals/nfs-server.md#registrations-and-reclaim).
 package enum NFSClientRequest: Hashable, Sendable {
     case register(NFSClientIdentity)
     /// `reclaim`: the owner has held it under an earlier registration; it is taken over, or this fails (`invalid`).

@@ -31,7 +31,7 @@ package struct ShareReservation: Hashable, Sendable, XDRCodable {
 }
 
 /// What an NFS server asks about its clients' opens, where a client of the file system denies others theirs
-/// (docs/rfcs/2026-12-25-share-reservations-between-nodes.md). `client`: a registration.
+/// (docs/internals/nfs-server.md#share-reservations). `client`: a registration.
 package enum ShareRequest: Hashable, Sendable {
     /// These are all opens of the client, and from now on each is reserved before it is granted.
     case tell(client: UInt64, [ShareReservation])

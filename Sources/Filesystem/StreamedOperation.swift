@@ -1,6 +1,6 @@
 package import Primitives
 
-// Operations as a connection for many of them carries them (docs/reference/http-api.md#many-operations-on-one-connection): what kernels ask of
+// Operations as a connection for many of them carries them (docs/formats/wire.md#operations-connection): what kernels ask of
 // mounts all the time in XDR, all else as the JSON of the API, which is not read here.
 
 /// What the client says of an operation, whose number stands before it.

@@ -49,7 +49,7 @@ struct Caller: Hashable, Sendable {
 }
 
 /// A compound under way. An operation that waits for the seam is run again from its beginning when the answer has come; what it
-/// has asked for is kept by step, so that nothing is asked twice (docs/rfcs/2026-11-21-restartable-requests.md).
+/// has asked for is kept by step, so that nothing is asked twice (docs/internals/architecture.md#requests).
 struct CompoundRun: Sendable {
     let id: UInt64
     let connection: ConnectionID

@@ -1,7 +1,7 @@
 import Filesystem
 import Primitives
 
-/// What the server knows of delegations beside their states (docs/rfcs/2026-12-20-nfs-delegations.md).
+/// What the server knows of delegations beside their states (docs/internals/nfs-server.md#delegations).
 struct Delegations: Sendable {
     /// A delegation that somebody waits for.
     struct Recall: Sendable {

@@ -61,7 +61,7 @@ struct StateID: Hashable, Sendable {
 }
 
 /// A file handle: which file system and which object of it, so that it stays the same over restarts and failovers, and is the
-/// same on every node. Inode numbers are never used twice (docs/reference/nfs.md).
+/// same on every node. Inode numbers are never used twice (docs/formats/nfs.md).
 enum FileHandle: Hashable, Sendable {
     /// The directory of the exports, and in it that of the volumes.
     case exports

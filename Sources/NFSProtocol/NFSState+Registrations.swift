@@ -2,7 +2,8 @@ import Filesystem
 import Primitives
 
 // What of a client is in the replicated state of the file systems that it uses: its registration, made with its first open or lock
-// there, so that another start of this server, or another server, lets it reclaim; and its locks (docs/rfcs/2026-11-22-nfs-state.md).
+// there, so that another start of this server, or another server, lets it reclaim; and its locks
+// (docs/internals/nfs-server.md#registrations-and-reclaim).
 
 /// A client as one file system knows it.
 struct Registration: Sendable {

@@ -1,7 +1,7 @@
 import Filesystem
 import Primitives
 
-// Share reservations between nodes (docs/rfcs/2026-12-25-share-reservations-between-nodes.md). Opens are this server's own business until
+// Share reservations between nodes (docs/internals/nfs-server.md#share-reservations). Opens are this server's own business until
 // a client of the file system denies others theirs; as long as there is one, each open is in the replicated state too.
 
 /// What is at the file systems' leaders of this server's opens, or on its way.

@@ -21,7 +21,7 @@ extension NFSState {
 
     // MARK: Ranges
 
-    /// ALLOCATE, which sees that there is room now and sets none aside (docs/rfcs/2026-12-24-room-is-looked-for.md), and DEALLOCATE.
+    /// ALLOCATE, which sees that there is room now and sets none aside (docs/internals/storage.md#free-space), and DEALLOCATE.
     private mutating func changeRange(_ run: inout CompoundRun, _ arguments: inout Arguments, allocates: Bool) throws(Stop) {
         let given = try arguments.stateID()
         let (offset, length) = (try arguments.uint64(), try arguments.uint64())

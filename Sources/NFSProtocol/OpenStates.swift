@@ -50,7 +50,7 @@ struct NFSStateRecord: Sendable {
 }
 
 /// A file that clients have open here. All of them write through one handle of the seam, so that what one has written is seen by
-/// the others before it is in the file (docs/rfcs/2026-11-22-nfs-server.md).
+/// the others before it is in the file (docs/internals/nfs-server.md).
 struct OpenObject: Sendable {
     /// What was written through the handle and is not in the file yet.
     struct Pending: Sendable {

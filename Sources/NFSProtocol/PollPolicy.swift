@@ -1,6 +1,6 @@
 package import Primitives
 
-/// When the server's thread looks for the next request instead of going to sleep (docs/rfcs/2026-12-25-polling-for-near-clients.md).
+/// When the server's thread looks for the next request instead of going to sleep (docs/internals/nfs-server.md#polling).
 ///
 /// To wake a thread, and to fill its processor's caches again, takes as long as answering a short request. So it stays awake for a window, as
 /// Linux does before it halts a virtual processor (Documentation/virt/kvm/halt-polling.rst), and like that only where it would have paid of

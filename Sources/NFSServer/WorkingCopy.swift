@@ -9,7 +9,7 @@ import Storage
 
 /// A volume as the clients of this server change it: one session of the node for all of them. What they have changed is on the node's disk
 /// before it is answered, so that it is there again after the node, and is published as a version every few seconds
-/// (docs/rfcs/2026-12-20-volumes-written-over-nfs.md).
+/// (docs/internals/nfs-server.md#volumes).
 actor WorkingCopy {
     private static let askLimit = Duration.seconds(60)
     private static let changeLimit = Duration.seconds(600)

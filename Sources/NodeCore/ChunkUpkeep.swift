@@ -28,7 +28,7 @@ package struct UpkeepSettings: Hashable, Sendable {
 /// reason, a failed copy, a disk that was replaced, decay, a long absence. The same walk makes the
 /// marks of garbage collection; when it has come to the end, what is stored and not named is swept,
 /// except for what a replica that is not confirmed as current may name (`staleSince`). See
-/// docs/rfcs/2026-11-21-names-not-summaries.md.
+/// docs/internals/storage.md#repair-and-garbage-collection.
 struct ChunkUpkeep {
     enum Phase: Hashable {
         case idle

@@ -2,7 +2,7 @@ import Filesystem
 import Namespace
 import Primitives
 
-// Clients of NFS servers, and their locks (docs/rfcs/2026-11-22-nfs-state.md).
+// Clients of NFS servers, and their locks (docs/internals/nfs-server.md#registrations-and-reclaim).
 
 extension FilesMachine {
     mutating func perform(_ request: NFSClientRequest, of node: NodeID, at time: WallTime) -> FilesResult {

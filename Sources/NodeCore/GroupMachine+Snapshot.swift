@@ -10,7 +10,7 @@ package struct MachineSnapshotError: Error, Sendable, CustomStringConvertible {
     package var description: String { "snapshot of group \(group): \(cause); it will be fetched from another replica" }
 }
 
-/// A machine as bytes (docs/reference/snapshots.md): pieces, each behind its length. The first tells
+/// A machine as bytes (docs/formats/snapshots.md): pieces, each behind its length. The first tells
 /// what the machine is; a file system's tree follows in pieces of at most 1 MiB.
 extension GroupMachine {
     private static let format: UInt32 = 4

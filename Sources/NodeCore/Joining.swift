@@ -1,7 +1,7 @@
 package import Primitives
 package import Replication
 
-/// What a node says when it asks to be let in, or whether it still belongs (docs/reference/wire.md).
+/// What a node says when it asks to be let in, or whether it still belongs (docs/formats/wire.md).
 package struct JoinRequest: Hashable, Sendable, XDRCodable {
     package static let version: UInt32 = 2
     /// As its certificate says.

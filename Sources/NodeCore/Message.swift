@@ -3,7 +3,7 @@ package import Filesystem
 package import Primitives
 package import Replication
 
-/// What nodes say to each other (docs/reference/wire.md). Bytes of file content travel beside a
+/// What nodes say to each other (docs/formats/wire.md). Bytes of file content travel beside a
 /// message, never in it.
 ///
 /// Messages are passed on from hand to hand: what is large of them is kept elsewhere (`indirect`).

@@ -4,7 +4,7 @@ import Primitives
 import Replication
 
 // fallocate(2), and ALLOCATE of NFS: whether there is room now, and a file that is as long as was asked for. Nothing is set aside
-// (docs/rfcs/2026-12-24-room-is-looked-for.md).
+// (docs/internals/storage.md#free-space).
 
 extension NodeState {
     /// How often others may change the file between the look at it and the change of its size.

@@ -6,7 +6,7 @@ import Replication
 // Founders whose directory holds nothing. At the beginning of a cluster that is all of them, and nobody can
 // let them in; later it is one that has lost its disk, and with it its votes and what it acknowledged. If
 // that one voted again, it could elect a leader, together with those who had missed an entry, that lacks
-// what was committed (docs/rfcs/2026-11-21-a-disk-that-was-emptied.md). So a new founder takes part only when
+// what was committed (docs/internals/cluster.md#a-node-is-its-disk). So a new founder takes part only when
 //
 // - somebody who knows the cluster has registered its directory with the catalog's leader, which refuses
 //   another directory than the first; or

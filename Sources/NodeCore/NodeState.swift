@@ -5,7 +5,7 @@ package import Primitives
 import Replication
 
 /// A node as one value: Raft groups, gossip, sessions and the requests under way. Events in,
-/// effects out; completions come back as events (architecture §3). It waits for nothing, reads no
+/// effects out; completions come back as events (docs/internals/architecture.md). It waits for nothing, reads no
 /// clock, draws chance from its seed only, and sees of file content only names and lengths.
 ///
 /// Every request is a program that is run again from its start whenever something it waits for has

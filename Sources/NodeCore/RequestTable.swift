@@ -64,7 +64,7 @@ enum Interrupt: Error {
     case failure(FileFailure)
 }
 
-/// What a request remembers between its runs (architecture §3): steps begun and ended. A restarted
+/// What a request remembers between its runs (docs/internals/architecture.md#requests): steps begun and ended. A restarted
 /// request may read anything, but begins nothing twice.
 struct RequestProgress {
     var begun: [Step: WaitToken] = [:]

@@ -4,7 +4,7 @@ import Primitives
 import Replication
 
 /// What a session has staged, in the form in which it was staged: the same changes made again on the same tree give the same numbers and
-/// the same tree. Whoever keeps it loses nothing with the node's memory (docs/reference/nfs.md).
+/// the same tree. Whoever keeps it loses nothing with the node's memory (docs/formats/nfs.md).
 struct VolumeJournal {
     /// Changes after which it begins anew with what has become of them; where more is staged, half as many as that.
     private static let changesKept = 8_192

@@ -1,7 +1,7 @@
 import Primitives
 
 /// What data planes say to each other beside the core's messages: chunks and snapshots
-/// (docs/reference/wire.md). The first word of a frame's header tells core (1) and data plane (2).
+/// (docs/formats/wire.md). The first word of a frame's header tells core (1) and data plane (2).
 enum DataMessage {
     static let coreTag: UInt32 = 1
     static let dataTag: UInt32 = 2

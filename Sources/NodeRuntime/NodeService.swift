@@ -43,7 +43,7 @@ package protocol NodeService: VolumeUsageService {
     /// This node's copy of the catalog; no round trip. Right after `change` it includes that change.
     func catalog() async -> CatalogState
     /// What this node has applied of a group's log, as a snapshot: its metadata in XDR, and its content
-    /// (docs/reference/snapshots.md). Nil where it has no replica of the group, or has applied nothing yet.
+    /// (docs/formats/snapshots.md). Nil where it has no replica of the group, or has applied nothing yet.
     func snapshot(of group: GroupID) async -> (metadata: [UInt8], content: [UInt8])?
 
     /// What this node knows now, without digests or metrics. Cheap, and answers while everything else hangs.

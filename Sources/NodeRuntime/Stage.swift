@@ -10,7 +10,7 @@ import Storage
 /// Where a write begins says how it is cut: one at the front of the file, behind its end, or where the
 /// last such write ended belongs to a *stream*, which goes through the content-defined chunker as it
 /// comes. One that begins within what the file has is a *patch* and is cut at multiples of 64 KiB
-/// (docs/rfcs/2026-11-22-fixed-blocks-for-patches.md).
+/// (docs/internals/storage.md#chunking).
 final class Stage {
     /// One contiguous run of bytes from front to back.
     private struct Stream {

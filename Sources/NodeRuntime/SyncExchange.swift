@@ -6,7 +6,7 @@ import Transport
 
 /// Questions to an address over TCP, with one answer: push/pull of gossip, and requests to join. Ours,
 /// and those of others that the core has yet to answer. A question and its answer begin with a tag
-/// (docs/reference/wire.md).
+/// (docs/formats/wire.md).
 final class SyncExchange: Sendable {
     private enum Tag {
         static let gossip: UInt32 = 1

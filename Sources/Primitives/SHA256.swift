@@ -45,7 +45,7 @@ internal import COpenSSL
 package typealias ChunkID = Digest
 
 /// SHA-256 by libcrypto: 1.5 GB/s a core with SHA-NI. A pure function, hence allowed in the cores
-/// (docs/rfcs/2026-11-21-sha256-in-primitives.md).
+/// (docs/internals/architecture.md#determinism).
 package enum SHA256 {
     package static func hash(_ bytes: UnsafeRawBufferPointer) -> Digest {
         withUnsafeTemporaryAllocation(byteCount: Digest.byteCount, alignment: 8) { out in

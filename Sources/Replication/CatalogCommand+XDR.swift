@@ -1,7 +1,7 @@
 package import Primitives
 
 // The wire form of commands: a discriminant and the payload, in the order of declaration
-// (docs/reference). Numbers are never used again for something else.
+// (docs/formats/log.md#catalog-command). Numbers are never used again for something else.
 
 extension FilesystemSelector: XDRCodable {
     package func encode(to writer: inout XDRWriter) {

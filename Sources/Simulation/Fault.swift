@@ -24,7 +24,7 @@ package enum Fault: Hashable, Sendable {
     /// A bit of the log or of a snapshot decays, and the node is started anew: it refuses, and gets an empty disk.
     case rot(Int, RottenPart)
     /// The machine comes back with an empty disk, and is refused: it has forgotten its votes
-    /// (docs/rfcs/2026-11-21-a-disk-that-was-emptied.md). It counts as lost from then on.
+    /// (docs/internals/cluster.md#a-node-is-its-disk). It counts as lost from then on.
     case replaceDisk(Int)
     /// Civil time jumps; the monotonic clock does not.
     case stepClock(Int, nanoseconds: Int64)

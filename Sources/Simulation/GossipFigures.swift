@@ -51,7 +51,7 @@ package struct GossipFigures: Hashable, Sendable {
 
 /// Counts the bytes of some members: of 64, spread evenly, where there are more.
 struct GossipMeter {
-    /// A datagram's seal (docs/reference/wire.md), and the headers of UDP and IPv4.
+    /// A datagram's seal (docs/formats/wire.md), and the headers of UDP and IPv4.
     static let overhead = 30 + 28
 
     private let step: Int

@@ -18,7 +18,7 @@ package struct LogCheckResult: Hashable, Sendable {
 /// `repair` mends what can be mended without guessing: it cuts a torn tail, removes segments that were never
 /// finished, and writes a segment's header anew, of which everything is known from elsewhere. A batch that is
 /// destroyed before the tail is left as it is: it may hold an entry or a vote that this node has acknowledged, and a
-/// voter that forgets breaks what others rely on (docs/rfcs/2026-11-21-a-disk-that-was-emptied.md).
+/// voter that forgets breaks what others rely on (docs/internals/cluster.md#a-node-is-its-disk).
 package enum LogCheck {
     package static func run(
         _ directory: String, identity: StorageIdentity? = nil, system: any FileSystem = .posix

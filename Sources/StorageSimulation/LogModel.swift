@@ -73,7 +73,7 @@ struct LogModel: Equatable {
     }
 }
 
-/// Batches of a segment, found by the format's description alone (docs/reference/log.md).
+/// Batches of a segment, found by the format's description alone (docs/formats/log.md).
 struct SegmentLayout {
     /// Where each batch begins, and where the last one ends.
     private(set) var batches: [Int] = []

@@ -3,7 +3,7 @@ package import Simulation
 
 extension NodeStorage {
     /// One bit of the log or of a snapshot that starts read. Of the log not in its last batch, which nobody can tell from one
-    /// that was torn (docs/reference/log.md).
+    /// that was torn (docs/formats/log.md).
     package func rot(_ part: RottenPart) -> RottenPlace? {
         let found =
             switch part {

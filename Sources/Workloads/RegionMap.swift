@@ -5,7 +5,7 @@ package import Primitives
 /// links of a local cluster, drives the simulator and prices the comparison.
 ///
 /// A link is symmetric in round trip and jitter, and may differ by direction in capacity and price.
-/// Throughput of one TCP flow is its window divided by the round trip (architecture §9); many flows
+/// Throughput of one TCP flow is its window divided by the round trip (docs/reference/region-maps.md); many flows
 /// together are limited by the link's capacity.
 package struct RegionMap: Hashable, Sendable {
     package struct Region: Hashable, Sendable {

@@ -26,7 +26,7 @@ import Workloads
         #expect(link.roundTrip == .milliseconds(201))
         #expect(link.dollarsPerGigabyte == 0.02)
         #expect(map.link(from: RegionID("ap-northeast-1"), to: RegionID("eu-west-1"))?.dollarsPerGigabyte == 0.09)
-        // Dublin–Tokyo: 41 Mbit/s for one flow (architecture §9).
+        // Dublin–Tokyo: 41 Mbit/s for one flow (docs/reference/region-maps.md).
         #expect((38_000_000...43_000_000).contains(link.flowBytesPerSecond * 8))
         #expect(map.link(from: RegionID("us-east-1"), to: RegionID("us-east-1"))?.roundTrip == .microseconds(500))
     }

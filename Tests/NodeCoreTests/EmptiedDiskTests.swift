@@ -3,7 +3,7 @@ import Primitives
 import Replication
 import Testing
 
-/// Nodes that come back without their data (docs/rfcs/2026-11-21-a-disk-that-was-emptied.md).
+/// Nodes that come back without their data (docs/internals/cluster.md#a-node-is-its-disk).
 @Suite struct EmptiedDiskTests {
     private func cluster(_ seed: UInt64) throws -> TestCluster {
         let cluster = TestCluster(ClusterTests.world, roundTrip: ClusterTests.roundTrip, seed: seed, grace: .seconds(600))

@@ -4,7 +4,7 @@ import Primitives
 import Replication
 import Testing
 
-/// What random worlds have found in the core (docs/internals/simulation.md, "Found so far"), brought about without the chance that it took
+/// What random worlds have found in the core (docs/internals/simulation.md#reproducibility), brought about without the chance that it took
 /// there: what a seed draws changes with the simulator, and then it comes to something else.
 @Suite struct FoundInWorldsTests {
     private func cluster(

@@ -358,7 +358,7 @@ extension Processes {
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             #expect(cluster.run(["down"]).status == 0)
-            // The version follows the magic number (docs/reference/log.md).
+            // The version follows the magic number (docs/formats/log.md).
             let folder = "\(cluster.directory)/nodes/\(cluster.nodes[0].name)/data/log"
             let name = try #require(
                 try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".wal") }.sorted().first)

@@ -86,7 +86,7 @@ extension Processes {
             #expect(made.output == "42\n", "\(made.output)")
         }
 
-        // MARK: What the contract says (contract.md §2)
+        // MARK: Guarantees (docs/concepts/two-kinds.md)
 
         @Test func promisesOfBothKinds() async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])

@@ -4,7 +4,7 @@ import Testing
 
 extension Processes {
     /// What programs that are made for a file system of several hosts see on a volume instead: each host works on a version of its own, and has no
-    /// lock that others respect (docs/mounts.md).
+    /// lock that others respect (docs/guides/mounts.md).
     @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
     struct MountVersionTests {
         private func sync(_ mount: LiveMount, _ location: SourceLocation = #_sourceLocation) {

@@ -3,7 +3,7 @@ import Reports
 import Testing
 
 @Suite struct WriterTests {
-    /// The keys that the contract names (§5), and that the file is read back as it was.
+    /// The keys that docs/reference/report.md names, and that the file is read back as it was.
     @Test func jsonHasTheKeysOfTheContract() throws {
         let report = ReportFixture.usual
         let data = try report.json()

@@ -3,7 +3,7 @@ import Storage
 import StorageSimulation
 import Testing
 
-/// The storage's own code on a disk that fails in every way POSIX allows (docs/internals/simulation.md, "Storage").
+/// The storage's own code on a disk that fails in every way POSIX allows (docs/internals/simulation.md#storage).
 @Suite struct StorageRunTests {
     /// 600 seeds; `atoll simulate storage` runs as many as one likes. A failure says which command repeats it.
     @Test(arguments: 0..<10 as Range<UInt64>)
@@ -32,7 +32,7 @@ import Testing
         Issue.record("\(mutant.rawValue) is not seen in 2,000 seeds")
     }
 
-    /// Seeds that once found something (docs/internals/simulation.md, "Storage").
+    /// Seeds that once found something (docs/internals/simulation.md#storage).
     @Test(arguments: [5, 9, 20, 38, 57, 58, 182, 277, 1552, 1717, 1785, 4382, 4502] as [UInt64])
     func whatWasFoundIsMended(seed: UInt64) {
         let result = StorageRun.run(seed: seed)

@@ -7,7 +7,7 @@ import StorageSimulation
 import Testing
 import Workloads
 
-/// Worlds whose machines run the storage's own code on disks that fail (docs/internals/simulation.md, "Storage").
+/// Worlds whose machines run the storage's own code on disks that fail (docs/internals/simulation.md#storage).
 @Suite struct StoredWorldTests {
     static let map = try! SettingsLibrary.map("aws")
     private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -50,7 +50,7 @@ import Workloads
         #expect(result.violations.isEmpty, "atoll simulate swarm --seed \(seed) --storage real: \(result.violations.map(\.description))")
     }
 
-    /// Proof that the checkers of worlds see faults of the storage. The others: docs/internals/simulation.md.
+    /// Proof that the checkers of worlds see faults of the storage. See docs/internals/simulation.md#mutants.
     @Test(
         arguments: [
             (.logNotSynced, 1), (.logDirectoryNotSynced, 1), (.packNotSynced, 8), (.packDirectoryNotSynced, 20),

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// What the compiler does not see and two runs of the same seed would: the order of hashed collections, chance that
-/// nobody seeded, numbers that become text (docs/internals/determinism.md).
+/// nobody seeded, numbers that become text (docs/internals/architecture.md#determinism).
 @Suite struct PurityTests {
     private static func read(_ target: String) throws -> [(name: String, text: String)] {
         try ImportTests.sources(target).map { ("\(target)/\($0.lastPathComponent)", try String(contentsOf: $0, encoding: .utf8)) }

@@ -1,4 +1,4 @@
-// The two loops that look at every byte of what is stored, with the vector instructions of x86-64 (docs/rfcs/2026-12-26-the-way-of-a-write.md).
+// The two loops that look at every byte of what is stored, with the vector instructions of x86-64 (docs/internals/storage.md#ingest).
 // Pure functions. Each asks the processor what it has, and gives the same results without it.
 #pragma once
 #include <stddef.h>

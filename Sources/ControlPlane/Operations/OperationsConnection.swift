@@ -6,7 +6,7 @@ internal import Primitives
 internal import Transport
 
 /// A connection that carries operations of sessions and nothing else: many at once, each answered when it is over, without a task for any
-/// (docs/reference/http-api.md#many-operations-on-one-connection). All of it happens on the connection's event loop.
+/// (docs/formats/wire.md#operations-connection). All of it happens on the connection's event loop.
 final class OperationsConnection: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer

@@ -14,7 +14,7 @@ struct BothWorlds: Sendable {
     let nodes: [String]
 
     static let seed: UInt64 = 1
-    /// Of a small message between two processes of one namespace (docs/internals/live-laboratory.md).
+    /// Of a small message between two processes of one namespace (docs/internals/simulation.md#emulated-links-in-a-local-cluster).
     static let loopbackRoundTrip = Duration.microseconds(50)
 
     func run() async throws -> ComparisonReport {

@@ -1,6 +1,6 @@
 import Foundation
 
-/// The program's own instructions in huge pages (docs/rfcs/2026-12-24-instructions-in-huge-pages.md).
+/// The program's own instructions in huge pages (docs/internals/architecture.md#threads).
 enum ProgramText {
     /// MADV_COLLAPSE (madvise(2)), which Glibc's module does not show.
     private static let collapse: Int32 = 25

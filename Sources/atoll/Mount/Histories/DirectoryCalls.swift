@@ -5,7 +5,7 @@ import Simulation
 
 /// The calls of a history as a program makes them, by system calls below a directory. What it holds open belongs to this process.
 struct DirectoryCalls {
-    /// Names that a mount gives to files that were removed while they are open (docs/mounts.md).
+    /// Names that a mount gives to files that were removed while they are open (docs/guides/mounts.md).
     static let hiddenPrefix = ".atoll-open-"
 
     /// Of the history at hand; its absolute paths and targets begin there.
