@@ -5,7 +5,7 @@ import Foundation
 /// The command line of Atoll: one binary, a type per verb.
 struct Atoll: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "atoll", abstract: "A storage cluster across regions: network file systems and replicated volumes.",
+        commandName: "atoll", abstract: "A geo-distributed storage cluster with network file systems and replicated volumes.",
         version: AtollVersion.text,
         subcommands: [
             Up.self, Down.self, Status.self, Members.self, Regions.self, Fault.self, NodeVerb.self, NFS.self, Volume.self, App.self,

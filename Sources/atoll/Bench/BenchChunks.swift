@@ -5,24 +5,25 @@ import Foundation
 /// `atoll bench chunks`: what chunking, hashing, compressing and storing cost.
 struct BenchChunks: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "chunks", abstract: "Measure the chunk store next to its steps done one after the other.",
+        commandName: "chunks", abstract: "Benchmark the chunk store against a sequential baseline.",
         discussion: """
-            Two inputs: random bytes, which nothing compresses, and machine code (this program, or --input). In each round the same bytes are chunked, \
-            hashed and compressed on one thread, ingested into a new store until durable, ingested again, and plainly written. Per core \
-            means per second of processor time, of all threads of the process. The steps one after the other compress each new chunk in full; \
-            the store tries a sample first, and leaves what does not shrink. Figures are medians with the lowest and the highest round.
+            Uses two inputs: incompressible random bytes, and machine code (this program, or --input). Each round chunks, hashes and \
+            compresses the input on one thread (the baseline), ingests it durably into a new store, ingests it again, and writes it to a \
+            plain file. The baseline compresses every new chunk in full; the store tries a sample first and skips incompressible data.
+
+            Results are medians, with the minimum and maximum. "Per core" means per second of CPU time, summed over all threads.
             """)
 
-    @Option(help: "Bytes of each input, held in memory: 1 MiB to 4 GiB (default 256 MiB).")
+    @Option(help: "Size of each input in bytes, held in memory: 1 MiB to 4 GiB (default 256 MiB).")
     var bytes = 256 << 20
 
-    @Option(help: "A file or directory to measure in place of the program.")
+    @Option(help: "File or directory to use as input instead of this program.")
     var input: String?
 
-    @Option(help: "Rounds, 1 to 100, after one that is not counted.")
+    @Option(help: "Number of rounds after one warm-up round, 1 to 100.")
     var rounds = 5
 
-    @Option(help: "Where the files go that are written (default: TMPDIR, else /var/tmp).")
+    @Option(help: "Directory for temporary files (default: TMPDIR, else /var/tmp).")
     var scratch: String?
 
     @OptionGroup var output: OutputOptions

@@ -6,14 +6,14 @@ import Primitives
 /// `atoll bench namespace`: what the state machine of one file system does alone, without log, network or disk.
 struct BenchNamespace: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "namespace", abstract: "Measure the state machine of one file system alone, on one core.",
+        commandName: "namespace", abstract: "Benchmark one file system's state machine in isolation, on one core.",
         discussion: """
-            A tree of --files files, a hundred in a directory, is made, and each file is then written, renamed and removed: one command of the \
-            log each, as a replica applies it. Before the removal the digest of the whole tree is computed anew after one change. Figures are \
-            medians of five rounds with the lowest and the highest.
+            Creates a tree of --files files, 100 per directory, then writes, renames and removes each file. Each operation is one log \
+            command, applied as on a replica. Before the removals, it changes the tree once and recomputes the digest of the whole tree. \
+            Results are medians of five rounds, with the minimum and maximum.
             """)
 
-    @Option(help: "Files of the tree, 1,000 to 10,000,000.") var files = 100_000
+    @Option(help: "Number of files in the tree, 1,000 to 10,000,000.") var files = 100_000
     @OptionGroup var output: OutputOptions
 
     private static let rounds = 5

@@ -4,17 +4,16 @@ import Foundation
 /// `atoll bench raft`: what a durable, replicated change costs with three processes on this machine.
 struct BenchRaft: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "raft", abstract: "Measure replicated changes of three processes with fsync, next to this disk's fdatasync.",
+        commandName: "raft", abstract: "Benchmark Raft replication across three processes with fsync, against this disk's fdatasync.",
         discussion: """
-            Starts a cluster of its own, three nodes of one region on loopback in a temporary directory, and takes it down afterwards. 1, 64 and \
-            1,000 clients each send their next request when the last was answered: first requests that touch no log, then changes that \
-            three nodes replicate and sync.
+            Starts a temporary cluster of three nodes in one region on loopback, and stops it afterwards. Runs 1, 64 and 1,000 \
+            closed-loop clients: first with requests that bypass the log, then with writes that all three nodes replicate and sync.
             """)
 
-    @Option(help: "How long each of the seven loops runs, 0.2 to 600.")
+    @Option(help: "Duration of each of the seven loops in seconds, 0.2 to 600.")
     var seconds = 5.0
 
-    @Option(help: "Where the cluster's directory goes (default: TMPDIR, else /var/tmp).")
+    @Option(help: "Parent directory for the temporary cluster (default: TMPDIR, else /var/tmp).")
     var scratch: String?
 
     @OptionGroup var output: OutputOptions

@@ -10,10 +10,10 @@ import Workloads
 struct BenchSimulator: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulator",
-        abstract: "Measure how fast whole clusters, and a thousand machines that only gossip, are simulated on one core.",
-        discussion: "A debug build takes minutes for these three.")
-    @Argument(help: "Scenarios.") var scenarios = ["idle-5x3", "steady-5", "gossip-1000"]
-    @Option(parsing: .unconditional, help: "The seed, 0 to 2^63-1.", transform: Seed.parse) var seed: UInt64 = 1
+        abstract: "Benchmark the simulator on one core, with full clusters and with 1,000 gossip-only nodes.",
+        discussion: "The three default scenarios take minutes in a debug build.")
+    @Argument(help: "Scenarios to run.") var scenarios = ["idle-5x3", "steady-5", "gossip-1000"]
+    @Option(parsing: .unconditional, help: "Random seed, 0 to 2^63-1.", transform: Seed.parse) var seed: UInt64 = 1
     @OptionGroup var output: OutputOptions
 
     private struct Aim {

@@ -10,63 +10,63 @@ import Workloads
 /// where they cross over; measured on a running cluster, simulated, or both.
 struct Compare: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Compare a network file system with a volume, from every region: measured on a running cluster, or simulated.",
+        abstract: "Compare a network file system with a volume from every region, on a running cluster or in simulation.",
         discussion: """
             Workloads: \(BuiltinFile.workloads.map(\.name).joined(separator: ", ")), or the path of a file. \
             Maps: \(BuiltinFile.maps.map(\.name).joined(separator: ", ")), or the path of a file.
             """)
 
     @OptionGroup var cluster: ClusterOptions
-    @Option(name: [.customShort("e"), .customLong("env")], help: "The environment of the two file systems.")
+    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment of the two file systems.")
     var environment: String?
 
     @Flag(help: "Measure the running cluster (the default).")
     var live = false
-    @Flag(help: "Simulate: the same workloads under virtual time, on any map. Needs no cluster.")
+    @Flag(help: "Simulate the same workloads in virtual time, on any map. Needs no cluster.")
     var simulated = false
-    @Flag(help: "Measure the running cluster, simulate the same, and say how far the prediction was off.")
+    @Flag(help: "Measure the running cluster, simulate it, and report the prediction error.")
     var both = false
-    @Option(name: [.customShort("w"), .long], help: "A workload, by name or file; may be given several times. All by default.")
+    @Option(name: [.customShort("w"), .long], help: "Workload name or file; repeatable (default: all).")
     var workload: [String] = []
-    @Option(help: "Replay a recorded trace (JSON lines, see docs/reference/workloads.md) instead of workloads, or besides those named.")
+    @Option(help: "Replay a recorded trace (JSON Lines; see docs/reference/workloads.md). Only workloads named with --workload also run.")
     var trace: String?
     @Option(
         name: .customLong("map-region"),
         help: """
-            Of --trace: REGION=REGION, where the clients of a region of the trace are here; may be given several times. By default regions \
-            that are there stay, and the others take those that are left, in order.
+            With --trace: REGION=REGION maps a region of the trace to one of the cluster; repeatable. By default, matching regions map \
+            to themselves and the others take the remaining regions in order.
             """)
     var mapRegion: [String] = []
-    @Option(help: "Write what the clients did on the network file system into this file, as a trace. Needs a running cluster.")
+    @Option(help: "Record the clients' operations on the network file system to this trace file. Needs a running cluster.")
     var record: String?
-    @Option(help: "The folder for report.html, report.md and report.json.")
+    @Option(help: "Directory for report.html, report.md and report.json.")
     var report = ReportFolder.defaultPath
-    @Option(help: "A folder with files of your own; the machine's own directories by default (simulated: made-up sizes).")
+    @Option(help: "Directory of input files (default: this machine's system directories; synthetic sizes when simulated).")
     var input: String?
-    @Option(help: "The primary region; the first of the cluster by default.")
+    @Option(help: "Primary region (default: the cluster's first region).")
     var primary: String?
-    @Option(help: "The region map; by default the cluster's own, simulated aws.")
+    @Option(help: "Region map (default: the cluster's map; aws when simulated).")
     var map: String?
     @Option(
         help: """
-            Time to aim at for preparing and measuring, 10 to 86400 s: later workloads get less where it runs low, but each operation is
-            done once in each repetition, so a slow machine may need more. Costs of --both and faults come on top.
+            Target time for setup and measurement, 10 to 86400 s. Later workloads get less time if it runs short. Every operation runs \
+            at least once per repetition, so a slow machine may take longer. Excludes faults and the cost measurements of --both.
             """)
     var seconds = 240
-    @Option(name: .customLong("fault-seconds"), help: "How long each fault lasts, 1 to 60 s (default 10).")
+    @Option(name: .customLong("fault-seconds"), help: "Duration of each fault, 1 to 60 s (default 10).")
     var faultSeconds: Int?
     @Flag(
         name: .customLong("no-faults"),
         help: """
-            Break nothing. Otherwise, after the measurements, a region of the local cluster is cut off for a while, and then the primary
-            region's nodes are killed and started again, while clients go on.
+            Skip fault injection. By default, after the measurements and with clients running, one region of the local cluster is \
+            isolated temporarily, and then the primary region's nodes are killed and restarted.
             """)
     var noFaults = false
-    @Option(help: "Use this network file system, which must be empty, instead of a new one; what is written stays.")
+    @Option(help: "Use this empty network file system instead of creating one. Written data is kept.")
     var nfs: String?
-    @Option(help: "Use this volume, which must be empty, instead of a new one; what is written stays.")
+    @Option(help: "Use this empty volume instead of creating one. Written data is kept.")
     var volume: String?
-    @Flag(help: "Leave the two file systems in place.")
+    @Flag(help: "Keep the two file systems afterwards.")
     var keep = false
     @OptionGroup(title: "Simulated") var planning: PlanningOptions
     @OptionGroup var output: OutputOptions

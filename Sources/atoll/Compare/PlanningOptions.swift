@@ -6,26 +6,26 @@ import Workloads
 
 /// What only a simulated comparison takes.
 struct PlanningOptions: ParsableArguments {
-    @Option(help: "Regions of the map, with commas between (default us-east-1,eu-west-1,ap-northeast-1, or the map's first three).")
+    @Option(help: "Comma-separated regions of the map (default us-east-1,eu-west-1,ap-northeast-1, or the map's first three).")
     var regions: String?
-    @Option(name: .customLong("nodes-per-region"), help: "Nodes in each region, 1 to 9 (default 1).")
+    @Option(name: .customLong("nodes-per-region"), help: "Nodes per region, 1 to 9 (default 1).")
     var nodesPerRegion: Int?
-    @Option(parsing: .unconditional, help: "The seed of everything drawn, 0 to 2^63-1 (default 1).", transform: Seed.parse)
+    @Option(parsing: .unconditional, help: "Random seed, 0 to 2^63-1 (default 1).", transform: Seed.parse)
     var seed: UInt64? = nil
-    @Option(help: "A report.json of --both whose measured costs of local calls are used instead of the program's own table.")
+    @Option(help: "Use the local call costs measured in this report.json from --both instead of the built-in table.")
     var costs: String?
 
     @Option(help: "Run once for each value: home=REGION,…, regions=3,5,7, rtt=0.5,1,2 (factors) or file-size=64KiB,1MiB,16MiB.")
     var sweep: String?
     @Flag(
         help: """
-            Say where to put a volume for the clients: home, voters, where the leader goes, who feeds whom, the price of a GB. The best layouts \
-            are simulated with all clients at work.
+            Recommend a volume layout for the clients: home region, voters, leader placement, replication topology and price per GB. The \
+            best layouts are simulated with all clients active.
             """)
     var advise = false
-    @Option(help: "Of --advise: REGION=COUNT,…; one in each region by default.")
+    @Option(help: "With --advise: clients per region as REGION=COUNT,… (default: one in each region).")
     var clients: String?
-    @Option(name: .customLong("write-size"), help: "Of --advise: what a client commits at a time, 1 to 16MiB (default 4KiB).")
+    @Option(name: .customLong("write-size"), help: "With --advise: size of each commit, 1 byte to 16MiB (default 4KiB).")
     var writeSize: String?
 
     /// The first option that was given.

@@ -4,8 +4,8 @@ import ArgumentParser
 /// `atoll doctor`: what on this machine, or in its cluster, stands in the way, and what to do about it.
 struct Doctor: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Look for what stands in the way, on this machine and in its cluster.",
-        discussion: "It changes nothing but a small file that it writes, syncs and removes. Exit code 1 where something is wrong.")
+        abstract: "Diagnose problems on this machine and in its cluster.",
+        discussion: "Writes, syncs and removes one small file, and changes nothing else. Exits with 1 if a check fails.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 

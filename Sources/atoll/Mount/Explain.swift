@@ -5,16 +5,15 @@ import Foundation
 /// `atoll explain`: what the last requests on a file of a mount waited for.
 struct Explain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "explain", abstract: "What the last operations on a file of a mount waited for.",
+        commandName: "explain", abstract: "Show a latency breakdown of recent operations on a file in a mount.",
         discussion: """
-            The last 16, the newest first: how long each took, what was asked of which node, where its time went (links between nodes, \
-            disks, a majority of the replicas, chunks, locks), and what had to be asked again. What waited is remembered longer than what \
-            did not.
+            Lists the last 16 operations, newest first. Each shows its duration, its requests to each node, its retries, and where the \
+            time went: links between nodes, disks, quorum, chunks or locks. Operations that waited are kept longer than others.
             """)
 
-    @Flag(help: "As JSON.")
+    @Flag(help: "Print JSON.")
     var json = false
-    @Argument(help: ArgumentHelp("A file or directory in a mount.", valueName: "path"))
+    @Argument(help: ArgumentHelp("File or directory in a mount.", valueName: "path"))
     var path: String
 
     func run() async throws {

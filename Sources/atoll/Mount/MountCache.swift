@@ -8,16 +8,16 @@ struct CacheOptions: ParsableArguments {
     private static let sizes: ClosedRange<UInt64> = 64 << 20...1 << 60
 
     @Option(
-        help: ArgumentHelp("Keep chunks of what is read on this machine's disk, so many bytes at most, 64MiB or more.", valueName: "size"))
+        help: ArgumentHelp("Cache read chunks on the local disk, up to this size (at least 64MiB).", valueName: "size"))
     var cacheSize: String?
     @Option(
         help: ArgumentHelp(
-            "Where they are kept (default /var/cache/atoll, of users ~/.cache/atoll); 10GiB unless --cache-size says other.",
+            "Cache directory (default /var/cache/atoll for root, else ~/.cache/atoll). Holds 10GiB unless --cache-size is set.",
             valueName: "dir"))
     var cacheDir: String?
     @Option(
         help: ArgumentHelp(
-            "Volumes: so many staged bytes are kept in TMPDIR or /var/tmp too, to outlive their node (default 64GiB; 0: in memory only).",
+            "For volumes: staged bytes to spool in TMPDIR or /var/tmp, to survive a node failure (default 64GiB; 0: memory only).",
             valueName: "size"))
     var spoolSize: String?
 

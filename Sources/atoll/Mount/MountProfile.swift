@@ -5,14 +5,15 @@ import Foundation
 /// `atoll mount profile`: which programs keep a mount busy, and with what.
 struct MountProfileVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mount profile", abstract: "The requests that take the most time, by process.",
-        discussion: "Since the mount was made, or with --during from now on. The 256 busiest pairs of process and request are kept.")
+        commandName: "mount profile", abstract: "Show the requests that take the most time, by process.",
+        discussion:
+            "Covers the time since mounting, or the period set by --during. The mount tracks the 256 busiest pairs of process and request.")
 
-    @Option(help: ArgumentHelp("Look at the next so many seconds only.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("Profile only this many seconds, starting now.", valueName: "seconds"))
     var during: Double?
-    @Option(help: ArgumentHelp("How many lines (default 20).", valueName: "lines"))
+    @Option(help: ArgumentHelp("Number of lines to print (default 20).", valueName: "lines"))
     var top = 20
-    @Argument(help: ArgumentHelp("Where it is mounted, or a file there.", valueName: "mountpoint"))
+    @Argument(help: ArgumentHelp("Mount point, or a file in the mount.", valueName: "mountpoint"))
     var mountPoint: String
 
     func validate() throws {

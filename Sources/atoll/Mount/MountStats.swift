@@ -5,23 +5,24 @@ import Foundation
 /// `atoll mount stats`: a line a second of what programs ask of a mount, and what that costs.
 struct MountStats: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mount stats", abstract: "What a mount is asked, how long that takes, and what it waits for.",
+        commandName: "mount stats", abstract: "Show a mount's request rates, latencies and waits.",
         discussion: """
-            A line for each interval until Ctrl-C; with --total one line for each kind of request since the mount was made, and how often a node was asked for it. \
-            "far" counts waits for another region, "hits" are the reads that fetched no chunk from elsewhere. What the kernel \
-            answers from its own cache is not seen here. Of mounts with --cache-size "from disk" is what came from this machine's \
-            disk, of all that was read in chunks.
+            Prints one line per interval until Ctrl-C. With --total, prints one line per request type since mounting, including the \
+            number of requests sent to a node. Requests that the kernel serves from its cache are not counted.
+
+            "far" counts waits for another region. "hits" are reads that fetched no remote chunk. With --cache-size, "from disk" is the \
+            share of chunk reads served by the local disk cache.
             """)
 
-    @Option(help: ArgumentHelp("How long an interval is (default 1).", valueName: "seconds"))
+    @Option(help: ArgumentHelp("Reporting interval (default 1).", valueName: "seconds"))
     var every = 1.0
-    @Option(help: ArgumentHelp("End after so many lines.", valueName: "lines"))
+    @Option(help: ArgumentHelp("Exit after this many lines.", valueName: "lines"))
     var count: Int?
-    @Flag(help: "What happened since the mount was made, by request.")
+    @Flag(help: "Print totals since mounting, by request type.")
     var total = false
-    @Flag(help: "With --total: as JSON.")
+    @Flag(help: "With --total: print JSON.")
     var json = false
-    @Argument(help: ArgumentHelp("Where it is mounted, or a file there.", valueName: "mountpoint"))
+    @Argument(help: ArgumentHelp("Mount point, or a file in the mount.", valueName: "mountpoint"))
     var mountPoint: String
 
     func validate() throws {

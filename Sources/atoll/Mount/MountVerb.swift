@@ -6,47 +6,50 @@ import Primitives
 /// `atoll mount`: a file system as a directory of this machine.
 struct MountVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mount", abstract: "Mount a file system as a directory.",
+        commandName: "mount", abstract: "Mount a file system on a directory.",
         discussion: """
-            The mount goes on in the background until `atoll unmount`. A volume is seen as it was when it was mounted; what is \
-            written is staged, and committed every few seconds, by `sync MOUNTPOINT`, and when it is unmounted.
+            The mount runs in the background until `atoll unmount`.
+
+            A volume mount shows a snapshot taken at mount time, plus its own writes. Writes are staged, then committed every few \
+            seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: run `atoll volume reload` to see other \
+            clients' commits. Locks on a volume hold only within one mount.
             """)
 
     enum Unreachable: String, ExpressibleByArgument, Sendable { case block, fail }
 
     @OptionGroup var cluster: EndpointOptions
-    @Option(name: [.customShort("e"), .customLong("env")], help: "The environment.")
+    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment name.")
     var environment = "main"
-    @Option(help: "Where the client is: the region of the node that is asked.")
+    @Option(help: "Client region; requests go to a node in this region.")
     var region: String?
-    @Flag(help: "Nothing can be changed through the mount.")
+    @Flag(help: "Mount read-only.")
     var readOnly = false
-    @Option(help: ArgumentHelp("Of a volume: a past version, read-only.", valueName: "version"))
+    @Option(help: ArgumentHelp("For volumes: mount this past version, read-only.", valueName: "version"))
     var at: String?
-    @Option(help: ArgumentHelp("Mount this directory of it.", valueName: "path"))
+    @Option(help: ArgumentHelp("Mount only this subdirectory.", valueName: "path"))
     var subPath: String?
-    @Option(help: ArgumentHelp("Where the file system can not be reached: block (default) or fail.", valueName: "block|fail"))
+    @Option(help: ArgumentHelp("Behavior while the file system is unreachable: block (default) or fail.", valueName: "block|fail"))
     var onUnreachable = Unreachable.block
-    @Option(help: ArgumentHelp("With --on-unreachable fail: how long an operation may take (default 30).", valueName: "seconds"))
+    @Option(help: ArgumentHelp("With --on-unreachable fail: timeout for each operation (default 30).", valueName: "seconds"))
     var timeout: Double?
-    @Option(help: ArgumentHelp("Of a volume: commit this often (default 5; 0 never).", valueName: "seconds"))
+    @Option(help: ArgumentHelp("For volumes: background commit interval (default 5; 0 disables it).", valueName: "seconds"))
     var commitEvery: UInt64?
-    @Option(help: ArgumentHelp("How long names and attributes are believed (default 3; a volume's 1).", valueName: "seconds"))
+    @Option(help: ArgumentHelp("How long to cache names and attributes (default 3; 1 for volumes).", valueName: "seconds"))
     var attributeCache: Double?
     @OptionGroup var locks: VolumeLockOptions
-    @Option(help: ArgumentHelp("Write a line for each request to this file.", valueName: "file"))
+    @Option(help: ArgumentHelp("Log each request to this file, one per line.", valueName: "file"))
     var accessLog: String?
-    @Option(help: ArgumentHelp("Write what programs do there to this file, for `atoll compare --trace`.", valueName: "file"))
+    @Option(help: ArgumentHelp("Record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
     var record: String?
     @OptionGroup var cache: CacheOptions
     @OptionGroup var distance: DistanceOptions
     @Flag(help: "Stay in the foreground until Ctrl-C or `atoll unmount`.")
     var foreground = false
-    @Flag(help: "With --foreground: take the mount away at once, without a commit, when the standard input ends.")
+    @Flag(help: "With --foreground: unmount immediately, without committing, when standard input closes.")
     var endWithInput = false
-    @Argument(help: ArgumentHelp("volume/NAME or nfs/NAME; an id in place of a name.", valueName: "source"))
+    @Argument(help: ArgumentHelp("File system to mount: volume/NAME or nfs/NAME. An id can replace the name.", valueName: "source"))
     var source: String
-    @Argument(help: ArgumentHelp("An empty directory.", valueName: "mountpoint"))
+    @Argument(help: ArgumentHelp("Empty directory to mount on.", valueName: "mountpoint"))
     var mountPoint: String
 
     func validate() throws {

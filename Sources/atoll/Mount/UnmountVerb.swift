@@ -4,16 +4,16 @@ import Foundation
 /// `atoll unmount`: takes a mount away and waits until its process has committed what it had staged.
 struct UnmountVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "unmount", abstract: "Unmount a directory; a volume's staged changes are committed.", aliases: ["umount"])
+        commandName: "unmount", abstract: "Unmount a file system, committing a volume's staged changes.", aliases: ["umount"])
 
     private static let bound = Duration.seconds(90)
     /// How long the kernel may take to tell the mount's process that it is over. It does not where another mount namespace
     /// (a container, a service) has a copy of the mount: the process is told then.
     private static let notice = Duration.seconds(2)
 
-    @Flag(help: "Take it away though files are open; they can be used until they are closed.")
+    @Flag(help: "Detach even if files are open. They stay usable until closed.")
     var lazy = false
-    @Argument(help: ArgumentHelp("Where it is mounted.", valueName: "mountpoint"))
+    @Argument(help: ArgumentHelp("Mount point.", valueName: "mountpoint"))
     var mountPoint: String
 
     func run() async throws {

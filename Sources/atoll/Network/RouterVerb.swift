@@ -8,10 +8,10 @@ import Transport
 /// `atoll router`: carries packets between the regions of a cluster with network namespaces. `atoll up` starts it.
 struct RouterVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "router", abstract: "Carry packets between the network namespaces of a local cluster.", shouldDisplay: false)
+        commandName: "router", abstract: "Route packets between the network namespaces of a local cluster.", shouldDisplay: false)
 
     @OptionGroup var cluster: ClusterOptions
-    @Flag(help: "End when the standard input has ended and no node runs any more.")
+    @Flag(help: "Exit once standard input has closed and no node is running.")
     var endWithInput = false
 
     func run() throws {

@@ -7,10 +7,10 @@ import Primitives
 /// `atoll node list`: the nodes as the catalog has them, and how the node that is asked sees them.
 struct NodeList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Show the cluster's nodes: state, weight, what they hold.")
+        commandName: "list", abstract: "List the cluster's nodes with their state, weight and stored data.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
-    @Flag(help: "Also those that were removed.") var all = false
+    @Flag(help: "Include removed nodes.") var all = false
 
     func run() async throws {
         let (nodes, members) = try await Connection.run(cluster, .any, "node list") { connection in
@@ -48,10 +48,10 @@ struct NodeList: AsyncParsableCommand {
 /// `atoll node drain`: what the node holds moves to others, and nothing new comes to it.
 struct NodeDrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "drain", abstract: "Move everything away from a node, so that it can be removed.")
-    @Argument(help: "The node's name or number.") var node: String
-    @Flag(help: "Take the drain back.") var undo = false
-    @Option(help: "Wait so many seconds until the node is drained.") var wait: Int?
+        commandName: "drain", abstract: "Move all replicas and data off a node so that it can be removed.")
+    @Argument(help: "Node name or id.") var node: String
+    @Flag(help: "Cancel the drain.") var undo = false
+    @Option(help: "Wait up to this many seconds for the drain to finish.") var wait: Int?
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 
@@ -90,9 +90,9 @@ struct NodeDrain: AsyncParsableCommand {
 /// `atoll node remove`: out of the cluster, for good.
 struct NodeRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Take a drained node out of the cluster for good; its number is not used again.")
-    @Argument(help: "The node's name or number.") var node: String
-    @Flag(help: "Also one that is not drained: it is lost, and whatever only it had with it.") var force = false
+        commandName: "remove", abstract: "Permanently remove a drained node from the cluster. Its id is never reused.")
+    @Argument(help: "Node name or id.") var node: String
+    @Flag(help: "Remove the node even if it is not drained. Data stored only on that node is lost.") var force = false
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var output: OutputOptions

@@ -6,22 +6,22 @@ import NodeRuntime
 /// `atoll node`: one node, for real machines, and what an operator decides about nodes.
 struct NodeVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "Run one node, list the cluster's nodes, drain and remove them.",
+        commandName: "node", abstract: "Run, list, drain and remove nodes.",
         subcommands: [NodeRun.self, NodeList.self, NodeDrain.self, NodeRemove.self], defaultSubcommand: NodeRun.self)
 }
 
 /// `atoll node --config FILE`; `atoll up` starts the same.
 struct NodeRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run one node until it is told to end (SIGTERM or Ctrl-C); the default.")
+        commandName: "run", abstract: "Run one node until SIGTERM or Ctrl-C. This is the default subcommand.")
 
-    @Option(help: "The node's configuration (YAML).")
+    @Option(help: "Node configuration file (YAML).")
     var config: String
 
-    @Option(help: "Write the process number and endpoints to this file when the node is ready.")
+    @Option(help: "Write the process id and endpoints to this file when the node is ready.")
     var readyFile: String?
 
-    @Flag(help: "End when the standard input ends.")
+    @Flag(help: "Exit when standard input closes.")
     var endWithInput = false
 
     func run() async throws {

@@ -10,25 +10,28 @@ import Workloads
 struct ReplayVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replay",
-        abstract: "Step through a simulated run and see what each event changed in a node's state.",
+        abstract: "Step through a simulation and show how each event changes a node's state.",
         discussion: """
-            FILE is what `atoll simulate SCENARIO --seed N --trace FILE` wrote. The seed is run again; where this build \
-            does something else than the log says, that is told. Commands, a line each: an empty line or `next` goes to \
-            the next event, `node N` to the next one of that node, `change` or `change N` to the next that changes a \
-            state, `at MS` to a time, `state N` prints a node's whole state, `quit` ends. Of a log of `simulate storage` the \
-            steps are what was asked of the storage, each with its calls on the file system; `next` and `quit` step through \
-            it, and `find TEXT` goes to the next step that tells of something.
+            FILE is an event log from `atoll simulate SCENARIO --seed N --trace FILE`. Replay reruns the seed and reports where this \
+            build diverges from the log.
+
+            Enter one command per line. `next` or an empty line goes to the next event. `node N` goes to that node's next event. \
+            `change` or `change N` goes to the next state change. `at MS` goes to a time. `state N` prints a node's full state. `quit` \
+            exits.
+
+            In a log from `simulate storage`, each step is a storage operation with its file system calls. Use `next`, `quit`, and `find \
+            TEXT`, which goes to the next step that contains TEXT.
             """)
 
-    @Argument(help: "The event log.")
+    @Argument(help: "Event log to replay.")
     var file: String
-    @Option(help: "Begin at this time of the run, in milliseconds.")
+    @Option(help: "Start at this simulated time, in milliseconds.")
     var from: Int64 = 0
-    @Option(help: "Only events of this node, by number.")
+    @Option(help: "Show only events of the node with this id.")
     var node: Int?
-    @Flag(help: "Only events that change the state.")
+    @Flag(help: "Show only events that change state.")
     var changes = false
-    @Option(help: "Print so many events and end, rather than ask after each.")
+    @Option(help: "Print this many events and exit, without prompting.")
     var count: Int?
 
     func validate() throws {

@@ -9,38 +9,39 @@ import Workloads
 /// `atoll simulate`: a cluster under virtual time, with faults, clients and checkers.
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run a scenario under virtual time, and check what the cluster promises.",
+        abstract: "Simulate a scenario in virtual time and check the cluster's guarantees.",
         discussion: """
-            A scenario is a name (those of simulations/scenarios) or a file; `swarm` draws everything from the seed; \
-            `storage` runs the log and the chunk store alone, on a disk that fails in every way POSIX allows; `hashes` runs \
-            what a file of trace hashes names, and compares. \
-            A run is a function of scenario and seed: the trace hash is the same in every process and build.
+            A scenario is a name from simulations/scenarios, or a file. `swarm` generates a random scenario from the seed. `storage` \
+            runs only the log and the chunk store, on a disk that fails in every way POSIX allows. `hashes` repeats the runs listed in a \
+            trace hash file and compares their hashes.
+
+            Runs are deterministic: a scenario and seed give the same trace hash in every process and build.
             """)
 
-    @Argument(help: "A scenario by name or file, or `swarm`, or `storage`, or `hashes`.")
+    @Argument(help: "Scenario name or file, `swarm`, `storage` or `hashes`.")
     var scenario: String
-    @Option(parsing: .unconditional, help: "The first seed, 0 to 2^63-1.", transform: Seed.parse)
+    @Option(parsing: .unconditional, help: "First seed, 0 to 2^63-1.", transform: Seed.parse)
     var seed: UInt64 = 1
-    @Option(help: "How many seeds, from the first on.")
+    @Option(help: "Number of consecutive seeds to run.")
     var seeds = 1
-    @Option(help: "Runs at the same time; by default as many as there are processors.")
+    @Option(help: "Number of parallel runs (default: the number of CPUs).")
     var jobs: Int?
-    @Option(help: "The region map of `swarm` (default aws); a scenario names its own.")
+    @Option(help: "Region map for `swarm` (default aws). Other scenarios specify their own.")
     var map: String?
-    @Option(help: "`real`: the storage's own code on every machine's disk; `stand-in`: on none. By default as the scenario says.")
+    @Option(help: "`real` runs the real storage code on every simulated machine, `stand-in` on none (default: set by the scenario).")
     var storage: String?
-    @Option(help: "The folder for simulation.html, simulation.md and simulation.jsonl; none by default.")
+    @Option(help: "Directory for simulation.html, simulation.md and simulation.jsonl (default: no report).")
     var report: String?
     @Option(help: "Write the event log of the first seed to this file.")
     var trace: String?
     @Option(
-        help: "Of a scenario of gossip only, the protocol: full (default), without-lifeguard or bare (nor what nodes doubt of themselves).")
+        help: "Protocol for gossip-only scenarios: full (default), without-lifeguard, or bare (SWIM with a fixed suspicion timeout).")
     var gossip: GossipProtocol?
     @Flag(help: "Stop at the first seed that fails.")
     var untilFailure = false
-    @Option(help: "Of `hashes`, the file (default \(HashCheck.usualPath)).")
+    @Option(help: "With `hashes`: the hash file (default \(HashCheck.usualPath)).")
     var hashes: String?
-    @Flag(help: "Of `hashes`: write the file anew, with what this build comes to.")
+    @Flag(help: "With `hashes`: regenerate the hash file from this build.")
     var record = false
     @Option(help: .hidden)
     var mutant: String?

@@ -7,7 +7,7 @@ import Primitives
 /// `atoll app …`: what is kept alive by heartbeats and owns ephemeral file systems.
 struct App: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "app", abstract: "Apps and what they own.", subcommands: [AppList.self, AppStop.self, AppHistory.self])
+        commandName: "app", abstract: "Manage apps and the resources they own.", subcommands: [AppList.self, AppStop.self, AppHistory.self])
 }
 
 struct AppList: AsyncParsableCommand {
@@ -30,9 +30,9 @@ struct AppList: AsyncParsableCommand {
 
 struct AppStop: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "stop", abstract: "End an app, its mounts and its ephemeral file systems; or a network file system.",
-        discussion: "A network file system is named by its id (sv-…). To stop it is to delete it, with all its data.")
-    @Argument(help: "An id, or the name of a running app.") var app: String
+        commandName: "stop", abstract: "Stop an app, ending its mounts and ephemeral file systems, or delete a network file system.",
+        discussion: "Specify a network file system by its id (sv-…). Stopping it deletes it and all its data.")
+    @Argument(help: "App id, name of a running app, or network file system id.") var app: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
@@ -58,8 +58,8 @@ struct AppStop: AsyncParsableCommand {
 }
 
 struct AppHistory: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "history", abstract: "Show what happened to an app and what it owns.")
-    @Argument(help: "An id or a name.") var app: String
+    static let configuration = CommandConfiguration(commandName: "history", abstract: "Show the event history of an app and its resources.")
+    @Argument(help: "App id or name.") var app: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {

@@ -6,13 +6,14 @@ import Transport
 /// `atoll ca …`: the cluster's authority, for nodes on real machines.
 struct CA: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ca", abstract: "Make a cluster's authority and its nodes' certificates.", subcommands: [CAInit.self, CAIssue.self])
+        commandName: "ca", abstract: "Create a cluster's certificate authority (CA) and issue certificates.",
+        subcommands: [CAInit.self, CAIssue.self])
 }
 
 struct CAInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Make a new cluster identity: authority, gossip key and admin token.")
-    @Argument(help: "A new directory. Keep it off the nodes: whoever has ca-key.pem can add nodes.") var directory: String
+        commandName: "init", abstract: "Create a cluster identity: CA, gossip key and admin token.")
+    @Argument(help: "New directory for the CA. Keep it off the nodes: anyone with ca-key.pem can add nodes.") var directory: String
     func run() async throws {
         guard !ClusterAuthority.exists(in: directory) else {
             throw CommandFailure.usage("ca init", directory, "there is an authority already", hint: "choose another directory")
@@ -39,16 +40,16 @@ struct CAInit: AsyncParsableCommand {
 
 struct CAIssue: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "issue", abstract: "Make the key and certificate of a node, or of a client of NFS.")
-    @Argument(help: "The authority's directory.") var authority: String
-    @Argument(help: "Where the files go; of a node, its tls_dir.") var output: String
-    @Option(help: "The node's number, from 1.") var node: UInt64?
-    @Option(help: "The name of a machine that mounts NFS, and is no node.") var client: String?
-    @Option(help: "A name or address of the node; may be said several times, the one that others use first.") var host: [String] = []
-    @Option(help: "The node's name: with --region and --seed, also writes node.yaml for a node that joins.") var name: String?
-    @Option(help: "The node's region.") var region: String?
-    @Option(help: "host:port of the peer port of a node that is there; may be said several times.") var seed: [String] = []
-    @Option(help: "Where these files will lie on the node.") var directory = "/etc/atoll"
+        commandName: "issue", abstract: "Issue a key and certificate for a node or an NFS client.")
+    @Argument(help: "CA directory.") var authority: String
+    @Argument(help: "Output directory; for a node, its tls_dir.") var output: String
+    @Option(help: "Node id, 1 or higher.") var node: UInt64?
+    @Option(help: "Name of an NFS client host outside the cluster.") var client: String?
+    @Option(help: "Host name or address of the node; repeatable. Put the one that other nodes use first.") var host: [String] = []
+    @Option(help: "Node name. With --region, --host and --seed, also writes node.yaml for a joining node.") var name: String?
+    @Option(help: "Node region.") var region: String?
+    @Option(help: "Peer address (host:port) of an existing node; repeatable.") var seed: [String] = []
+    @Option(help: "Directory where these files will be installed on the node.") var directory = "/etc/atoll"
 
     func run() async throws {
         if let client { return try issue(client: client) }

@@ -31,17 +31,17 @@ enum CheckedDirectory {
 /// `atoll check …`: verifies what is on disk, of a node that does not run, and how mounts behave.
 struct Check: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Verify the files of a node that is not running, and how mounts behave.",
+        abstract: "Verify a stopped node's data, or test mount behavior.",
         subcommands: [CheckStore.self, CheckLog.self, CheckNamespace.self, CheckMount.self, HistoryProcessVerb.self])
 }
 
 struct CheckStore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "store", abstract: "Read and hash every chunk; --repair rebuilds the index and cuts torn tails.",
-        discussion: "Exit code 1 where something is wrong; with --repair, where something is left that other nodes have to bring back.")
-    @Argument(help: "A node's directory (atoll-data/nodes/NAME), its data directory, or the chunk store's (…/data/chunks).") var directory:
-        String
-    @Flag(help: "Rebuild the index from the sound chunks.") var repair = false
+        commandName: "store", abstract: "Verify the hash of every chunk; --repair rebuilds the index and truncates torn tails.",
+        discussion: "Exits with 1 if it finds damage. With --repair, exits with 1 if damage remains that must be repaired from other nodes."
+    )
+    @Argument(help: "Node directory (atoll-data/nodes/NAME), its data directory, or its chunk store (…/data/chunks).") var directory: String
+    @Flag(help: "Rebuild the index from the intact chunks.") var repair = false
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let directory = try CheckedDirectory.find(directory, part: "chunks", "check store") { LocalFiles.exists("\($0)/store.json") }

@@ -6,13 +6,14 @@ import Storage
 /// `atoll check log`: the write-ahead log of a node that does not run.
 struct CheckLog: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "log", abstract: "Read the write-ahead log as a start does; --repair mends what can be mended without a guess.",
+        commandName: "log", abstract: "Verify the write-ahead log as at startup; --repair fixes damage that is safe to fix.",
         discussion: """
-            --repair cuts a torn tail, removes unfinished segments and writes a segment's header anew where its batches prove it. A batch that \
-            is destroyed before the tail stays: what this node has promised may be in it, and only another node can take its place.
+            --repair truncates a torn tail, removes incomplete segments, and rewrites a segment header that can be derived from its \
+            batches. A corrupt batch before the tail is left unchanged, because it may hold this node's votes or acknowledgements. In \
+            that case, replace the node.
             """)
-    @Argument(help: "A node's directory (atoll-data/nodes/NAME), its data directory, or the log's (…/data/log).") var directory: String
-    @Flag(help: "Mend what can be mended.") var repair = false
+    @Argument(help: "Node directory (atoll-data/nodes/NAME), its data directory, or its log (…/data/log).") var directory: String
+    @Flag(help: "Fix damage that is safe to fix.") var repair = false
     @OptionGroup var output: OutputOptions
 
     private static let operation = "check log"

@@ -11,15 +11,15 @@ import Replication
 /// does, held against their own rules and against the chunks that lie there.
 struct CheckNamespace: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "namespace", abstract: "Rebuild the file systems of nodes that do not run and verify trees, versions and content.",
+        commandName: "namespace", abstract: "Reconstruct the file systems of stopped nodes and verify their trees, versions and content.",
         discussion: """
-            Every chunk is read. A chunk that another node has is absent, which is no fault; one that this node should have is lost, \
-            and comes back from the others when the node runs. It changes nothing; with --repair a group whose snapshot is destroyed is \
-            filled from a running node of the cluster.
+            Reads every chunk. A chunk stored on another node is "absent", which is not an error. A missing chunk that this node should \
+            store is "lost"; the node fetches it from other nodes once it runs. Changes nothing without --repair, which restores Raft \
+            groups with a corrupt snapshot from a running node.
             """)
-    @Argument(help: "A node's directory (atoll-data/nodes/NAME), its data directory, or a cluster's with all its nodes.") var directory:
-        String
-    @Flag(help: "Fill groups whose snapshot is destroyed from the cluster's other nodes, which must run.") var repair = false
+    @Argument(help: "Node directory (atoll-data/nodes/NAME), its data directory, or a cluster directory to check all its nodes.")
+    var directory: String
+    @Flag(help: "Restore Raft groups with a corrupt snapshot from the other nodes, which must be running.") var repair = false
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions

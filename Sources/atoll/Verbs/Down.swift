@@ -2,7 +2,7 @@ import ArgumentParser
 
 /// `atoll down`: ends all nodes of the local cluster. Their data stays.
 struct Down: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Stop the local cluster; its data stays.")
+    static let configuration = CommandConfiguration(abstract: "Stop the local cluster and keep its data.")
     @OptionGroup var cluster: ClusterOptions
 
     func run() async throws {

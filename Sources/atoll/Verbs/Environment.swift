@@ -6,13 +6,13 @@ import Filesystem
 /// `atoll environment …`: what names of file systems and apps are unique in.
 struct Environment: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "environment", abstract: "Environments: each has names of its own for file systems and apps.",
+        commandName: "environment", abstract: "Manage environments: separate namespaces for file systems and apps.",
         subcommands: [EnvironmentCreate.self, EnvironmentList.self, EnvironmentDelete.self])
 }
 
 struct EnvironmentCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "create", abstract: "Create an environment.")
-    @Argument(help: "1 to 64 of A-Z a-z 0-9 - _ .") var name: String
+    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
     @OptionGroup var cluster: EndpointOptions
     func run() async throws {
         try await Connection.run(cluster, .any, "environment create") { connection in
@@ -42,8 +42,8 @@ struct EnvironmentList: AsyncParsableCommand {
 }
 
 struct EnvironmentDelete: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete an environment in which there is nothing.")
-    @Argument var name: String
+    static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete an empty environment.")
+    @Argument(help: "Environment name.") var name: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var cluster: EndpointOptions
     func run() async throws {

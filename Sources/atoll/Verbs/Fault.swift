@@ -10,7 +10,7 @@ import Workloads
 /// `atoll fault …`: makes things go wrong on a local cluster.
 struct Fault: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Break and mend links and nodes of the local cluster.",
+        abstract: "Inject and clear link and node faults in the local cluster.",
         subcommands: [
             FaultPartition.self, FaultIsolate.self, FaultSlow.self, FaultHeal.self, FaultKill.self, FaultRestart.self, FaultPause.self,
             FaultResume.self,
@@ -18,27 +18,27 @@ struct Fault: AsyncParsableCommand {
 }
 
 struct FaultPartition: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "partition", abstract: "Cut two regions off from each other.")
-    @Argument var a: String
-    @Argument var b: String
+    static let configuration = CommandConfiguration(commandName: "partition", abstract: "Partition two regions from each other.")
+    @Argument(help: "First region.") var a: String
+    @Argument(help: "Second region.") var b: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws { try await LinkFaults.add(.init(kind: "partition", places: [a, b]), cluster, "fault partition") }
 }
 
 struct FaultIsolate: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "isolate", abstract: "Cut a region off from all others.")
-    @Argument var region: String
+    static let configuration = CommandConfiguration(commandName: "isolate", abstract: "Isolate a region from all others.")
+    @Argument(help: "Region to isolate.") var region: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws { try await LinkFaults.add(.init(kind: "isolate", places: [region]), cluster, "fault isolate") }
 }
 
 struct FaultSlow: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "slow", abstract: "Add round-trip time and loss between two regions.")
-    @Argument var a: String
-    @Argument var b: String
-    @Option(help: "Milliseconds that come to the round trip, 0 to 10,000.")
+    static let configuration = CommandConfiguration(commandName: "slow", abstract: "Add latency and packet loss between two regions.")
+    @Argument(help: "First region.") var a: String
+    @Argument(help: "Second region.") var b: String
+    @Option(help: "Added round-trip time in milliseconds, 0 to 10,000.")
     var rtt: Double = 0
-    @Option(help: "Probability of loss each way, 0 to 1.")
+    @Option(help: "Packet loss probability in each direction, 0 to 1.")
     var loss: Double = 0
     @OptionGroup var cluster: ClusterOptions
 
@@ -55,7 +55,7 @@ struct FaultSlow: AsyncParsableCommand {
 
 struct FaultHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "heal", abstract: "Take all faults of links away, and let paused nodes go on.")
+        commandName: "heal", abstract: "Clear all link faults and resume paused nodes.")
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
         let directory = ClusterDirectory(cluster.dataDirectory)

@@ -25,8 +25,8 @@ struct FaultTarget {
 }
 
 struct FaultKill: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "kill", abstract: "End a node at once (SIGKILL).")
-    @Argument var node: String
+    static let configuration = CommandConfiguration(commandName: "kill", abstract: "Kill a node (SIGKILL).")
+    @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
         let target = try FaultTarget(node, cluster, "fault kill")
@@ -38,8 +38,8 @@ struct FaultKill: AsyncParsableCommand {
 }
 
 struct FaultRestart: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "restart", abstract: "Start a node again; one that runs is stopped first.")
-    @Argument var node: String
+    static let configuration = CommandConfiguration(commandName: "restart", abstract: "Restart a node, stopping it first if it is running.")
+    @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
         let target = try FaultTarget(node, cluster, "fault restart")
@@ -64,8 +64,8 @@ struct FaultRestart: AsyncParsableCommand {
 }
 
 struct FaultPause: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "pause", abstract: "Freeze a node (SIGSTOP).")
-    @Argument var node: String
+    static let configuration = CommandConfiguration(commandName: "pause", abstract: "Pause a node (SIGSTOP).")
+    @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
         let target = try FaultTarget(node, cluster, "fault pause")
@@ -75,8 +75,8 @@ struct FaultPause: AsyncParsableCommand {
 }
 
 struct FaultResume: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "resume", abstract: "Let a paused node go on.")
-    @Argument var node: String
+    static let configuration = CommandConfiguration(commandName: "resume", abstract: "Resume a paused node.")
+    @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
         let target = try FaultTarget(node, cluster, "fault resume")

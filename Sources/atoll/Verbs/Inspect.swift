@@ -9,8 +9,8 @@ import Storage
 /// `atoll inspect`: what is in a file of a data directory.
 struct Inspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show what is in a segment of the log, a pack or a snapshot, piece by piece.",
-        discussion: "It changes nothing; the file may be a running node's.")
+        abstract: "Show the records in a log segment, pack or snapshot.",
+        discussion: "Read-only; safe to use on the files of a running node.")
     @Argument(help: "A .wal, .pack or .snap file.") var file: String
     @OptionGroup var output: OutputOptions
 

@@ -8,12 +8,12 @@ import Transport
 /// `atoll keys …`: the keys by which gossip is sealed.
 struct Keys: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show and replace the keys by which gossip is sealed.", subcommands: [KeysList.self, KeysReload.self, KeysRotate.self])
+        abstract: "List and rotate gossip encryption keys.", subcommands: [KeysList.self, KeysReload.self, KeysRotate.self])
 }
 
 struct KeysList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Show which keys each node seals and opens gossip with, by their numbers.")
+        commandName: "list", abstract: "List the ids of the keys that each node uses to encrypt and decrypt gossip.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 
@@ -25,7 +25,7 @@ struct KeysList: AsyncParsableCommand {
 
 struct KeysReload: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reload", abstract: "Have every node read its file of keys again, after it was replaced there.")
+        commandName: "reload", abstract: "Make every node reload its gossip key file after you replace it.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 

@@ -10,9 +10,9 @@ import Transport
 struct KeysRotate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rotate",
-        abstract: "Replace the gossip key of a local cluster; with --authority take the file of a cluster elsewhere one step further.")
+        abstract: "Rotate a local cluster's gossip key; with --authority, advance a remote cluster's key file by one rotation step.")
     @OptionGroup var cluster: ClusterOptions
-    @Option(help: ArgumentHelp("The directory that `atoll ca init` made, of a cluster on other machines.", valueName: "dir"))
+    @Option(help: ArgumentHelp("CA directory of a remote cluster, created by `atoll ca init`.", valueName: "dir"))
     var authority: String?
 
     func validate() throws {

@@ -6,9 +6,9 @@ import Primitives
 
 /// `atoll members`: who sees whom how. Each running node is asked for its own view.
 struct Members: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Show each node's view of the others.")
+    static let configuration = CommandConfiguration(abstract: "Show each node's view of cluster membership.")
     @OptionGroup var cluster: EndpointOptions
-    @Option(help: "Only the view of this node.")
+    @Option(help: "Show only this node's view.")
     var node: String?
     @OptionGroup var output: OutputOptions
 

@@ -7,7 +7,7 @@ import Primitives
 /// `atoll nfs …`: network file systems.
 struct NFS: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "nfs", abstract: "Network file systems: one primary region, locks, close-to-open.",
+        commandName: "nfs", abstract: "Manage network file systems: one primary region, locks and close-to-open consistency.",
         subcommands: [
             NFSCreate.self, NFSList.self, NFSLs.self, NFSPut.self, NFSGet.self, NFSRm.self, NFSCp.self, NFSRename.self, NFSDelete.self,
             NFSClone.self, NFSClients.self, NFSLocks.self, NFSDelegations.self,
@@ -16,8 +16,8 @@ struct NFS: AsyncParsableCommand {
 
 struct NFSCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "create", abstract: "Create a network file system.")
-    @Argument(help: "1 to 64 of A-Z a-z 0-9 - _ .") var name: String
-    @Option(help: "The region where it lives (default: that of --region).") var primary: String?
+    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
+    @Option(help: "Primary region (default: the client's region; see --region).") var primary: String?
     @OptionGroup var root: RootOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -28,8 +28,8 @@ struct NFSCreate: AsyncParsableCommand {
 }
 
 struct NFSList: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List network file systems and where they live.")
-    @Flag(help: "Those of all environments.") var allEnvironments = false
+    static let configuration = CommandConfiguration(commandName: "list", abstract: "List network file systems and their primary regions.")
+    @Flag(help: "Include all environments.") var allEnvironments = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -39,8 +39,8 @@ struct NFSList: AsyncParsableCommand {
 
 struct NFSLs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "ls", abstract: "List a directory.")
-    @Argument var name: String
-    @Argument var path = "/"
+    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: "Directory to list.") var path = "/"
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -51,10 +51,11 @@ struct NFSLs: AsyncParsableCommand {
 }
 
 struct NFSPut: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "put", abstract: "Store a file or directory; whole files appear at once.")
-    @Argument var name: String
-    @Argument(help: "A file, a directory, or - for the standard input.") var local: String
-    @Argument(help: "A path; with / at its end the name is kept.") var remote = "/"
+    static let configuration = CommandConfiguration(
+        commandName: "put", abstract: "Upload a file or directory. Each file appears atomically.")
+    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: "Local file or directory, or - for standard input.") var local: String
+    @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
@@ -70,10 +71,10 @@ struct NFSPut: AsyncParsableCommand {
 
 struct NFSGet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "get", abstract: "Fetch a file, a directory, or what a glob matches (** for all).")
-    @Argument var name: String
-    @Argument(help: "A path; * and ** are taken.") var remote: String
-    @Argument(help: "A file or directory, or - for the standard output.") var local = "."
+        commandName: "get", abstract: "Download a file, a directory or the matches of a glob (** for everything).")
+    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: "Remote path, or a glob with * and **. An exact name match takes precedence.") var remote: String
+    @Argument(help: "Local file or directory, or - for standard output.") var local = "."
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
@@ -89,9 +90,9 @@ struct NFSGet: AsyncParsableCommand {
 
 struct NFSRm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "rm", abstract: "Remove a file or directory.")
-    @Argument var name: String
-    @Argument var path: String
-    @Flag(name: [.customShort("r"), .long], help: "Directories too, with all that is in them.") var recursive = false
+    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: "Path to remove.") var path: String
+    @Flag(name: [.customShort("r"), .long], help: "Remove directories and their contents.") var recursive = false
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
@@ -101,10 +102,11 @@ struct NFSRm: AsyncParsableCommand {
 }
 
 struct NFSCp: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "cp", abstract: "Copy within a file system, without moving bytes.")
-    @Argument var name: String
-    @Argument(help: "What to copy, and last where to.") var paths: [String]
-    @Flag(name: [.customShort("r"), .long], help: "Directories too.") var recursive = false
+    static let configuration = CommandConfiguration(
+        commandName: "cp", abstract: "Copy within a network file system without transferring data.")
+    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: "Source paths, followed by the destination.") var paths: [String]
+    @Flag(name: [.customShort("r"), .long], help: "Copy directories recursively.") var recursive = false
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
@@ -114,9 +116,9 @@ struct NFSCp: AsyncParsableCommand {
 }
 
 struct NFSRename: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "rename", abstract: "Give a network file system another name.")
-    @Argument var old: String
-    @Argument var new: String
+    static let configuration = CommandConfiguration(commandName: "rename", abstract: "Rename a network file system.")
+    @Argument(help: "Current name.") var old: String
+    @Argument(help: "New name.") var new: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     func run() async throws { try await FilesystemVerb(kind: .nfs, verb: "rename", target: target).rename(old, to: new, yes: confirm.yes) }
@@ -124,8 +126,8 @@ struct NFSRename: AsyncParsableCommand {
 
 struct NFSDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete a network file system and all its data.")
-    @Argument var name: String
-    @Flag(help: "Succeed where there is none.") var allowMissing = false
+    @Argument(help: "Network file system name.") var name: String
+    @Flag(help: "Succeed if the file system does not exist.") var allowMissing = false
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {

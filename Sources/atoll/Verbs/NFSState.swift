@@ -7,8 +7,8 @@ import Primitives
 /// Who holds what of a network file system.
 struct NFSClients: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "clients", abstract: "List the clients of NFS servers that have opens or locks.")
-    @Argument(help: "A network file system; all of the environment without it.") var name: String?
+        commandName: "clients", abstract: "List NFS clients that have open files or locks.")
+    @Argument(help: "Network file system name (default: all in the environment).") var name: String?
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
@@ -53,8 +53,8 @@ struct NFSClients: AsyncParsableCommand {
 
 struct NFSLocks: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "locks", abstract: "List the locks that are held, by NFS clients, mounts and sessions of the API.")
-    @Argument var name: String
+        commandName: "locks", abstract: "List the locks held by NFS clients, mounts and API sessions.")
+    @Argument(help: "Network file system name.") var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
@@ -85,8 +85,8 @@ private func place(_ path: [UInt8]?, _ inode: InodeID) -> String {
 
 struct NFSDelegations: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delegations", abstract: "List the files that NFS clients may open without asking.")
-    @Argument var name: String
+        commandName: "delegations", abstract: "List the delegations held by NFS clients.")
+    @Argument(help: "Network file system name.") var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 

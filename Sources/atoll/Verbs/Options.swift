@@ -2,7 +2,7 @@ import ArgumentParser
 
 /// Which cluster.
 struct ClusterOptions: ParsableArguments {
-    @Option(name: .customLong("data-dir"), help: "The local cluster's directory (ATOLL_CLUSTER, else ./atoll-data).")
+    @Option(name: .customLong("data-dir"), help: "Local cluster directory (default: ATOLL_CLUSTER, else ./atoll-data).")
     var dataDirectory: String?
 }
 
@@ -10,11 +10,15 @@ struct ClusterOptions: ParsableArguments {
 struct EndpointOptions: ParsableArguments {
     @OptionGroup var cluster: ClusterOptions
 
-    @Option(help: ArgumentHelp("A node of any cluster, instead of a local cluster's (ATOLL_ENDPOINT).", valueName: "host:port"))
+    @Option(
+        help: ArgumentHelp(
+            "Connect to this node of any cluster instead of the local cluster (or set ATOLL_ENDPOINT).", valueName: "host:port"))
     var endpoint: String?
 
     @Option(
-        help: ArgumentHelp("The file with the token; for --endpoint also ATOLL_TOKEN_FILE, and ATOLL_TOKEN is a token.", valueName: "file"))
+        help: ArgumentHelp(
+            "File containing the API token. With --endpoint, you can instead set ATOLL_TOKEN_FILE (a path) or ATOLL_TOKEN (a token).",
+            valueName: "file"))
     var tokenFile: String?
 
     func validate() throws {
@@ -30,16 +34,16 @@ struct EndpointOptions: ParsableArguments {
 struct TargetOptions: ParsableArguments {
     @OptionGroup var cluster: EndpointOptions
 
-    @Option(name: [.customShort("e"), .customLong("env")], help: "The environment.")
+    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment name.")
     var environment = "main"
 
-    @Option(help: "Where the client is: the region of the node that is asked.")
+    @Option(help: "Client region; requests go to a node in this region.")
     var region: String?
 
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "How long the whole command may take, all its requests together (default: 30 for each request, a commit 120, a clone 600).",
+            "Timeout for the whole command (default: 30 per request, 120 per commit, 600 per clone).",
             valueName: "seconds"))
     var timeout: Double?
 
@@ -53,7 +57,7 @@ struct TargetOptions: ParsableArguments {
 
 /// What to do about a network file system that lives in another region.
 struct DistanceOptions: ParsableArguments {
-    @Flag(help: "Refuse where it lives in another region than the client; otherwise there is a warning.")
+    @Flag(help: "Fail instead of warning if the primary region is not the client's region.")
     var requireLocal = false
 }
 
@@ -63,6 +67,6 @@ struct OutputOptions: ParsableArguments {
 }
 
 struct ConfirmOptions: ParsableArguments {
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not prompt for confirmation.")
     var yes = false
 }

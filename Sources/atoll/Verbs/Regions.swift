@@ -7,10 +7,10 @@ import Workloads
 /// `atoll regions`: what was measured between regions, beside what the map says.
 struct Regions: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show the measured region-to-region table, of a local cluster beside the map's.")
+        abstract: "Show measurements between regions, with the map's values for a local cluster.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
-    @Option(help: "Seconds to wait, at most, for pairs of regions that nobody has measured yet.") var wait: Double = 5
+    @Option(help: "Maximum seconds to wait for region pairs that have no measurement yet.") var wait: Double = 5
 
     func validate() throws {
         guard (0...600).contains(wait) else { throw ValidationError("--wait \(wait): give 0 to 600 seconds") }

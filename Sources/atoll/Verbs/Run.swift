@@ -10,29 +10,33 @@ import Router
 /// namespaces, inside a region.
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run a program with file systems at the paths that it expects, or inside a region's network.",
+        abstract: "Run a program with private mounts, or inside a region's network.",
         discussion: """
-            With --mount the program, and nobody else, has file systems at these paths; they end with it, a volume's changes \
-            committed. In a cluster that was made with `atoll up --network namespaces` it runs inside the region: the kernel's own \
-            network has its links. The program sees the cluster by ATOLL_CLUSTER and its app by ATOLL_APP.
+            With --mount, only the program sees the mounts. When it exits, volume changes are committed and the mounts end. Locks on a \
+            volume hold only within one mount.
+
+            In a cluster created with `atoll up --network namespaces`, the program runs in the region's network namespace, and its \
+            traffic uses that region's links. ATOLL_CLUSTER and ATOLL_APP identify the cluster and the app to the program.
             """)
 
     @OptionGroup var cluster: EndpointOptions
-    @Option(name: [.customShort("e"), .customLong("env")], help: "The environment.")
+    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment name.")
     var environment = "main"
-    @Option(help: "The region; the first of the cluster by default.")
+    @Option(help: "Region to run in (default: the cluster's first region).")
     var region: String?
-    @Option(help: ArgumentHelp("A file system and its place; :ro for reading only. Several are possible.", valueName: "source:path[:ro]"))
+    @Option(help: ArgumentHelp("File system and mount path; add :ro for read-only. Repeatable.", valueName: "source:path[:ro]"))
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
     @OptionGroup var locks: VolumeLockOptions
     @Option(
         help: ArgumentHelp(
-            "With one --mount: write what the program does there to this file, for `atoll compare --trace`.", valueName: "file"))
+            "With a single --mount: record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
     var record: String?
-    @Option(help: ArgumentHelp("An app of this name lives as long as the program, and what is ephemeral in it.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "Run as an app with this name. The app and its ephemeral file systems end when the program exits.", valueName: "name"))
     var app: String?
-    @Argument(parsing: .postTerminator, help: "The program and its arguments, behind --.")
+    @Argument(parsing: .postTerminator, help: "Program and its arguments, after --.")
     var command: [String] = []
 
     func validate() throws {

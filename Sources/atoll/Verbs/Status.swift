@@ -8,8 +8,8 @@ import Primitives
 /// `atoll status`: all nodes, asked at the same time with a short bound: it answers while nodes hang.
 struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show the nodes of the cluster.",
-        discussion: "With --endpoint or ATOLL_ENDPOINT: those that this node knows; each is asked at the address that it has told.")
+        abstract: "Show the status of the cluster's nodes.",
+        discussion: "With --endpoint or ATOLL_ENDPOINT, shows the nodes known to that node and queries each at its advertised address.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 

@@ -6,29 +6,29 @@ import Router
 /// `atoll up`: a cluster of real processes on loopback.
 struct Up: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Start a local cluster, or the nodes that are missing from it.",
+        abstract: "Start a local cluster, or those of its nodes that are not running.",
         discussion: """
-            The first start makes the directory: identity, certificates, keys and a configuration per node. Later starts use the same data; without
-            --detach the cluster lives as long as this command. A node that can not start is told of, and the others run without it; \
-            with --detach the exit code is 1 then.
+            The first start creates the cluster directory: identity, certificates, keys and a configuration for each node. Later starts \
+            reuse the data. Without --detach, the cluster stops when this command exits. Nodes that fail to start are reported and the \
+            others keep running; with --detach, the exit code is then 1.
             """)
 
-    @Option(help: "Regions, with commas between (default us-east-1,eu-west-1,ap-northeast-1).")
+    @Option(help: "Comma-separated regions (default us-east-1,eu-west-1,ap-northeast-1).")
     var regions: String?
 
-    @Option(name: .customLong("nodes-per-region"), help: "Nodes in each region, 1 to 9 (default 1).")
+    @Option(name: .customLong("nodes-per-region"), help: "Nodes per region, 1 to 9 (default 1).")
     var nodesPerRegion: Int?
 
-    @Option(help: "The region map that shapes the links: a name, a file, or none (default aws).")
+    @Option(help: "Region map for link shaping: a name, a file or none (default aws).")
     var map: String?
 
-    @Option(help: "Where nodes run: loopback, links shaped inside the nodes (default); or namespaces, a kernel network a region (root).")
+    @Option(help: "Network mode: loopback (default; nodes shape the links) or namespaces (one network namespace per region; needs root).")
     var network: NetworkKind?
 
     @OptionGroup var cluster: ClusterOptions
     @OptionGroup var output: OutputOptions
 
-    @Flag(help: "Leave the nodes running and return.")
+    @Flag(help: "Run the nodes in the background.")
     var detach = false
 
     enum NetworkKind: String, ExpressibleByArgument, CaseIterable { case loopback, namespaces }

@@ -7,7 +7,7 @@ import Primitives
 /// `atoll volume …`: volumes.
 struct Volume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "volume", abstract: "Volumes: replicated to every region, published by commits.",
+        commandName: "volume", abstract: "Manage volumes: replicated to every region, with changes published by commits.",
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeLs.self, VolumePut.self, VolumeGet.self, VolumeRm.self, VolumeCp.self,
             VolumeRename.self,
@@ -18,19 +18,19 @@ struct Volume: AsyncParsableCommand {
 
 struct VolumeCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "create", abstract: "Create a volume.")
-    @Argument(help: "1 to 64 of A-Z a-z 0-9 - _ .") var name: String
-    @Option(help: "Its home region, where its leader is wanted (default: that of --region).") var home: String?
+    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
+    @Option(help: "Home region, preferred for the leader (default: the client's region; see --region).") var home: String?
     @Option(
         help: """
-            When a commit counts: region, majority (default), all, or bounded: as majority, and commits fail while a region lags by more \
-            than --max-lag or --max-lag-bytes.
+            Durability level of commits: region, majority (default), all or bounded. Bounded is like majority, but commits fail while a \
+            region lags by more than --max-lag or --max-lag-bytes.
             """) var durability: String?
-    @Option(parsing: .unconditional, help: "Of bounded: seconds, 0.1 to 86400.") var maxLag: Double?
-    @Option(help: "Of bounded: bytes of content.") var maxLagBytes: UInt64?
+    @Option(parsing: .unconditional, help: "For bounded durability: maximum lag in seconds, 0.1 to 86400.") var maxLag: Double?
+    @Option(help: "For bounded durability: maximum lag in bytes of content.") var maxLagBytes: UInt64?
     @Option(
         help: """
-            In how many regions it has voters, the nearest ones: 5 (default) outlive the loss of two, 3 of one and commit sooner, 1 of none. \
-            With fewer than five regions 5 are 3.
+            Number of regions with Raft voters, nearest first. 5 (default) tolerates two region failures, 3 tolerates one and commits \
+            faster, 1 tolerates none. Capped at 3 with fewer than five regions.
             """) var voterRegions: UInt32?
     @OptionGroup var retention: RetentionOptions
     @OptionGroup var root: RootOptions
@@ -59,7 +59,7 @@ struct VolumeCreate: AsyncParsableCommand {
 
 struct VolumeList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "list", abstract: "List volumes.")
-    @Flag(help: "Those of all environments.") var allEnvironments = false
+    @Flag(help: "Include all environments.") var allEnvironments = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -69,9 +69,9 @@ struct VolumeList: AsyncParsableCommand {
 
 struct VolumeLs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "ls", abstract: "List a directory.")
-    @Argument var name: String
-    @Argument var path = "/"
-    @Option(help: "As it was in this version.") var at: String?
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Directory to list.") var path = "/"
+    @Option(help: "Read from this version.") var at: String?
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -83,11 +83,11 @@ struct VolumeLs: AsyncParsableCommand {
 
 /// How a verb that changes a volume commits.
 struct CommitArguments: ParsableArguments {
-    @Option(help: "Who must hold the commit before this returns: local, majority, all, or regions with commas between.")
+    @Option(help: "Wait until the commit is replicated to: local, majority, all, or a comma-separated list of regions.")
     var wait: String?
-    @Option(name: [.customShort("m"), .long], help: "A message for the history.")
+    @Option(name: [.customShort("m"), .long], help: "Commit message.")
     var message = ""
-    @Flag(help: "Refuse, and change nothing, where someone else changed the same files.")
+    @Flag(help: "Fail without changing anything if another commit changed the same files.")
     var ifUnchanged = false
 
     func options(_ operation: String) throws -> CommitOptions {
@@ -111,12 +111,12 @@ struct CommitArguments: ParsableArguments {
 
 struct VolumePut: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put", abstract: "Store a file or directory and commit it; --stage leaves the commit to `volume commit`.")
-    @Argument var name: String
-    @Argument(help: "A file, a directory, or - for the standard input.") var local: String
-    @Argument(help: "A path; with / at its end the name is kept.") var remote = "/"
+        commandName: "put", abstract: "Upload a file or directory and commit it; --stage defers the commit to `volume commit`.")
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Local file or directory, or - for standard input.") var local: String
+    @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
     @Flag(name: [.customShort("f"), .long], help: "Replace existing files.") var force = false
-    @Flag(help: "Keep it in this region's session, to be published by `volume commit`.") var stage = false
+    @Flag(help: "Stage the upload in this region's session; publish it with `volume commit`.") var stage = false
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -143,12 +143,12 @@ struct VolumePut: AsyncParsableCommand {
 }
 
 struct VolumeGet: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "get", abstract: "Fetch a file or a directory.")
-    @Argument var name: String
-    @Argument var remote: String
-    @Argument(help: "A file or directory, or - for the standard output.") var local = "."
+    static let configuration = CommandConfiguration(commandName: "get", abstract: "Download a file or directory.")
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Path in the volume.") var remote: String
+    @Argument(help: "Local file or directory, or - for standard output.") var local = "."
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
-    @Option(help: "As it was in this version.") var at: String?
+    @Option(help: "Read from this version.") var at: String?
     @OptionGroup var target: TargetOptions
     func run() async throws {
         let verb = FilesystemVerb(kind: .volume, verb: "get", target: target)
@@ -163,10 +163,10 @@ struct VolumeGet: AsyncParsableCommand {
 }
 
 struct VolumeRm: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "rm", abstract: "Remove a file or directory and commit that.")
-    @Argument var name: String
-    @Argument var path: String
-    @Flag(name: [.customShort("r"), .long], help: "Directories too, with all that is in them.") var recursive = false
+    static let configuration = CommandConfiguration(commandName: "rm", abstract: "Remove a file or directory and commit.")
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Path to remove.") var path: String
+    @Flag(name: [.customShort("r"), .long], help: "Remove directories and their contents.") var recursive = false
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -178,10 +178,10 @@ struct VolumeRm: AsyncParsableCommand {
 
 struct VolumeCp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cp", abstract: "Copy within a volume, without moving bytes, and commit that.")
-    @Argument var name: String
-    @Argument(help: "What to copy, and last where to.") var paths: [String]
-    @Flag(name: [.customShort("r"), .long], help: "Directories too.") var recursive = false
+        commandName: "cp", abstract: "Copy within a volume without transferring data, and commit.")
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Source paths, followed by the destination.") var paths: [String]
+    @Flag(name: [.customShort("r"), .long], help: "Copy directories recursively.") var recursive = false
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -192,9 +192,9 @@ struct VolumeCp: AsyncParsableCommand {
 }
 
 struct VolumeRename: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "rename", abstract: "Give a volume another name.")
-    @Argument var old: String
-    @Argument var new: String
+    static let configuration = CommandConfiguration(commandName: "rename", abstract: "Rename a volume.")
+    @Argument(help: "Current name.") var old: String
+    @Argument(help: "New name.") var new: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
@@ -204,8 +204,8 @@ struct VolumeRename: AsyncParsableCommand {
 
 struct VolumeDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete a volume and all its data.")
-    @Argument var name: String
-    @Flag(help: "Succeed where there is none.") var allowMissing = false
+    @Argument(help: "Volume name.") var name: String
+    @Flag(help: "Succeed if the volume does not exist.") var allowMissing = false
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {

@@ -7,8 +7,8 @@ import Primitives
 /// Verbs on a volume's session of this region and on its versions.
 struct VolumeCommit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "commit", abstract: "Publish what `volume put --stage` staged in this region, or what a mount has staged.")
-    @Argument(help: "A volume, or the mount point of one (with a / in it).") var name: String
+        commandName: "commit", abstract: "Commit the changes staged by a mount, or by `volume put --stage` in this region.")
+    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -41,17 +41,18 @@ struct VolumeCommit: AsyncParsableCommand {
 
 struct VolumeReload: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reload", abstract: "Bring this region's session, or a mount, to a newer version.")
-    @Argument(help: "A volume, or the mount point of one (with a / in it).") var name: String
-    @Flag(help: "To the newest version there is (default): one round trip to the leader.") var latest = false
-    @Flag(help: "To the newest that this region has: no round trip.") var local = false
+        commandName: "reload", abstract: "Update a mount or this region's session to a newer version.")
+    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
+    @Flag(help: "Load the latest version (default). Takes one round trip to the leader.") var latest = false
+    @Flag(help: "Load the newest version in this region, without a round trip.") var local = false
     @Option(
-        parsing: .unconditional, help: ArgumentHelp("To one that was the newest at most so long ago.", valueName: "seconds"))
+        parsing: .unconditional,
+        help: ArgumentHelp("Load a version that was the latest at most this many seconds ago.", valueName: "seconds"))
     var maxStaleness: Double?
-    @Option(help: ArgumentHelp("To at least this version: a number, v3, or the JSON of a commit's receipt.", valueName: "receipt"))
+    @Option(help: ArgumentHelp("Load at least this version: a number such as 3 or v3, or a commit receipt in JSON.", valueName: "receipt"))
     var minCommit: String?
-    @Flag(help: "As --latest, and refuse while files of the session are open.") var strict = false
-    @Flag(help: "Drop what is staged.") var discard = false
+    @Flag(help: "Like --latest, but fail if the session has open files.") var strict = false
+    @Flag(help: "Discard staged changes.") var discard = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
@@ -93,8 +94,8 @@ struct VolumeReload: AsyncParsableCommand {
 
 struct VolumeStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show a volume: versions, staged changes, space used, replication lag.")
-    @Argument(help: "A volume, or the mount point of one (with a / in it).") var name: String
+        commandName: "status", abstract: "Show a volume's versions, staged changes, space usage and replication lag.")
+    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -168,8 +169,8 @@ struct VolumeStatus: AsyncParsableCommand {
 
 struct VolumeHistory: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "history", abstract: "List the versions of a volume, newest first.")
-    @Argument var name: String
-    @Option(help: "How many, 1 to 10,000.") var limit: UInt32 = 50
+    @Argument(help: "Volume name.") var name: String
+    @Option(help: "Maximum number of versions to list, 1 to 10,000.") var limit: UInt32 = 50
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -189,11 +190,11 @@ struct VolumeHistory: AsyncParsableCommand {
 }
 
 struct VolumeDiff: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "diff", abstract: "List what changed from one version to another.")
-    @Argument var name: String
-    @Argument(help: "A version, such as 3 or v3.") var from: String
-    @Argument var to: String
-    @Option(help: "How many, 1 to 100,000.") var limit: UInt32 = 10_000
+    static let configuration = CommandConfiguration(commandName: "diff", abstract: "List the changes between two versions.")
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Version to compare from, such as 3 or v3.") var from: String
+    @Argument(help: "Version to compare to, such as 3 or v3.") var to: String
+    @Option(help: "Maximum number of changes to list, 1 to 100,000.") var limit: UInt32 = 10_000
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -224,9 +225,9 @@ struct VolumeDiff: AsyncParsableCommand {
 
 struct VolumeRollback: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rollback", abstract: "Publish the content of a past version as a new one.")
-    @Argument var name: String
-    @Argument(help: "A version, such as 3 or v3.") var version: String
+        commandName: "rollback", abstract: "Commit the content of a past version as a new version.")
+    @Argument(help: "Volume name.") var name: String
+    @Argument(help: "Version to restore, such as 3 or v3.") var version: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -252,10 +253,10 @@ struct VolumeRollback: AsyncParsableCommand {
 
 struct VolumeConflicts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "conflicts", abstract: "List losing versions of files; --resolve N drops one.")
-    @Argument var name: String
-    @Option(help: "Drop the conflict of this number.") var resolve: UInt64?
-    @Option(help: "How many, 1 to 10,000.") var limit: UInt32 = 1_000
+        commandName: "conflicts", abstract: "List file versions that lost a write conflict; --resolve N discards one.")
+    @Argument(help: "Volume name.") var name: String
+    @Option(help: "Discard the conflict with this number.") var resolve: UInt64?
+    @Option(help: "Maximum number of conflicts to list, 1 to 10,000.") var limit: UInt32 = 1_000
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {

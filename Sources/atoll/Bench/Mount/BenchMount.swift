@@ -5,38 +5,41 @@ import Foundation
 /// `atoll bench mount`: what mounts do beside a file system in C, from afar, with trees, and how much memory they take.
 struct BenchMount: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mount", abstract: "Measure mounts of both kinds next to a C passthrough over the local disk.",
+        commandName: "mount", abstract: "Benchmark mounts of both file system kinds against a C passthrough to the local disk.",
         discussion: """
-            Clusters of its own in a temporary directory, taken down afterwards. First one node: the same measurements in a network file system, \
-            a volume, and libfuse's example passthrough_ll (compiled with gcc), in turns. "Asked of the mount" means that the kernel was made to \
-            forget the pages of the file first, which the mount's process or its node still has. Then two regions on the aws map: a file that \
-            the far region reads for the first time, and a tree of small files that is made in the one and visited from the other. "cold" reads a \
-            large file of another region for the first time, over links of several rates and lengths, and says how much of the link it used. \
-            Needs FUSE.
+            Requires FUSE. Starts temporary clusters and stops them afterwards.
+
+            On one node, it runs the same measurements in turn on a network file system, a volume and libfuse's passthrough_ll example \
+            (compiled with gcc). "Asked of the mount" means that the file was first evicted from the kernel's page cache; the mount \
+            process or its node still has the data.
+
+            With two regions on the aws map, it measures the first read of a file from the remote region, and a tree of small files that \
+            one region creates and the other traverses. "cold" measures link utilization during the first read of a large remote file, \
+            at several bandwidths and round-trip times.
             """)
 
     enum Part: String, CaseIterable, ExpressibleByArgument, Sendable { case local, memory, far, tree, cold }
 
-    @Option(parsing: .upToNextOption, help: "Which parts: local, memory, far, tree, cold (default: all).")
+    @Option(parsing: .upToNextOption, help: "Parts to run: local, memory, far, tree, cold (default: all).")
     var parts: [Part] = Part.allCases
-    @Option(help: "Bytes of the file that is read and written, 1 MiB to 1 GiB (default 32 MiB).")
+    @Option(help: "Size in bytes of the file to read and write, 1 MiB to 1 GiB (default 32 MiB).")
     var bytes = 32 << 20
-    @Option(help: "Rounds, 1 to 100, after one that is not counted.")
+    @Option(help: "Number of rounds after one warm-up round, 1 to 100.")
     var rounds = 3
-    @Option(help: "How long what is done again and again goes on each time, 0.01 to 60 (default 1).")
+    @Option(help: "Duration of each timed loop in seconds, 0.01 to 60 (default 1).")
     var seconds = 1.0
     @Option(
         help:
-            "Bytes of the long reads, during which memory is watched and from afar, 1 MiB to 64 GiB (default 256 MiB; cold: 1 GiB at most)."
+            "Bytes per long read in the memory and cross-region parts, 1 MiB to 64 GiB (default 256 MiB; at most 1 GiB for cold)."
     )
     var stream = 256 << 20
-    @Option(parsing: .upToNextOption, help: "What the links of cold carry, up to four of 1 to 10000 Mbit/s (default: 100 400).")
+    @Option(parsing: .upToNextOption, help: "Link bandwidths for cold: up to four, each 1 to 10000 Mbit/s (default: 100 400).")
     var rates = [100, 400]
-    @Option(parsing: .upToNextOption, help: "Round trips of the links of cold, up to four of 1 to 500 ms (default: 20 80).")
+    @Option(parsing: .upToNextOption, help: "Round-trip times for cold: up to four, each 1 to 500 ms (default: 20 80).")
     var ways = [20, 80]
-    @Option(help: "Files of the tree, 10 to 1,000,000.")
+    @Option(help: "Number of files in the tree, 10 to 1,000,000.")
     var files = 100
-    @Option(help: "Where the files go that are written (default: TMPDIR, else /var/tmp).")
+    @Option(help: "Directory for temporary files (default: TMPDIR, else /var/tmp).")
     var scratch: String?
     @OptionGroup var output: OutputOptions
 

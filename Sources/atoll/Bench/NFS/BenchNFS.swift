@@ -5,33 +5,39 @@ import Primitives
 /// `atoll bench nfs`: the NFS server beside another one, and what it costs to be far away, with the kernel's own client.
 struct BenchNFS: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "nfs", abstract: "Measure the NFS server next to NFS-Ganesha, and count what a far client pays.",
+        commandName: "nfs", abstract: "Benchmark the NFS server against NFS-Ganesha, and measure the cost of cross-region access.",
         discussion: """
-            Clusters of its own in a temporary directory, taken down afterwards; the client is a Linux kernel that runs as a process. First one node \
-            beside NFS-Ganesha on the same disk, in turns: both sync everything before they answer, and the disk's flushes are counted; what Ganesha does with changes of \
-            names as it comes is told too. Then regions at several distances: requests, round trips and times of the same work by a client with a \
-            long way to its server, by one beside a node of the far region, and by the client that `atoll compare` models. Last, how long a client \
-            with a lock and uncommitted writes waits where its server is killed, and where the leader is. Needs root and the \
-            packages user-mode-linux, socat, nfs-common, kmod and iproute2; nfs-ganesha-vfs for the comparison.
+            Starts temporary clusters and stops them afterwards. The client is User-Mode Linux. Requires root and the packages \
+            user-mode-linux, socat, nfs-common, kmod and iproute2; the comparison also requires nfs-ganesha-vfs.
+
+            "servers" runs one node and NFS-Ganesha in turn on the same disk and counts disk flushes. Both sync every change before they \
+            reply. It also reports Ganesha's default configuration, which does not sync directory changes.
+
+            "distances" reports requests, round trips and latency for one workload at several round-trip times. It compares a client far \
+            from its server, a client next to a node in the remote region, and the client that `atoll compare` models.
+
+            "failover" measures how long a client with a lock and uncommitted writes waits when its server, or the leader, is killed.
             """)
 
     enum Part: String, CaseIterable, ExpressibleByArgument, Sendable { case servers, distances, failover }
 
-    @Option(parsing: .upToNextOption, help: "Which parts: servers, distances, failover (default: all).")
+    @Option(parsing: .upToNextOption, help: "Parts to run: servers, distances, failover (default: all).")
     var parts: [Part] = Part.allCases
-    @Option(help: "Rounds with each server, 1 to 100, after one that is not counted.")
+    @Option(help: "Number of rounds per server after one warm-up round, 1 to 100.")
     var rounds = 5
-    @Option(help: "Bytes of the file that is read and written in order, 1 MiB to 128 MiB (default 32 MiB).")
+    @Option(help: "Size in bytes of the file for sequential reads and writes, 1 MiB to 128 MiB (default 32 MiB).")
     var bytes = 32 << 20
-    @Option(help: "Files, or reads at random, in a round, 10 to 10,000.")
+    @Option(help: "Number of files or random reads per round, 10 to 10,000.")
     var files = 500
-    @Option(help: "Calls of each kind at each distance, 1 to 1,000.")
+    @Option(help: "Number of calls of each kind at each distance, 1 to 1,000.")
     var calls = 20
-    @Option(parsing: .upToNextOption, help: "Round trips to the far regions, up to four of 0 to 500 ms, each once (default: 0 20 80).")
+    @Option(
+        parsing: .upToNextOption,
+        help: "Round-trip times to the remote regions: up to four distinct values, each 0 to 500 ms (default: 0 20 80).")
     var ways = [0, 20, 80]
-    @Flag(help: "The node beside Ganesha sleeps between requests (nfs.poll_us: 0).")
+    @Flag(help: "Disable busy polling on the node that is compared with Ganesha (nfs.poll_us: 0).")
     var withoutPolling = false
-    @Option(help: "Where the files go that are written (default: TMPDIR, else /var/tmp).")
+    @Option(help: "Directory for temporary files (default: TMPDIR, else /var/tmp).")
     var scratch: String?
     @OptionGroup var output: OutputOptions
 

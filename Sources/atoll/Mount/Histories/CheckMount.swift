@@ -6,12 +6,14 @@ import Simulation
 /// `atoll check mount`: random operations in mounts, held against a model of POSIX.
 struct CheckMount: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mount", abstract: "Try random operations of several processes in mounts, against a model of POSIX.",
+        commandName: "mount", abstract: "Test mounts against a POSIX model with random operations from several processes.",
         discussion: """
-            Reads, writes, appends, truncations, shared mappings, holes, links, renames, attributes, and files that are removed while they are \
-            open, in histories of 200 calls from a seed. Each answer is compared, and in the end of a history all that is there. Without a \
-            directory a cluster of one node is started, and both kinds of file system are tried in mounts of it; with --faults it has two \
-            regions of two nodes. What differs from the model is made as short as can be, and told with the command that repeats it.
+            Generates histories of 200 calls from a seed: reads, writes, appends, truncations, shared mappings, holes, links, renames, \
+            attribute changes and removal of open files. Compares every result, and the final state of each history, with the model. A \
+            failing history is minimized and printed with the command that reproduces it.
+
+            Without a directory, it starts a one-node cluster and tests mounts of both file system kinds. With --faults, the cluster has \
+            two regions of two nodes each.
 
             With two directories, which must be mounts of one network file system, it checks close-to-open consistency instead: the mounts \
             rewrite, read and append in turns while background threads list, stat and follow the files. Without a directory and without \
@@ -25,24 +27,25 @@ struct CheckMount: AsyncParsableCommand {
     }
 
     @Option(
-        parsing: .unconditional, help: "The seed of the first history, 0 to 2^63-1; the next ones have the next.", transform: Seed.parse)
+        parsing: .unconditional, help: "Seed of the first history, 0 to 2^63-1. Later histories use consecutive seeds.",
+        transform: Seed.parse)
     var seed: UInt64 = 1
-    @Option(help: "How many operations in each kind, 1 to 1,000,000,000.")
+    @Option(help: "Number of operations per file system kind, 1 to 1,000,000,000.")
     var operations = 20_000
-    @Option(help: "Processes that take turns in a history, 1 to 16.")
+    @Option(help: "Number of processes that take turns in each history, 1 to 16.")
     var processes = 2
-    @Option(help: "Histories at the same time, each with a directory and processes of its own, 1 to 64.")
+    @Option(help: "Number of concurrent histories, each with its own directory and processes, 1 to 64.")
     var parallel = 8
-    @Option(help: "One kind only: nfs or volume.")
+    @Option(help: "Test only one file system kind: nfs or volume.")
     var kind: Kind?
     @Option(
         help: ArgumentHelp(
-            "Break something under the mount this often, and mend it: nodes are killed, the link to the file system's region is cut.",
+            "Inject and clear a fault at this interval: kill nodes, or cut the link to the file system's region.",
             valueName: "seconds"))
     var faults: Double?
-    @Option(help: "Where the cluster's directory goes (default: TMPDIR, else /var/tmp).")
+    @Option(help: "Parent directory for the temporary cluster (default: TMPDIR, else /var/tmp).")
     var scratch: String?
-    @Argument(help: "Try this directory: a mount, or that of another file system.")
+    @Argument(help: "Directory to test, in a mount or on any other file system.")
     var directory: String?
     @Argument(help: "A second mount of the same network file system: check close-to-open consistency between the two.")
     var secondDirectory: String?

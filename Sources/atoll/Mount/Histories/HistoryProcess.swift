@@ -23,7 +23,7 @@ struct HistoryReply: Codable {
 /// `atoll check mount-process`: one of the processes of `check mount`. A line of JSON for each call, and one for its answer.
 struct HistoryProcessVerb: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mount-process", abstract: "Carry out calls for `check mount`.", shouldDisplay: false)
+        commandName: "mount-process", abstract: "Execute file system calls for `check mount`.", shouldDisplay: false)
 
     func run() throws {
         umask(0o022)

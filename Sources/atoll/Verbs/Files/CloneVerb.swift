@@ -8,10 +8,10 @@ import Primitives
 struct VolumeClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clone",
-        abstract: "Make a file system with the content of a volume, or of a past version of it, without copying content.")
-    @Argument(help: "The volume.") var source: String
-    @Argument(help: "The name of the new one.") var name: String
-    @Option(name: .customLong("at"), help: "Of this version, such as 3 or v3.") var version: String?
+        abstract: "Clone a volume, or a past version of it, without copying data.")
+    @Argument(help: "Source volume.") var source: String
+    @Argument(help: "Name of the clone.") var name: String
+    @Option(name: .customLong("at"), help: "Version to clone, such as 3 or v3.") var version: String?
     @OptionGroup var clone: CloneArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -24,9 +24,9 @@ struct VolumeClone: AsyncParsableCommand {
 
 struct NFSClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "clone", abstract: "Make a file system with the content of a network file system, without copying content.")
-    @Argument(help: "The network file system.") var source: String
-    @Argument(help: "The name of the new one.") var name: String
+        commandName: "clone", abstract: "Clone a network file system without copying data.")
+    @Argument(help: "Source network file system.") var source: String
+    @Argument(help: "Name of the clone.") var name: String
     @OptionGroup var clone: CloneArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -37,9 +37,9 @@ struct NFSClone: AsyncParsableCommand {
 
 /// What a clone shall be.
 struct CloneArguments: ParsableArguments {
-    @Option(name: .customLong("to"), help: "Its kind: nfs or volume (default: that of the source).") var kind: String?
-    @Option(help: "Its primary or home region (default: that of the source).") var home: String?
-    @Option(help: "Of a volume: region, majority (default) or all.") var durability: String?
+    @Option(name: .customLong("to"), help: "Kind of the clone: nfs or volume (default: same as the source).") var kind: String?
+    @Option(help: "Primary or home region of the clone (default: same as the source).") var home: String?
+    @Option(help: "For volumes: durability level, one of region, majority (default) or all.") var durability: String?
     @OptionGroup var retention: RetentionOptions
 }
 

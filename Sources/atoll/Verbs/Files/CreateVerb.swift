@@ -7,9 +7,9 @@ import Primitives
 
 /// Whose the root directory of a new file system is: by default of whoever makes it, so that a mount of theirs can be written to.
 struct RootOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Who owns its root directory, by numbers (default: you).", valueName: "uid:gid"))
+    @Option(help: ArgumentHelp("Numeric owner and group of the root directory (default: the current user).", valueName: "uid:gid"))
     var owner: String?
-    @Option(help: ArgumentHelp("The permissions of its root directory, in octal (default: 755).", valueName: "octal"))
+    @Option(help: ArgumentHelp("Permissions of the root directory, in octal (default: 755).", valueName: "octal"))
     var mode: String?
 
     func apply(to new: inout NewFilesystem, _ operation: String) throws {

@@ -6,11 +6,11 @@ import Primitives
 
 /// The retention options of `volume create`, `clone` and `volume configure`.
 struct RetentionOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("How many versions the volume keeps, 1 to 100,000 (a new volume keeps 1,000).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of versions to keep, 1 to 100,000 (1,000 for a new volume).", valueName: "n"))
     var keepVersions: UInt32?
     @Option(
         help: ArgumentHelp(
-            "How long the volume keeps a version, such as 12h or 30d, or forever (as a new volume does).", valueName: "duration"))
+            "How long to keep a version, such as 12h, 30d or forever (forever for a new volume).", valueName: "duration"))
     var keepFor: String?
 
     func change(_ operation: String) throws -> RetentionChange {
