@@ -19,6 +19,10 @@ extension Processes {
             let result = LocalCluster.run(words, in: place)
             #expect(result.status == 0, "\(result)")
             #expect(cluster.run(["volume", "ls", "data"]).output == "after\nrelative\n")
+            // Entering the directory again keeps every variable.
+            let line = "env a.b=1 '\(LocalCluster.program)' run --data-dir \(cluster.directory) --mount volume/data:\(place.path)"
+            let variable = LiveMount.shell(line + " -- printenv a.b", in: place.path)
+            #expect(variable.status == 0 && variable.output == "1\n", "\(variable)")
         }
 
         @Test(.enabled(if: LiveMount.has("sqlite3"), "needs sqlite3")) func locksAndCommandsOnAMountedVolume() throws {

@@ -110,11 +110,11 @@ struct Run: AsyncParsableCommand {
     }
 
     /// A command prefix for a working directory at or below a mount point. The inherited directory is the local one that the mount
-    /// hides, so the program must enter it again by name.
+    /// hides, so the program must enter it again by name. A shell would drop variables whose names it does not accept.
     private static func reenteringDirectory(_ points: [MountPoint]) -> [String] {
         let directory = FileManager.default.currentDirectoryPath
         guard points.contains(where: { (directory + "/").hasPrefix($0.path + "/") }) else { return [] }
-        return ["/bin/sh", "-c", #"cd -P "$1" && shift && exec "$@""#, "atoll run", directory]
+        return ["unshare", "--wd=\(directory)", "--"]
     }
 
     /// Where regions are network namespaces the program enters one by itself: this process stays where it is.
