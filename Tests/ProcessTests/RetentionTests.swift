@@ -56,6 +56,7 @@ extension Processes {
             #expect(refusal.contains("old versions") && refusal.contains("atoll volume prune data"), "\(refusal)")
             let doctor = cluster.run(["doctor"])
             #expect(doctor.output.contains("history of volume data"), "\(doctor)")
+            #expect(doctor.output.contains("has a disk of 112.0 MiB"), "\(doctor)")
             let pruned = cluster.run(["volume", "prune", "data", "--keep", "1", "-y"])
             #expect(pruned.status == 0, "\(pruned)")
             #expect(usage(cluster, "data", "history_bytes") == 0)

@@ -31,7 +31,8 @@ struct HistoryExamination {
         for entry in measured { total += entry.usage.historyBytes }
         guard let disk = disks.first(where: { Self.isMuch(total, for: $0, among: disks) }) else { return out }
         let node = cluster.nodes.first(where: { $0.id == disk.id.rawValue })?.name ?? "\(disk.id)"
-        let space = "node \(node) has \(Show.bytes(disk.freeBytes ?? 0)) free of \(Show.bytes(disk.diskBytes ?? 0))"
+        // Free space is left out: gossip reports it up to 30 s late.
+        let space = "node \(node) has a disk of \(Show.bytes(disk.diskBytes ?? 0))"
         let largest = measured.sorted { $0.usage.historyBytes > $1.usage.historyBytes }
         for entry in largest.prefix(Self.listedVolumes) where entry.usage.historyBytes > total / 100 {
             out.append(Self.warning(entry, space))
