@@ -54,6 +54,13 @@ extension Processes {
                 if saved.status != 0 { refusal = saved.errors }
             }
             #expect(refusal.contains("old versions") && refusal.contains("atoll volume prune data"), "\(refusal)")
+            if LiveMount.obstacle.isEmpty {
+                let job = try LiveMount(cluster, "volume/data", at: "job")
+                defer { job.end() }
+                #expect(LiveMount.shell("dd if=/dev/urandom of=next bs=1M count=8 conv=fsync", in: job.path).status != 0)
+                #expect(job.log.contains("atoll volume prune data"), "\(job.log)")
+                _ = job.unmount()
+            }
             let doctor = cluster.run(["doctor"])
             #expect(doctor.output.contains("history of volume data"), "\(doctor)")
             #expect(doctor.output.contains("has a disk of 112.0 MiB"), "\(doctor)")

@@ -110,6 +110,7 @@ final class SessionEndpoint: FileEndpoint {
     /// Told when another node has the session.
     let moved = Hook<@Sendable (Link) -> Void>()
     private let lastTold = Mutex<String?>(nil)
+    private let lastFullDiskCause = Mutex<String?>(nil)
 
     init(
         _ nodes: RegionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, version: VersionID, patience: Patience,
@@ -218,6 +219,7 @@ final class SessionEndpoint: FileEndpoint {
                 state.withLock { $0.wasRefused(operation, unflushed) }
                 // What a refusal cost is not told.
                 RequestTrace.current?.add(operation, OperationCost(), by: link.node.address, refusal: failure)
+                reportFullDisk(failure)
                 throw failure
             }
             RequestTrace.current?.repeats(because: failure)
@@ -332,6 +334,16 @@ final class SessionEndpoint: FileEndpoint {
 
     private static func late(_ operation: FileOperation, _ failure: FileFailure) -> FileFailure {
         FileFailure(.timedOut, operation: operation.name, object: failure.object, cause: failure.cause, hint: failure.hint)
+    }
+
+    /// The program sees only ENOSPC, so the mount logs the node's explanation, once for each cause.
+    private func reportFullDisk(_ failure: FileFailure) {
+        guard failure.code == .noSpace, failure.cause.split(separator: " ").contains("disk") else { return }
+        let isNew = lastFullDiskCause.withLock { last in
+            defer { last = failure.cause }
+            return last != failure.cause
+        }
+        if isNew { Terminal.error("warning: \(Terminal.escaped(failure.description))") }
     }
 
     /// Once for each cause: a mount that waits says why.
