@@ -52,6 +52,8 @@ extension Processes {
                 let namesGrace = warnings.contains { $0.contains("grace period") }
                 #expect(freed == 0 && protected > 2_900_000 && namesGrace, "\(node)")
             }
+            let advice = cluster.run(["gc"])
+            #expect(advice.errors.contains("To free it sooner"), "\(advice)")
             await client.shutdown()
         }
     }

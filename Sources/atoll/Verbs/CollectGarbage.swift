@@ -115,6 +115,7 @@ struct CollectGarbage: AsyncParsableCommand {
         if let seconds = rows.compactMap({ $0.report.protectedSeconds }).max() {
             let wait = seconds < 120 ? "\(seconds) s" : "\((seconds + 59) / 60) min"
             Terminal.error("\(Show.bytes(protected)) of recently written data is protected by the grace period for up to \(wait) more.")
+            Terminal.error("To free it sooner, run `atoll gc` again when the warnings above no longer apply.")
         } else {
             Terminal.error("\(Show.bytes(protected)) was kept: an open session, a write in flight or a leaderless file system may need it.")
         }
