@@ -19,8 +19,8 @@ final class RandomWorld {
     private var replies = 0
     private var crashed: Set<Int> = []
     private var register = RegisterHistory()
-    /// What acknowledged commits published.
-    private var published: [(version: VersionID, path: FilePath, value: [UInt8])] = []
+    /// What acknowledged commits published. `earliest` is below `version` if a commit that timed out may have published it before.
+    private var published: [(earliest: VersionID, version: VersionID, path: FilePath, value: [UInt8])] = []
 
     /// Whether the set of nodes changes: those that no client uses crash and come back, or do not for long,
     /// drain, and others join.
@@ -164,6 +164,7 @@ final class RandomWorld {
             failures += 1
             trace.append("\(cluster.now) \(client.node) \(failure.code.word)")
             // An interrupted write or commit may have happened, or happen later.
+            if job.kind == .commit { client.inDoubt += client.staged.map(\.value) }
             if job.kind == .write, client.kind == .nfs, job.step == 2 { register.wrote(job.value, began: job.began, ended: nil) }
         case .outcome(let outcome, let buffer):
             let data = buffer.flatMap { cluster.hosts[client.node].buffers.removeValue(forKey: $0) }
@@ -174,8 +175,10 @@ final class RandomWorld {
                 job.size = UInt32(attributes.size)
             case .data: job.read = data ?? []
             case .receipt(let receipt):
-                for (path, value) in client.staged where receipt.changes > 0 { published.append((receipt.version, path, value)) }
-                client.staged = []
+                for (path, value) in client.staged where receipt.changes > 0 {
+                    published.append((client.inDoubt.contains(value) ? client.version : receipt.version, receipt.version, path, value))
+                }
+                (client.staged, client.inDoubt, client.version) = ([], [], receipt.version)
             default: break
             }
             job.step += 1
@@ -274,15 +277,22 @@ final class RandomWorld {
 
     /// The version that each commit was told holds what it published, and so does every node.
     private func checkCommits() throws {
-        for (version, path, value) in published {
-            let node = clients[Int(version.rawValue) % clients.count].node
-            let session = try cluster.open(volume, on: node, options: SessionOptions(version: version))
-            let opened = try cluster.perform(.open(path: path, mode: .read), session, on: node).outcome.value
-            guard case .opened(let handle, _) = opened else { continue }
-            let read = try cluster.perform(.read(handle: handle, offset: 0, length: 10_000), session, on: node)
-            if read.data ?? [] != value { violations.append("\(version) does not hold \(path) as committed") }
-            cluster.post(.closeSession(session), to: node, after: .zero)
+        for (earliest, version, path, value) in published {
+            let candidates = (earliest.rawValue...version.rawValue).reversed()
+            if try !candidates.contains(where: { try content(path, at: VersionID($0)) == value }) {
+                violations.append("\(version) does not hold \(path) as committed")
+            }
         }
+    }
+
+    private func content(_ path: FilePath, at version: VersionID) throws -> [UInt8]? {
+        let node = clients[Int(version.rawValue) % clients.count].node
+        let session = try cluster.open(volume, on: node, options: SessionOptions(version: version))
+        defer { cluster.post(.closeSession(session), to: node, after: .zero) }
+        guard case .opened(let handle, _) = try cluster.perform(.open(path: path, mode: .read), session, on: node).outcome.value else {
+            return nil
+        }
+        return try cluster.perform(.read(handle: handle, offset: 0, length: 10_000), session, on: node).data ?? []
     }
 }
 
@@ -295,6 +305,9 @@ final class RandomClient {
     var count = 0
     /// A volume client's changes that are not committed.
     var staged: [(path: FilePath, value: [UInt8])] = []
+    /// The values of commits that failed since the last receipt, and that receipt's version.
+    var inDoubt: [[UInt8]] = []
+    var version = VersionID(0)
     init(node: Int, session: SessionID, kind: FilesystemKind) {
         self.node = node
         self.session = session
