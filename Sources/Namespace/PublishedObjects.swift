@@ -50,6 +50,15 @@ package struct PublishedObjects: Sendable {
                 changes.inodes[index].content = staged.content(of: change.id, change.inode)
             }
         }
+        // Likewise a renamed directory, which is otherwise described by its entry alone.
+        let described = Set(changes.inodes.map(\.id))
+        for entry in changes.entries {
+            guard let id = entry.new?.inode, !described.contains(id), let inode = staged.inode(id), inode.isDirectory,
+                latest.inode(locate(id, base: base, latest: latest)) == nil
+            else { continue }
+            let unedited = InodeChange.Fingerprint(editID: inode.editID, links: inode.links)
+            changes.inodes.append(InodeChange(id: id, inode: inode, base: unedited, names: [], content: nil, xattrs: staged.xattrs(of: id)))
+        }
         changes.renumber(id: { locate($0, base: base, latest: latest) }, edit: { objects[$0.rawValue]?.edit ?? $1 })
         return changes
     }

@@ -105,6 +105,23 @@ import Testing
         #expect(NamespaceMergeTests.tokens(volume.tree) == ["2"])
     }
 
+    @Test func aRenamedDirectoryThatAnotherDeletedIsPublished() throws {
+        var volume = empty()
+        var job = Session(volume, "x", seed: 1)
+        job.put("d/file", "1", 1)
+        try job.commit(&volume, 1)
+        var other = Session(volume, "y", seed: 2)
+        try other.remove("d", 2)
+        try other.commit(&volume, 2)
+        job.put("unrelated", "2", 3)
+        try job.commit(&volume, 3)
+        let (from, to) = (EntryName(directory: .root, name: Array("d".utf8)), EntryName(directory: .root, name: Array("e".utf8)))
+        let context = CommandContext(time: WallTime(nanoseconds: 4))
+        #expect(job.staged.apply(.rename(from: from, to: to, how: .replace), context: context).error == nil)
+        #expect(try job.commit(&volume, 4).conflicts.map(\.reason) == [.editedAfterDelete])
+        #expect(volume.tree.entry(.root, to.name)?.type == .directory)
+    }
+
     /// Another node rebuilds the view from history, and the session goes on there without meeting its own commits.
     @Test(arguments: 0..<60) func aViewIsRebuiltFromHistory(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
