@@ -75,6 +75,8 @@ extension MountedFiles {
     private func begin(_ open: UInt64, _ offset: UInt64, _ length: UInt32) -> Reading? {
         state.withLock { state in
             guard var file = state.files[open], let node = state.nodes[file.node] else { return nil }
+            // Writes to a file that another host has removed can never be flushed; its readers go on without them.
+            if node.refusal?.code == .stale, let reader = file.reader { return Reading(handle: reader) }
             if node.pending != nil { return node.writer.map { Reading(handle: $0, unsettled: file.node) } }
             guard let handle = file.reader ?? node.writer else { return nil }
             // What is read at once the kernel keeps, and longer than this would.

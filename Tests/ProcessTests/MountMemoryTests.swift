@@ -47,7 +47,9 @@ extension Processes {
                     }
                     let isLast = page.last.map { $0.cookie == 100 + last } ?? true
                     return (.entries(page, nextCookie: isLast ? nil : page.last?.cookie), nil)
-                case .open(let path, _): return (.opened(HandleID(1), attributes(path.base)), nil)
+                case .open(let path, _):
+                    let numbers = path.components.compactMap { UInt64(String(decoding: $0, as: UTF8.self)) }
+                    return (.opened(HandleID(1), attributes(numbers.reduce(path.base, child))), nil)
                 case .close: return (.done, nil)
                 default: throw FileFailure(.notSupported, operation: operation.name, object: "test", cause: "it is a tree of names")
                 }

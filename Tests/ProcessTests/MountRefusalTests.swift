@@ -97,6 +97,7 @@ extension Processes {
                 #expect(unlink(mounts[1].at("file-2")) == 0 && store(mounts[1].at("small"), [1, 2, 3]) == 0)
                 let synced = LiveMount.shell("sync '\(mounts[1].path)'")
                 #expect(synced.status == 0, "\(synced)")
+                #expect(cluster.run(["volume", "reload", mounts[1].path]).status == 0)
                 #expect(holds(mounts[1].at("file-1"), noise(600_000, 1)))
             }
         }
@@ -158,7 +159,7 @@ extension Processes {
 
         // MARK: Gone elsewhere
 
-        /// A network file system has no files that live on for another host; a volume's reader keeps what it reads.
+        /// A file that another host removes stays readable where it is open, and cannot be written.
         @Test func removedByAnotherHost() async throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
@@ -174,13 +175,14 @@ extension Processes {
             let directory = open(here.at("dir"), O_RDONLY | O_DIRECTORY)
             #expect(unlink(there.at("file")) == 0 && rmdir(there.at("dir")) == 0)
             var buffer = [UInt8](repeating: 0, count: 8)
-            #expect(size(reader) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
-            #expect(pread(reader, &buffer, 8, 0) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
+            #expect(size(reader) == 4, "\(String(cString: strerror(errno)))")
+            #expect(pread(reader, &buffer, 8, 0) == 4 && buffer.starts(with: "text".utf8), "\(String(cString: strerror(errno)))")
             #expect(pwrite(writer, "lost", 4, 0) == 4 && fsync(writer) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
             #expect(openat(directory, "new", O_CREAT | O_WRONLY, 0o644) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
             #expect(open(here.at("file"), O_RDONLY) == -1 && errno == ENOENT)
             try here.write("file", "another")
-            #expect(there.text("file") == "another" && pread(reader, &buffer, 8, 0) == -1 && errno == ESTALE)
+            #expect(there.text("file") == "another")
+            #expect(pread(reader, &buffer, 8, 0) == 4 && buffer.starts(with: "text".utf8), "\(String(cString: strerror(errno)))")
             for file in [reader, writer, directory] { close(file) }
             try await readersOfAVolume(cluster)
 
