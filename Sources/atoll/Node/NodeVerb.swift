@@ -25,7 +25,9 @@ struct NodeRun: AsyncParsableCommand {
     var endWithInput = false
 
     func run() async throws {
-        LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
+        let log = BackgroundLogStream { line in _ = try? FileHandle.standardError.write(contentsOf: Data(line.utf8)) }
+        defer { log.flush(timeoutSeconds: 2) }
+        LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: log) }
         do {
             try await runNode(try ReadConfig.read(config), readyFile: readyFile, endsWithInput: endWithInput)
         } catch let error as ConfigError {
