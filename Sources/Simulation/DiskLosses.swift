@@ -96,8 +96,14 @@ struct DiskLosses {
         var isSurvived: Bool { voters - count > voters / 2 }
     }
 
+    /// The worse of two layouts: that of the founders, and the one that a new plan has once more machines have joined.
     private func lost(_ regions: [RegionID], _ losses: [Loss], _ now: Duration) -> Lost {
-        let votes = votes(regions)
+        let founded = lost(regions, losses, now, votes: votes(regions, at: .zero))
+        guard founded.isSurvived, regions.count == 2 else { return founded }
+        return lost(regions, losses, now, votes: votes(regions, at: now + Self.moving))
+    }
+
+    private func lost(_ regions: [RegionID], _ losses: [Loss], _ now: Duration, votes: [Int]) -> Lost {
         var count = 0
         var emptied = 0
         for (region, votes) in zip(regions, votes) {
@@ -116,8 +122,8 @@ struct DiskLosses {
     }
 
     /// How many machines of each region may vote (`ReplicaPlanner.voterCounts`).
-    private func votes(_ regions: [RegionID]) -> [Int] {
-        let there = regions.map { nodes(of: $0, at: .zero).count }
+    private func votes(_ regions: [RegionID], at time: Duration) -> [Int] {
+        let there = regions.map { nodes(of: $0, at: time).count }
         switch regions.count {
         case 1: return [min(there[0], 3)]
         case 2: return there[0] >= 2 ? [2, 1] : [1, min(2, there[1])]

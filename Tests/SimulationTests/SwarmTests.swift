@@ -41,6 +41,12 @@ import Workloads
         #expect(result.violations.isEmpty, "\(words): \(result.violations.map(\.description))")
     }
 
+    /// Of two regions, the home gets the majority of the catalog's voters once a second machine joins it, so it cannot stay broken.
+    @Test func aRegionThatGrowsIsNotLeftOutAsAMinority() {
+        let result = Simulation.run(.swarm(Self.map, seed: 920_462), seed: 920_462, storage: NodeStorage.maker())
+        #expect(result.violations.isEmpty, "\(result.violations.map(\.description))")
+    }
+
     /// That name of conflict came to light in the run with a mutant, which explains stale reads and no wrong merge.
     @Test func whatWasFoundBesideAMutantIsMended() {
         let result = Simulation.run(.swarm(Self.map, seed: 598), seed: 598, mutant: .leaseWithoutBound)
