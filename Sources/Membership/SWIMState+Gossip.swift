@@ -39,6 +39,12 @@ extension SWIMState {
             peers.noteHeard(index, at: now)
             // Back from the dead, or thought dead by mistake; or it does not know us: tell each other everything.
             if peers.statuses[index] == .dead || !packet.knowsReceiver { contact(index, now, &effects) }
+            // It restarted with a lower incarnation, after its clock stepped back, and must refute the departure of its earlier run.
+            // An exchange would not carry that incarnation.
+            if peers.statuses[index] == .left, case .ping = packet.body, packet.incarnation < peers[index].record.incarnation {
+                let departure = MemberUpdate.left(packet.sender, incarnation: peers[index].record.incarnation)
+                send(.gossip, to: from, receiver: packet.sender, first: [departure], wire: packet.wire, &effects)
+            }
         }
         var place = 0
         while let news = firstNews(packet.updates, from: place) {
