@@ -41,9 +41,17 @@ import Workloads
         #expect(result.violations.isEmpty, "\(words): \(result.violations.map(\.description))")
     }
 
-    /// Of two regions, the home gets the majority of the catalog's voters once a second machine joins it, so it cannot stay broken.
-    @Test func aRegionThatGrowsIsNotLeftOutAsAMinority() {
-        let result = Simulation.run(.swarm(Self.map, seed: 920_462), seed: 920_462, storage: NodeStorage.maker())
+    @Test(
+        arguments: [
+            // Of two regions, the home gets the majority of the voters once a second machine joins it, so it cannot stay broken.
+            920_462,
+            // A node that has left restarts after its clock stepped back, and must be seen alive again.
+            930_763,
+            // Disks are lost one by one after a route has become very slow.
+            930_926,
+        ] as [UInt64])
+    func rareWorldsConverge(seed: UInt64) {
+        let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())
         #expect(result.violations.isEmpty, "\(result.violations.map(\.description))")
     }
 
