@@ -186,7 +186,11 @@ extension World {
             hosts[node].disk.isFull = false
             hosts[node].disk.storage?.heal()
             if !hosts[node].isReplaced { restart(node) }
-            if hosts[node].isReplaced { crash(node, isSudden: false) }
+            if hosts[node].isReplaced {
+                crash(node, isSudden: false)
+                // Cancels a restart that its supervisor has scheduled.
+                hosts[node].life += 1
+            }
         }
         // Whoever rests for long does not begin another job, and is not waited for. Others come by themselves.
         for index in clients.indices where clients[index].rests && clients[index].plan.thinkMilliseconds.upperBound > Self.shortRest {

@@ -138,6 +138,17 @@ struct SwarmEpisodes {
         if !oneIn(3) { add(end, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario) }
     }
 
+    /// Machines whose last upgrade is to a program that crashes.
+    private static func stillPoisoned(_ scenario: Scenario) -> [Int] {
+        var nodes: [Int] = []
+        for fault in scenario.faults.sorted(by: { $0.at < $1.at }) {
+            guard case .upgrade(let node, _, _, let isPoisoned) = fault.fault else { continue }
+            nodes.removeAll { $0 == node }
+            if isPoisoned { nodes.append(node) }
+        }
+        return nodes
+    }
+
     /// Some machines have a program before this one, which lacks what came with newer wires: from the beginning, or since they
     /// went back to it. Most are brought up to date while all runs.
     private mutating func drawOlder(_ scenario: inout Scenario) {
@@ -194,6 +205,10 @@ struct SwarmEpisodes {
             for fault in scenario.faults {
                 guard case .shift(let a, let b, let delay) = fault.fault, delay >= 600_000_000 else { continue }
                 add(quiet + 500, .shift(a, b, nanoseconds: 0), &scenario)
+            }
+            // A machine that crashes in a loop can stand in for nobody.
+            for node in Self.stillPoisoned(scenario) {
+                add(quiet + 500, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario)
             }
             at = quiet + 6_000
         }

@@ -49,6 +49,10 @@ import Workloads
             930_763,
             // Disks are lost one by one after a route has become very slow.
             930_926,
+            // The same while a machine crashes in a loop.
+            941_402,
+            // A machine with an emptied disk fails to start shortly before the faults end.
+            941_859,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())
