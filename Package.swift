@@ -115,13 +115,14 @@ let package = Package(
         module("Reports", ["Primitives", "Workloads"]),
         module("Comparison", ["Primitives", "Replication", "Filesystem", "Workloads", "Simulation", "Reports", yams]),
         core("APISchema", ["Primitives", "Filesystem"]),
+        module("APIClient", ["Primitives", "Filesystem", "Transport", "APISchema", httpClient, nioCore, nioPosix, nioHTTP1]),
         module(
             "ControlPlane",
             [
-                "Primitives", "Filesystem", "Replication", "Transport", "NodeRuntime", "APISchema", hummingbird, hummingbirdCore, nioCore,
+                "Primitives", "Filesystem", "Replication", "Transport", "NodeRuntime", "APISchema", "APIClient", httpClient, hummingbird,
+                hummingbirdCore, nioCore,
                 nioHTTP1, nioPosix, httpTypes, logging, lifecycle,
             ]),
-        module("APIClient", ["Primitives", "Filesystem", "Transport", "APISchema", httpClient, nioCore, nioPosix, nioHTTP1]),
         module(
             "NFSServer",
             [

@@ -22,6 +22,8 @@ package struct APIClientOptions: Sendable {
     /// Operations of sessions go over connections of their own, many at once on each, where the node has such
     /// (docs/formats/wire.md#operations-connection). Default no.
     package var streamsOperations = false
+    /// How long sending a body may stall. Nil (default) for no limit.
+    package var writeTimeout: Duration?
 
     package init(
         timeout: Duration = .seconds(30), connectTimeout: Duration = .seconds(3), retryFor: Duration = .seconds(10),
@@ -62,6 +64,7 @@ package struct APIClient: Sendable {
         configuration.timeout.connect = .nanoseconds(options.connectTimeout.inNanoseconds)
         // Nothing moves for so long: the connection is dead. Above all that a node may take for one request.
         configuration.timeout.read = .milliseconds(APILimits.timeoutMillisecondsMaximum + 15_000)
+        configuration.timeout.write = options.writeTimeout.map { .nanoseconds($0.inNanoseconds) }
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = options.connectionLimit
         configuration.connectionPool.idleTimeout = .seconds(60)
         configuration.connectionPool.retryConnectionEstablishment = false
@@ -71,6 +74,15 @@ package struct APIClient: Sendable {
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         operations =
             options.streamsOperations ? OperationConnections(address: address, token: token, connectTimeout: options.connectTimeout) : nil
+    }
+
+    private init(address: String, token: String, sharing other: APIClient) {
+        (self.address, self.token, options, http, operations, observer) = (address, token, other.options, other.http, nil, nil)
+    }
+
+    /// A client that uses this one's connection pool. It ends with this one and needs no `shutdown`.
+    package func sharingConnections(address: String, token: String) -> APIClient {
+        APIClient(address: address, token: token, sharing: self)
     }
 
     /// A client of another node of the cluster, with the same token.

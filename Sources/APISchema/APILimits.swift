@@ -19,6 +19,13 @@ package enum APILimits {
 package enum APIHeader {
     /// Request: how long the node may take, in milliseconds (1 to 600,000; 30,000 without it).
     package static let timeout = "atoll-timeout-ms"
+    /// Request: the id of the node that holds the session; any other node forwards the request there.
+    package static let node = "atoll-node"
+    /// Request: how often nodes have forwarded it.
+    package static let hops = "atoll-hops"
+    /// Request: a value that all attempts of one change share. Reply: `true` if an earlier attempt had made the change.
+    package static let idempotencyKey = "idempotency-key"
+    package static let replayed = "atoll-replayed"
     /// Reply of a `read` and of file routes: `OperationCost.header`.
     package static let cost = "atoll-cost"
     /// Reply of a `read` in a session that wants to be told: `FileOutcome.waitsHeader`.

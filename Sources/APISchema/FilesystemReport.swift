@@ -22,6 +22,8 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
     package var learners: [NodeID]
     /// In the answer to a creation: false where it existed.
     package var wasCreated: Bool?
+    /// The `version` that it was created with, which the Python SDK checks. Nil from an older node.
+    package var version: UInt32?
 
     package init(
         id: FilesystemID, name: String?, environment: String, region: RegionID, location: String, durability: String, created: WallTime,
@@ -62,6 +64,7 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
             writer.array { for node in voters { $0.value(node.rawValue) } }
             writer.key("learners")
             writer.array { for node in learners { $0.value(node.rawValue) } }
+            if let version { writer.field("version", version) }
             if let wasCreated { writer.field("created", wasCreated) }
         }
     }
@@ -76,6 +79,7 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
             voters: try json.array("voters").map { NodeID($0.uint64 ?? 0) },
             learners: try json.array("learners").map { NodeID($0.uint64 ?? 0) },
             wasCreated: json["created"]?.flag)
+        version = json["version"]?.uint64.flatMap { UInt32(exactly: $0) }
     }
 }
 

@@ -76,6 +76,19 @@ struct APIRequest: Sendable {
         return number
     }
 
+    /// A user or group id; 0 if it is absent.
+    func owner(_ name: String) throws(FileFailure) -> UInt32 {
+        guard let id = UInt32(exactly: try number(name) ?? 0), id < .max else { throw JSON.invalid(name, "must be below 4,294,967,295") }
+        return id
+    }
+
+    /// The `limit` of a paged list; nil if it is absent.
+    func pageLimit() throws(FileFailure) -> Int? {
+        guard let limit = try number("limit") else { return nil }
+        guard (1...10_000).contains(limit) else { throw JSON.invalid("limit", "must be 1 to 10,000") }
+        return Int(limit)
+    }
+
     // MARK: Body
 
     /// The body as JSON; an empty body is an empty object.

@@ -16,6 +16,7 @@ struct APIResponder: HTTPResponder {
     private let logger: Logger
     /// For connections that carry operations alone.
     let operations: OperationsGate
+    let forwarder: RequestForwarder
 
     init(service: any NodeService, configuration: HTTPServerConfiguration, logger: Logger) {
         let routes = APIRoutes(service: service, configuration: configuration)
@@ -24,7 +25,9 @@ struct APIResponder: HTTPResponder {
         self.configuration = configuration
         self.logger = logger
         load = RequestLoad(limit: configuration.requestLimit)
-        operations = OperationsGate(service: service, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
+        forwarder = RequestForwarder(service: service, configuration: configuration)
+        operations = OperationsGate(
+            service: service, forwarder: forwarder, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
     }
 
     /// An answer to HEAD has no content, whatever it says (RFC 9110 §9.3.2): bytes after its head would be taken
@@ -79,10 +82,11 @@ struct APIResponder: HTTPResponder {
         case .found(let route, let parameters):
             guard let principal = await admit(request, to: route) else { return Self.unauthorized(request) }
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
-            return try await route.handler(
-                APIRequest(
-                    request: request, principal: principal, parameters: parameters, query: Self.query(parts.count > 1 ? parts[1] : ""),
-                    within: try Self.timeout(of: request)))
+            let matched = APIRequest(
+                request: request, principal: principal, parameters: parameters, query: Self.query(parts.count > 1 ? parts[1] : ""),
+                within: try Self.timeout(of: request))
+            if let forwarded = try await forwarder.response(to: matched, route) { return forwarded }
+            return try await route.handler(matched)
         }
     }
 

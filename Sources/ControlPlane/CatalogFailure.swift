@@ -38,7 +38,7 @@ extension APIRoutes {
     /// The active file system of `{id}`, if the caller has the right.
     func record(_ request: APIRequest, write: Bool) async throws(FileFailure) -> FilesystemRecord {
         let id = try request.filesystemID()
-        let record = try Self.find(.id(id), request.request.method.rawValue, in: await service.catalog())
+        let record = try await service.filesystem(id, request.request.method.rawValue)
         guard request.principal.allows(record, write: write) else {
             throw Principal.denied(request.request.method.rawValue, id.description)
         }

@@ -50,7 +50,10 @@ package final class HTTPServer: Sendable {
         let group = ServiceGroup(configuration: .init(services: [application], gracefulShutdownSignals: [], logger: quiet))
         let running = Task {
             defer { announce.finish() }
-            try await group.run()
+            let result: Result<Void, any Error>
+            do { result = .success(try await group.run()) } catch { result = .failure(error) }
+            await responder.forwarder.shutdown()
+            try result.get()
         }
         for await port in ports { return HTTPServer(port: port, group: group, running: running) }
         throw await failure(of: running, configuration)

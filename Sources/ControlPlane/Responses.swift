@@ -6,6 +6,10 @@ internal import NIOCore
 
 extension HTTPField.Name {
     static let atollTimeout = Self(APIHeader.timeout)!
+    static let atollNode = Self(APIHeader.node)!
+    static let atollHops = Self(APIHeader.hops)!
+    static let atollReplayed = Self(APIHeader.replayed)!
+    static let idempotencyKey = Self(APIHeader.idempotencyKey)!
     static let atollCost = Self(APIHeader.cost)!
     static let atollWaits = Self(APIHeader.waits)!
     static let atollEndOfFile = Self(APIHeader.endOfFile)!

@@ -31,7 +31,7 @@ import Testing
         "Reports": ["Primitives", "Workloads"],
         "Comparison": ["Primitives", "Replication", "Filesystem", "Workloads", "Simulation", "Reports"],
         "APISchema": ["Primitives", "Filesystem", "Replication"],
-        "ControlPlane": ["Primitives", "Filesystem", "Replication", "NodeCore", "Transport", "NodeRuntime", "APISchema"],
+        "ControlPlane": ["Primitives", "Filesystem", "Replication", "NodeCore", "Transport", "NodeRuntime", "APISchema", "APIClient"],
         "APIClient": ["Primitives", "Filesystem", "Transport", "APISchema"],
         "NFSServer": ["Primitives", "Filesystem", "Replication", "NFSProtocol", "Storage", "Transport", "NodeRuntime"],
         "FUSEMount": ["Primitives", "Filesystem", "Workloads", "CFuse"],

@@ -177,9 +177,10 @@ final class OperationsConnection: ChannelDuplexHandler {
         } catch { return answer(number, .failed(error)) }
         let within = Duration.milliseconds(min(max(Int64(milliseconds), 1), APILimits.timeoutMillisecondsMaximum))
         let (loop, connection) = (context.eventLoop, NIOLoopBound(self, eventLoop: context.eventLoop))
-        let giveUp = gate.service.submit(operation, session: session, payload: payload, within: within) { answer in
-            loop.execute { connection.value.ended(number, answer) }
-        }
+        let finish: @Sendable (FileAnswer) -> Void = { answer in loop.execute { connection.value.ended(number, answer) } }
+        let giveUp =
+            gate.forwarder.submit(operation, session: session, payload: payload, within: within, then: finish)
+            ?? gate.service.submit(operation, session: session, payload: payload, within: within, then: finish)
         pending[number]?.giveUp = giveUp
     }
 

@@ -8,6 +8,7 @@ internal import NodeRuntime
 /// What connections for operations share with the routes, so that the same rules hold for both.
 struct OperationsGate: Sendable {
     let service: any NodeService
+    let forwarder: RequestForwarder
     let authenticator: Authenticator
     let load: RequestLoad
     /// As `HTTPServerConfiguration.idleSeconds`.

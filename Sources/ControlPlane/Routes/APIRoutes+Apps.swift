@@ -60,7 +60,7 @@ extension APIRoutes {
 
     private func app(_ request: APIRequest, write: Bool) async throws(FileFailure) -> AppRecord {
         let selector = try selector(request)
-        let catalog = await service.catalog()
+        let catalog = await service.catalog { $0.app(selector) != nil }
         guard let app = catalog.app(selector) else {
             if let environment = try request.argument("environment").map(Self.environment) { try Self.require(environment, in: catalog) }
             throw FileFailure(
@@ -74,15 +74,24 @@ extension APIRoutes {
         let json = try await request.json(knownFields: ["name", "description", "environment", "lease_s", "tasks"])
         let environment = Self.environment(try json.string("environment", default: "main"))
         try Self.require(environment, write: true, request)
-        var generator = SystemRandomNumberGenerator()
+        let (high, low) = IdempotencyKey.identity(try IdempotencyKey(request))
+        let name = try json.string("name")
         let action = CatalogAction.createApp(
-            high: generator.next(), low: generator.next(), name: try json.string("name"),
-            about: try json.string("description", default: ""),
-            environment: environment, leaseSeconds: try json.small("lease_s", default: 30), tasks: try json.small("tasks", default: 1))
-        guard case .app(let app) = try await change(action, request) else {
-            throw FileFailure(.ioError, operation: "app create", object: "", cause: "the catalog gave another answer")
+            high: high, low: low, name: name, about: try json.string("description", default: ""), environment: environment,
+            leaseSeconds: try json.small("lease_s", default: 30), tasks: try json.small("tasks", default: 1))
+        do throws(FileFailure) {
+            guard case .app(let app) = try await change(action, request) else {
+                throw FileFailure(.ioError, operation: "app create", object: "", cause: "the catalog gave another answer")
+            }
+            return .json(status: .created, AppReport(app))
+        } catch {
+            // Only an earlier attempt with the same idempotency key can have taken the id.
+            guard error.code == .conflict, let earlier = await service.catalog().app(.id(AppID(high: high, low: low))),
+                earlier.name == name,
+                earlier.environment == environment
+            else { throw error }
+            return .json(status: .created, AppReport(earlier))
         }
-        return .json(status: .created, AppReport(app))
     }
 
     private func stopApp(_ request: APIRequest) async throws -> Response {

@@ -29,8 +29,7 @@ extension APIRoutes {
     }
 
     private func listing(_ request: APIRequest, _ session: FileSession, _ path: FilePath) async throws -> Response {
-        let limit = try request.number("limit") ?? 1_000
-        guard (1...10_000).contains(limit) else { throw JSON.invalid("limit", "must be 1 to 10,000") }
+        let limit = try request.pageLimit() ?? 1_000
         let outcome = try await session.perform(.list(path: path, cookie: try request.number("cookie") ?? 0, limit: UInt32(limit)))
         return Preconditions(request).refusal(of: request, path, .directory) ?? Response.json(outcome)
     }

@@ -9,7 +9,7 @@ internal import Replication
 
 /// Whole files by one request each, on top of the operations: for `curl`, scripts and the CLI.
 extension APIRoutes {
-    private static let sessionParameters: [APIRoute.Parameter] = [
+    static let sessionParameters: [APIRoute.Parameter] = [
         .init(name: "path_b64", type: "string", about: "the path in base64, instead of {path}: for names that are not UTF-8"),
         .init(name: "session", type: "string", about: "an open session; without it the request has one of its own"),
         .init(name: "version", type: "integer", about: "a past version of a volume"),
@@ -50,6 +50,8 @@ extension APIRoutes {
                 query: Self.writeParameters + [
                     .init(name: "force", type: "boolean", about: "replace an existing file; without it that is refused"),
                     .init(name: "permissions", type: "integer", about: "permission bits as a decimal number; 420 (octal 644) without it"),
+                    .init(name: "user_id", type: "integer", about: "without a session: owner of the file and new directories (default 0)"),
+                    .init(name: "group_id", type: "integer", about: "without a session: their group (default 0)"),
                     .init(name: "mtime_ns", type: "integer", about: "modification time to set"),
                     .init(
                         name: "sparse", type: "boolean",
@@ -70,10 +72,10 @@ extension APIRoutes {
 
     /// Runs `body` in the session of the request, or in one of its own that ends with it.
     func inSession<Result: Sendable>(
-        _ request: APIRequest, readOnly: Bool, expecting file: FileVersion? = nil,
+        _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil,
         _ body: (FileSession, _ isOwn: Bool) async throws -> Result
     ) async throws -> Result {
-        let session = try await fileSession(request, readOnly: readOnly, expecting: file)
+        let session = try await fileSession(request, readOnly: readOnly, version: version, expecting: file)
         do {
             let result = try await body(session.session, session.isOwn)
             if session.isOwn { await service.closeSession(session.session.id) }
@@ -85,7 +87,7 @@ extension APIRoutes {
     }
 
     func fileSession(
-        _ request: APIRequest, readOnly: Bool, expecting file: FileVersion? = nil
+        _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil
     ) async throws -> (session: FileSession, isOwn: Bool) {
         let record = try await record(request, write: !readOnly)
         if let text = try request.argument("session") {
@@ -93,10 +95,12 @@ extension APIRoutes {
             try request.principal.requireOwnership(of: SessionID(number))
             return (FileSession(service: service, id: SessionID(number), filesystem: record.id, within: request.within), false)
         }
+        let asked = try request.number("version").map(VersionID.init)
         var options = SessionOptions(
-            readOnly: readOnly, version: try request.number("version").map(VersionID.init), idleLimit: .seconds(120), attributeCache: .zero)
+            readOnly: readOnly, version: version ?? asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
+            idleLimit: .seconds(120), attributeCache: .zero)
         options.expectedFile = file
-        let id = try await service.openSession(record.id, options: options, within: request.within)
+        let id = try await service.openRecentSession(record.id, options: options, within: request.within)
         return (FileSession(service: service, id: id, filesystem: record.id, within: request.within), true)
     }
 
@@ -105,9 +109,8 @@ extension APIRoutes {
         let commit = try CommitOptions(request)
         let isRecursive = try request.flag("recursive")
         return try await changeFile(request, path) { change in
-            var cost = try await change.session.perform(.remove(path: path, recursive: isRecursive)).cost
-            let receipt = try await change.commit(commit, &cost)
-            return .json(StoredReport(bytes: 0, receipt: receipt, cost: cost))
+            let cost = try await change.session.perform(.remove(path: path, recursive: isRecursive)).cost
+            return try await change.finish(commit, bytes: 0, cost: cost)
         }
     }
 }
@@ -148,13 +151,5 @@ struct FileSession: Sendable {
         let (outcome, data) = try await service.perform(
             .read(handle: handle, offset: offset, length: UInt32(length)), session: id, payload: nil, within: within)
         return (data ?? ByteBuffer(), outcome.cost)
-    }
-
-    func commitIfVolume(_ options: CommitOptions, _ cost: inout OperationCost) async throws(FileFailure) -> CommitReceipt? {
-        guard filesystem.kind == .volume else { return nil }
-        let outcome = try await perform(.commit(options))
-        cost = cost + outcome.cost
-        guard case .receipt(let receipt) = outcome.value else { return nil }
-        return receipt
     }
 }

@@ -5,7 +5,7 @@ internal import NodeRuntime
 internal import Primitives
 internal import Replication
 
-/// File systems as things of the catalog: create, list, look up, rename, delete.
+/// File systems as things of the catalog: create, clone, look up, rename, delete.
 extension APIRoutes {
     /// The fields of a request that creates or clones a file system.
     private static let creationFields: [String] = [
@@ -29,18 +29,7 @@ extension APIRoutes {
                     "Makes a file system, of either kind, with the content of this one (of a volume's past version, where one is named). No content is copied but to where the new one wants it.",
                 takes: .json, takesSchema: "CloneRequest", givesSchema: "Filesystem", status: 201
             ) { try await cloneFilesystem($0) },
-            APIRoute(
-                method: .get, path: "/v1/filesystems", name: "listFilesystems",
-                about: "The file systems that the token may see, newest first.",
-                query: [
-                    .init(name: "kind", type: "string", about: "nfs or volume"),
-                    .init(name: "environment", type: "string", about: "only of this environment"),
-                    .init(
-                        name: "name", type: "string",
-                        about: "only the one of this name (environment main unless given); 404 where there is none"),
-                ],
-                givesSchema: "Filesystems"
-            ) { try await listFilesystems($0) },
+            filesystemList,
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.", givesSchema: "Filesystem"
             ) { .json(FilesystemReport(try await record($0, write: false))) },
@@ -142,8 +131,8 @@ extension APIRoutes {
         let mode = try Self.creationMode(json)
         let catalog = await service.catalog()
         let status = await service.status()
-        var generator = SystemRandomNumberGenerator()
-        let (high, low) = (generator.next(), generator.next())
+        // A clone takes no key: a second attempt could not tell whether the first has finished filling it.
+        let (high, low) = IdempotencyKey.identity(origin == nil ? try IdempotencyKey(request) : nil)
         let region = RegionID(try json.string("region", default: status.region.name))
         let policy = try Self.policy(kind, json)
         let plan = try PlanFilesystem.plan(
@@ -164,10 +153,19 @@ extension APIRoutes {
             kind: kind, name: name, environment: environment, mode: mode, high: high, low: low, region: region, policy: policy, plan: plan,
             options: options,
             expectedVersion: origin == nil ? try json.small("version", default: 0) : 0)
-        guard case .filesystem(let record, let created) = try await change(.createFilesystem(wanted), request) else {
-            throw FileFailure(.ioError, operation: "\(kind.word) create", object: name ?? "", cause: "the catalog gave another answer")
+        let id = FilesystemID(kind: kind, high: high, low: low)
+        do throws(FileFailure) {
+            guard case .filesystem(let record, let created) = try await change(.createFilesystem(wanted), request) else {
+                throw FileFailure(.ioError, operation: "\(kind.word) create", object: name ?? "", cause: "the catalog gave another answer")
+            }
+            return (record, created || record.id == id)
+        } catch {
+            // Only an earlier attempt with the same idempotency key can have taken the id.
+            guard [.exists, .conflict].contains(error.code), let earlier = await service.catalog().filesystems[id], earlier.isActive,
+                earlier.name == name, earlier.environment == environment
+            else { throw error }
+            return (earlier, true)
         }
-        return (record, created)
     }
 
     /// Nil where it is as it always was, which nodes with an older program know too.
@@ -216,31 +214,6 @@ extension APIRoutes {
         }
         return policy
     }
-
-    private func listFilesystems(_ request: APIRequest) async throws -> Response {
-        let kind: FilesystemKind?
-        switch try request.argument("kind") {
-        case nil, "": kind = nil
-        case let word?:
-            guard let found = FilesystemKind.allCases.first(where: { $0.word == word }) else {
-                throw JSON.invalid("kind", "must be nfs or volume")
-            }
-            kind = found
-        }
-        let environment = try request.argument("environment").map(Self.environment)
-        let catalog = await service.catalog()
-        if let name = try request.argument("name") {
-            let record = try Self.find(FilesystemSelector.name(name, kind, environment ?? .main), "look up", in: catalog)
-            guard request.principal.allows(record, write: false) else { throw Principal.denied("look up", record.label) }
-            return Self.list([record])
-        }
-        if let environment { try Self.require(environment, in: catalog) }
-        return Self.list(catalog.filesystems(of: kind, in: environment).filter { request.principal.allows($0, write: false) })
-    }
-
-    private static func list(_ records: [FilesystemRecord]) -> Response {
-        .json { writer in writer.object { $0.field("filesystems", records.map { FilesystemReport($0) }) } }
-    }
 }
 
 extension FilesystemReport {
@@ -252,5 +225,6 @@ extension FilesystemReport {
             durability: record.kind == .nfs ? record.plan.statement : "\(record.policy.durability): \(record.plan.statement)",
             created: record.created, createdBy: record.createdBy, owner: record.owner, group: record.group,
             voters: record.plan.voters.map(\.node), learners: record.plan.learners.map(\.node))
+        version = record.options.version
     }
 }

@@ -68,11 +68,13 @@ extension APIRoutes {
         if let predecessor = options.succeeds {
             options.succeeds = try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
         }
-        let session = try await service.openSession(record.id, options: options, within: request.within)
-        let distance = await DistanceReport(record, service.status())
+        let session = try await service.openRecentSession(record.id, options: options, within: request.within)
+        let status = await service.status()
+        let distance = DistanceReport(record, status)
         return .json(status: .created) { writer in
             writer.object {
                 $0.field("session", identifier: session.rawValue)
+                $0.field("node", status.node.rawValue)
                 $0.field("filesystem", record.id.description)
                 $0.field("read_only", options.readOnly || options.version != nil)
                 if let distance { $0.field("distance", distance) }
@@ -88,6 +90,9 @@ extension APIRoutes {
         if case .write = operation {
             throw JSON.invalid("op", "a write sends its bytes as application/octet-stream, with op, handle and offset in the query")
         }
+        if case .commit(let options) = operation, let key = try IdempotencyKey(request) {
+            return try await commit(options, key, session, request)
+        }
         let (outcome, data) = try await service.perform(operation, session: session, payload: nil, within: request.within)
         guard case .read = operation, case .data(_, let endOfFile) = outcome.value else { return .json(outcome) }
         var response = Response(
@@ -98,6 +103,19 @@ extension APIRoutes {
             body: ResponseBody(byteBuffer: data ?? ByteBuffer()))
         if !outcome.waits.isEmpty { response.headers[.atollWaits] = outcome.waitsHeader }
         return response
+    }
+
+    private func commit(_ options: CommitOptions, _ key: IdempotencyKey, _ id: SessionID, _ request: APIRequest) async throws -> Response {
+        guard
+            case .session(let status) = try await service.perform(.sessionStatus, session: id, payload: nil, within: request.within).outcome
+                .value
+        else { throw FileFailure(.ioError, operation: "commit", object: "session", cause: "the node returned no session status") }
+        let session = FileSession(service: service, id: id, filesystem: status.filesystem, within: request.within)
+        if let receipt = try await key.earlierCommit(in: session, wait: options.wait) {
+            return Response.json(FileOutcome(value: .receipt(receipt), cost: OperationCost())).replayed(true)
+        }
+        let (outcome, isReplay) = try await key.commit(options, in: session)
+        return Response.json(outcome).replayed(isReplay)
     }
 
     private func write(_ request: APIRequest, session: SessionID) async throws -> Response {

@@ -39,8 +39,7 @@ extension APIRoutes {
             if let modified {
                 cost = try await cost + session.perform(.setAttributes(path: path, changes: AttributeChanges(modified: modified))).cost
             }
-            let receipt = try await change.commit(commit, &cost)
-            return .json(StoredReport(bytes: stored.bytes, receipt: receipt, cost: cost))
+            return try await change.finish(commit, bytes: stored.bytes, cost: cost)
         }
     }
 

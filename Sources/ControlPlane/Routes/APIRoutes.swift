@@ -8,7 +8,7 @@ struct APIRoutes: Sendable {
     let configuration: HTTPServerConfiguration
 
     var all: [APIRoute] {
-        let clientRoutes: [APIRoute] = filesystems + nfsState + apps + environments + tokens + sessionRoutes + files
+        let clientRoutes: [APIRoute] = filesystems + nfsState + apps + environments + tokens + sessionRoutes + files + [tree]
         let routes: [APIRoute] = cluster + gossipKeys + nodes + requiringCatalog(clientRoutes) + faults + collection
         return routes + [document(of: routes)]
     }

@@ -1,3 +1,4 @@
+internal import APISchema
 internal import Filesystem
 internal import HTTPTypes
 internal import Hummingbird
@@ -10,6 +11,7 @@ struct FileChange: Sendable {
     let isOwn: Bool
     /// The state in which the preconditions held. Nil for an unconditional request.
     let checked: ResourceState?
+    let key: IdempotencyKey?
 
     /// Fails with `conflict` if the path is no longer in the checked state.
     func confirm(_ path: FilePath) async throws(FileFailure) {
@@ -20,12 +22,17 @@ struct FileChange: Sendable {
         }
     }
 
-    /// Commits the request's own volume session. The commit of a conditional request fails if another commit changed the file.
-    func commit(_ options: CommitOptions, _ cost: inout OperationCost) async throws(FileFailure) -> CommitReceipt? {
-        guard isOwn else { return nil }
+    /// Commits the request's own volume session and reports the change. The commit of a conditional request fails if another commit
+    /// changed the file.
+    func finish(_ options: CommitOptions, bytes: UInt64, cost: OperationCost) async throws(FileFailure) -> Response {
+        guard isOwn, session.filesystem.kind == .volume else { return .json(StoredReport(bytes: bytes, receipt: nil, cost: cost)) }
         var options = options
         if checked != nil { options.ifUnchanged = true }
-        return try await session.commitIfVolume(options, &cost)
+        let (outcome, isReplay) =
+            if let key { try await key.commit(options, in: session) } else { (try await session.perform(.commit(options)), false) }
+        var report = StoredReport(bytes: bytes, receipt: nil, cost: cost + outcome.cost)
+        if case .receipt(let receipt) = outcome.value { report.receipt = receipt }
+        return Response.json(report).replayed(isReplay)
     }
 }
 
@@ -48,10 +55,16 @@ extension FileSession {
 extension APIRoutes {
     /// Runs `body` if the request's preconditions hold, and answers 412 if they do not or if the file changes in between.
     func changeFile(_ request: APIRequest, _ path: FilePath, _ body: (FileChange) async throws -> Response) async throws -> Response {
-        let conditions = Preconditions(request)
+        let (conditions, key) = (Preconditions(request), try IdempotencyKey(request))
         return try await inSession(request, readOnly: false) { (session: FileSession, isOwn: Bool) async throws -> Response in
+            if isOwn, session.filesystem.kind == .volume,
+                let receipt = try await key?.earlierCommit(in: session, wait: CommitOptions(request).wait)
+            {
+                let report = StoredReport(bytes: UInt64(clamping: request.declaredLength ?? 0), receipt: receipt, cost: OperationCost())
+                return Response.json(report).replayed(true)
+            }
             if conditions.ifMatch == nil, conditions.ifNoneMatch == nil {
-                return try await body(FileChange(session: session, isOwn: isOwn, checked: nil))
+                return try await body(FileChange(session: session, isOwn: isOwn, checked: nil, key: key))
             }
             let state = try await session.state(of: path)
             if state == .missing, request.request.method == .delete {
@@ -61,11 +74,11 @@ extension APIRoutes {
             if let refusal = conditions.refusal(of: request, path, state) { return refusal }
             do {
                 guard isOwn, session.filesystem.kind == .nfs, case .file(let version, _) = state else {
-                    return try await body(FileChange(session: session, isOwn: isOwn, checked: state))
+                    return try await body(FileChange(session: session, isOwn: isOwn, checked: state, key: key))
                 }
                 return try await inSession(request, readOnly: false, expecting: version) {
                     (guarded: FileSession, _: Bool) async throws -> Response in
-                    try await body(FileChange(session: guarded, isOwn: true, checked: state))
+                    try await body(FileChange(session: guarded, isOwn: true, checked: state, key: key))
                 }
             } catch let failure as FileFailure {
                 let wasCreated = failure.code == .exists && state == .missing

@@ -1,0 +1,56 @@
+internal import APISchema
+internal import Filesystem
+internal import HTTPTypes
+internal import Hummingbird
+internal import NodeRuntime
+internal import Primitives
+internal import Replication
+
+/// Decides which node serves a request: the one that the client names, the one that holds its session, or one with a replica of its
+/// volume.
+struct RequestRouter: Sendable {
+    /// One hop to the node that the client names, and one from there to a replica.
+    private static let hopLimit = 2
+
+    let service: any NodeService
+    let sessions: ForwardedSessions
+
+    /// The HTTP addresses to try, best first. Nil if this node serves the request.
+    func destinations(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) -> [String]? {
+        let isOfFilesystem = route.path.hasPrefix("/v1/filesystems/{id}/")
+        guard isOfFilesystem || request.parameters["session"] != nil, request.hops < Self.hopLimit else { return nil }
+        if let text = request.request.headers[.atollNode] {
+            guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
+            let status = await service.status()
+            if NodeID(number) != status.node { return Self.addresses(of: [NodeID(number)], status) }
+        }
+        if let session = try request.namedSession() { return sessions.holder(of: session).map { [$0.address] } }
+        guard isOfFilesystem, let id = try? request.filesystemID(), id.kind == .volume, service.catalogFailure == nil else { return nil }
+        let record = try await service.filesystem(id, request.request.method.rawValue)
+        let status = await service.status()
+        guard !record.plan.contains(status.node) else { return nil }
+        return Self.addresses(of: record.plan.replicas.map(\.node), status)
+    }
+
+    /// Nearest first. Nodes that gossip has declared dead are left out, and suspects come last.
+    private static func addresses(of nodes: [NodeID], _ status: NodeStatus) -> [String] {
+        func rank(_ member: NodeStatus.Member) -> (Int, Int, Duration) {
+            (member.status == "alive" ? 0 : 1, member.region == status.region ? 0 : 1, member.roundTrip ?? .seconds(1))
+        }
+        return status.members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
+            .sorted { rank($0) < rank($1) }
+            .compactMap { member in member.endpoints.first { $0.name == "http" }?.address }
+    }
+}
+
+extension APIRequest {
+    /// How often the request has been forwarded.
+    var hops: Int { request.headers[.atollHops].flatMap { UInt8($0) }.map { Int($0) } ?? 0 }
+
+    /// The session in the path or the query. Nil if there is none or it is malformed, which the route's handler reports.
+    func namedSession() throws(FileFailure) -> SessionID? {
+        let queried = try argument("session")
+        let text = parameters["session"].map(String.init) ?? queried
+        return text.flatMap { UInt64($0) }.map { SessionID($0) }
+    }
+}

@@ -1,0 +1,52 @@
+internal import Hummingbird
+internal import NIOCore
+internal import Synchronization
+
+/// A request body that the HTTP client reads from a task of its own.
+///
+/// The server discards the rest of a body once the handler returns, and two concurrent reads of one connection trap. A handler
+/// therefore calls `close` before it returns.
+final class SharedBody: AsyncSequence, @unchecked Sendable {
+    struct AsyncIterator: AsyncIteratorProtocol {
+        let body: SharedBody
+        func next() async throws -> ByteBuffer? { try await body.read() }
+    }
+
+    private struct State {
+        var isReading = false
+        var isClosed = false
+        var closer: CheckedContinuation<Void, Never>?
+    }
+
+    /// Used only by the task that set `isReading`.
+    private var iterator: RequestBody.AsyncIterator
+    private let state = Mutex(State())
+
+    init(_ body: RequestBody) { iterator = body.makeAsyncIterator() }
+
+    func makeAsyncIterator() -> AsyncIterator { AsyncIterator(body: self) }
+
+    /// Refuses further reads and waits for the one in flight, which the connection's idle timeout bounds.
+    func close() async {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            state.withLock { state in
+                state.isClosed = true
+                if state.isReading { state.closer = continuation } else { continuation.resume() }
+            }
+        }
+    }
+
+    private func read() async throws -> ByteBuffer? {
+        try state.withLock { state in
+            guard !state.isClosed, !state.isReading else { throw CancellationError() }
+            state.isReading = true
+        }
+        defer {
+            state.withLock { state in
+                state.isReading = false
+                state.closer.take()?.resume()
+            }
+        }
+        return try await iterator.next()
+    }
+}
