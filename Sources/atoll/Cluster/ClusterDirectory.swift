@@ -11,9 +11,20 @@ struct ClusterDirectory: Sendable {
         givenToken = options.tokenFile
     }
 
-    /// `--data-dir`, else `ATOLL_CLUSTER`, else `./atoll-data`.
-    init(_ option: String?) {
-        path = LocalFiles.absolute(option ?? ProcessInfo.processInfo.environment["ATOLL_CLUSTER"] ?? "atoll-data")
+    /// `--data-dir`, else `ATOLL_CLUSTER`, else `./atoll-data`. If that last one does not exist, the user's cluster serves in its place,
+    /// except for a command that creates a cluster.
+    init(_ option: String?, isCreating: Bool = false) {
+        let named = option ?? ProcessInfo.processInfo.environment["ATOLL_CLUSTER"]
+        let fallback = named != nil || isCreating || LocalFiles.exists("atoll-data") ? nil : Self.userCluster
+        path = LocalFiles.absolute(named ?? fallback ?? "atoll-data")
+    }
+
+    /// The cluster that the Python SDK starts when it finds none. Nil if it has not done so.
+    private static var userCluster: String? {
+        let variables = ProcessInfo.processInfo.environment
+        let chosen = variables["XDG_DATA_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
+        guard let home = chosen ?? variables["HOME"].map({ "\($0)/.local/share" }) else { return nil }
+        return LocalFiles.exists("\(home)/atoll/cluster/cluster.json") ? "\(home)/atoll/cluster" : nil
     }
 
     /// As files within the directory name each other.

@@ -17,8 +17,7 @@ struct Compare: AsyncParsableCommand {
             """)
 
     @OptionGroup var cluster: ClusterOptions
-    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment of the two file systems.")
-    var environment: String?
+    @OptionGroup var scope: EnvironmentOptions
 
     @Flag(help: "Measure the running cluster (the default).")
     var live = false
@@ -81,7 +80,7 @@ struct Compare: AsyncParsableCommand {
             throw ValidationError("--live, --simulated and --both exclude each other")
         }
         if !simulated, let name = planning.named { throw ValidationError("\(name) needs --simulated") }
-        if simulated, environment != nil { throw ValidationError("--env names an environment of a running cluster: leave --simulated out") }
+        if simulated, scope.env != nil { throw ValidationError("--env names an environment of a running cluster: leave --simulated out") }
         if simulated, nfs != nil || volume != nil { throw ValidationError("--nfs and --volume name file systems of a running cluster") }
         if simulated, record != nil { throw ValidationError("--record needs a running cluster: leave --simulated out") }
         if let record, LocalFiles.exists(record) { throw ValidationError("--record \(record): there is such a file already; name another") }
@@ -98,7 +97,7 @@ struct Compare: AsyncParsableCommand {
         let directory = ClusterDirectory(cluster.dataDirectory)
         let file = try ClusterFile.require(directory, "compare")
         if let input, !LocalFiles.exists(input) { throw CommandFailure("compare", "--input \(input)", "there is no such folder") }
-        let live = try LiveCluster(file, directory, environment: environment ?? "main")
+        let live = try LiveCluster(file, directory, environment: scope.name)
         let (options, cluster) = try await Self.ending(live) {
             try await live.check(directory)
             // A report that can not be written would be known too late.

@@ -25,7 +25,7 @@ struct MountRun {
         if verb.endWithInput { endWithInput() }
         let (kind, name) = try verb.parts()
         var target = TargetOptions()
-        (target.cluster, target.environment, target.region, target.timeout) = (verb.cluster, verb.environment, verb.region, nil)
+        (target.cluster, target.scope, target.region, target.timeout) = (verb.cluster, verb.scope, verb.region, nil)
         let files = FilesystemVerb(kind: kind, verb: "mount", target: target, requireLocal: verb.distance.requireLocal)
         try await Connection.run(verb.cluster, .region(verb.region), "mount") { connection in
             let found = try await files.find(name, connection)
@@ -53,7 +53,7 @@ struct MountRun {
     func run<Result: Sendable>(while body: () async throws -> Result) async throws -> Result {
         let (kind, name) = try verb.parts()
         var target = TargetOptions()
-        (target.cluster, target.environment, target.region, target.timeout) = (verb.cluster, verb.environment, verb.region, nil)
+        (target.cluster, target.scope, target.region, target.timeout) = (verb.cluster, verb.scope, verb.region, nil)
         let files = FilesystemVerb(kind: kind, verb: "run", target: target, requireLocal: verb.distance.requireLocal)
         return try await Connection.run(verb.cluster, .region(verb.region), "run") { connection in
             let served = try await begin(try await files.find(name, connection), connection, isGuarded: true)

@@ -18,8 +18,7 @@ struct MountVerb: AsyncParsableCommand {
     enum Unreachable: String, ExpressibleByArgument, Sendable { case block, fail }
 
     @OptionGroup var cluster: EndpointOptions
-    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment name.")
-    var environment = "main"
+    @OptionGroup var scope: EnvironmentOptions
     @Option(help: "Client region; requests go to a node in this region.")
     var region: String?
     @Flag(help: "Mount read-only.")

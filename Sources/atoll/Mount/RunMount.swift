@@ -1,20 +1,29 @@
 import ArgumentParser
 import Foundation
 
-/// `--mount volume/NAME:/path[:ro]` of `atoll run`.
+/// `--mount volume/NAME[@VERSION][/SUBDIRECTORY]:/path[:ro]` of `atoll run`.
 struct RunMount: ExpressibleByArgument, Sendable {
+    /// `KIND/NAME`.
     let source: String
     let path: String
-    let readOnly: Bool
+    /// The options of `atoll mount` that the argument stands for.
+    let words: [String]
 
     init?(argument: String) {
-        var words = argument.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        readOnly = words.count == 3 && words.last == "ro"
-        if readOnly { words.removeLast() }
-        guard words.count == 2, ["volume/", "nfs/"].contains(where: { words[0].hasPrefix($0) && words[0].count > $0.count }) else {
-            return nil
+        var parts = argument.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        var words: [String] = []
+        if parts.count == 3, parts.last == "ro" {
+            parts.removeLast()
+            words.append("--read-only")
         }
-        (source, path) = (words[0], words[1])
+        guard parts.count == 2 else { return nil }
+        let segments = parts[0].split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
+        guard segments.count >= 2, ["volume", "nfs"].contains(segments[0]) else { return nil }
+        let name = segments[1].split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
+        guard !name[0].isEmpty else { return nil }
+        if name.count == 2 { words.append("--at=\(name[1])") }
+        if segments.count == 3 { words.append("--sub-path=/\(segments[2])") }
+        (source, path, self.words) = ("\(segments[0])/\(name[0])", parts[1], words)
     }
 
     var isVolume: Bool { source.hasPrefix("volume/") }

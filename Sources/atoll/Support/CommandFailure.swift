@@ -11,6 +11,8 @@ struct CommandFailure: Error, CustomStringConvertible {
     var hint = ""
     /// 1 failed, 2 usage or already exists.
     var exitCode: Int32 = 1
+    /// The API's code, if a node reported the failure.
+    var code: FileFailure.Code?
 
     init(_ operation: String, _ object: String, _ cause: String, hint: String = "", exitCode: Int32 = 1) {
         self.operation = operation
@@ -22,6 +24,7 @@ struct CommandFailure: Error, CustomStringConvertible {
 
     init(_ failure: FileFailure, _ operation: String? = nil) {
         self.init(operation ?? failure.operation, failure.object, failure.cause, hint: failure.hint)
+        code = failure.code
         speakOfTheCommandLine()
         switch failure.code {
         case .exists, .invalid, .nameTooLong, .outOfRange: exitCode = 2

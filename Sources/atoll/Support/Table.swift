@@ -17,7 +17,9 @@ struct Table {
         columns = titles.map { $0.hasPrefix(">") ? Column(title: String($0.dropFirst()), isRight: true) : Column(title: $0) }
     }
 
-    mutating func add(_ cells: String...) {
+    mutating func add(_ cells: String...) { add(row: cells) }
+
+    mutating func add(row cells: [String]) {
         precondition(cells.count == columns.count, "\(cells.count) cells for \(columns.count) columns")
         rows.append(cells.map(Terminal.escaped))
     }

@@ -11,20 +11,40 @@ struct App: AsyncParsableCommand {
 }
 
 struct AppList: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List apps, newest first.")
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List apps and network file systems, newest first.",
+        discussion: """
+            A named network file system is listed as a deployed app, and `atoll app stop` with its id deletes it. With --json, network \
+            file systems are in the array network_file_systems, so that a script that stops all apps deletes no data.
+            """)
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         try await Connection.run(target.cluster, .region(target.region), limit: target.limit, "app list") { connection in
             let apps = try await connection.client.apps(environment: target.environment)
-            guard !output.json else { return Show.json("apps", apps) }
-            var table = Table("App ID", "Name", "Description", "State", ">Tasks", "Created at", "Stopped at")
-            for app in apps {
-                table.add(
-                    app.id.description, app.name, app.about, app.state, "\(app.tasks)", app.created.tableText, app.stopped?.tableText ?? "")
+            let shares = try await connection.client.filesystems(kind: .nfs, environment: target.environment).filter { $0.name != nil }
+            guard !output.json else {
+                return Show.json { writer in
+                    writer.object {
+                        $0.field("apps", apps)
+                        $0.field("network_file_systems", shares)
+                    }
+                }
             }
+            let rows: [(created: WallTime, cells: [String])] =
+                apps.map { ($0.created, Self.cells($0)) } + shares.map { ($0.created, Self.cells($0)) }
+            var table = Table("App ID", "Name", "Description", "State", ">Tasks", "Created at", "Stopped at")
+            for row in rows.sorted(by: { $0.created > $1.created }) { table.add(row: row.cells) }
             table.show()
         }
+    }
+
+    private static func cells(_ app: AppReport) -> [String] {
+        [app.id.description, app.name, app.about, app.state, "\(app.tasks)", app.created.tableText, app.stopped?.tableText ?? ""]
+    }
+
+    private static func cells(_ share: FilesystemReport) -> [String] {
+        [share.id.description, share.label, "network file system in \(share.location)", "deployed", "0", share.created.tableText, ""]
     }
 }
 

@@ -13,8 +13,10 @@ struct Environment: AsyncParsableCommand {
 struct EnvironmentCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "create", abstract: "Create an environment.")
     @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
+    @OptionGroup var workspace: WorkspaceOptions
     @OptionGroup var cluster: EndpointOptions
     func run() async throws {
+        let name = workspace.qualified(name)
         try await Connection.run(cluster, .any, "environment create") { connection in
             do throws(FileFailure) {
                 try await connection.client.createEnvironment(name)
@@ -27,7 +29,7 @@ struct EnvironmentCreate: AsyncParsableCommand {
 }
 
 struct EnvironmentList: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List environments.")
+    static let configuration = CommandConfiguration(commandName: "list", abstract: "List the environments of all workspaces.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
@@ -44,9 +46,11 @@ struct EnvironmentList: AsyncParsableCommand {
 struct EnvironmentDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete an empty environment.")
     @Argument(help: "Environment name.") var name: String
+    @OptionGroup var workspace: WorkspaceOptions
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var cluster: EndpointOptions
     func run() async throws {
+        let name = workspace.qualified(name)
         try Terminal.confirm("Delete the environment '\(name)'?", yes: confirm.yes, operation: "environment delete", object: name)
         try await Connection.run(cluster, .any, "environment delete") { connection in
             do throws(FileFailure) {

@@ -1,4 +1,6 @@
+import APISchema
 import ArgumentParser
+import Filesystem
 
 /// Which cluster.
 struct ClusterOptions: ParsableArguments {
@@ -34,8 +36,7 @@ struct EndpointOptions: ParsableArguments {
 struct TargetOptions: ParsableArguments {
     @OptionGroup var cluster: EndpointOptions
 
-    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment name.")
-    var environment = "main"
+    @OptionGroup var scope: EnvironmentOptions
 
     @Option(help: "Client region; requests go to a node in this region.")
     var region: String?
@@ -52,6 +53,8 @@ struct TargetOptions: ParsableArguments {
         guard (0.1...600).contains(timeout) else { throw ValidationError("--timeout takes 0.1 to 600 seconds") }
     }
 
+    var environment: String { scope.name }
+
     var limit: Duration? { timeout.map { .milliseconds(Int64($0 * 1_000)) } }
 }
 
@@ -64,6 +67,20 @@ struct DistanceOptions: ParsableArguments {
 struct OutputOptions: ParsableArguments {
     @Flag(help: "Print JSON.")
     var json = false
+
+    /// With --json, also prints a node's refusal on standard output as the API's error object, so that a program can read its code.
+    func reportingFailure(_ body: () async throws -> Void) async throws {
+        do {
+            try await body()
+        } catch let failure as CommandFailure {
+            if json, let code = failure.code {
+                let report = FileFailure(
+                    code, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint)
+                Show.json { report.write(to: &$0) }
+            }
+            throw failure
+        }
+    }
 }
 
 struct ConfirmOptions: ParsableArguments {

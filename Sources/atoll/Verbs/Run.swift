@@ -20,11 +20,13 @@ struct Run: AsyncParsableCommand {
             """)
 
     @OptionGroup var cluster: EndpointOptions
-    @Option(name: [.customShort("e"), .customLong("env")], help: "Environment name.")
-    var environment = "main"
+    @OptionGroup var scope: EnvironmentOptions
     @Option(help: "Region to run in (default: the cluster's first region).")
     var region: String?
-    @Option(help: ArgumentHelp("File system and mount path; add :ro for read-only. Repeatable.", valueName: "source:path[:ro]"))
+    @Option(
+        help: ArgumentHelp(
+            "File system and mount path; add :ro for read-only. The source is KIND/NAME[@VERSION][/SUBDIRECTORY]. Repeatable.",
+            valueName: "source:path[:ro]"))
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
     @OptionGroup var locks: VolumeLockOptions
@@ -78,8 +80,7 @@ struct Run: AsyncParsableCommand {
         guard let first = left.first else { return try await runProgram(points, variables, inheritance) }
         let place = try RunPlace(first.path)
         defer { place.release() }
-        var words = [first.source, first.path, "-e", environment] + cache.words
-        if first.readOnly { words.append("--read-only") }
+        var words = [first.source, first.path, "-e", scope.name, "--workspace", "default"] + first.words + cache.words
         if first.isVolume { words += locks.words }
         if let region { words += ["--region", region] }
         if let record { words += ["--record", record] }
@@ -134,7 +135,7 @@ struct Run: AsyncParsableCommand {
         return try await Connection.run(cluster, .any, "run") { connection in
             let lease: UInt32 = 30
             let made = try await connection.client.createApp(
-                name: app, about: "atoll run \(command[0])", environment: environment, leaseSeconds: lease)
+                name: app, about: "atoll run \(command[0])", environment: scope.name, leaseSeconds: lease)
             let beats = Task {
                 while !Task.isCancelled {
                     try? await Task.sleep(for: .seconds(Int64(lease) / 3))
@@ -145,7 +146,7 @@ struct Run: AsyncParsableCommand {
             let result: Result<Int32, any Error>
             do { result = .success(try await body(["ATOLL_APP": made.id.description])) } catch { result = .failure(error) }
             do throws(FileFailure) {
-                _ = try await connection.client.stopApp(made.id.description, environment: environment, finished: true)
+                _ = try await connection.client.stopApp(made.id.description, environment: scope.name, finished: true)
             } catch {
                 // What it owns ends when its heartbeats have stopped.
                 Terminal.error("atoll: the app \(made.id) could not be ended: \(Terminal.escaped(error.description))")

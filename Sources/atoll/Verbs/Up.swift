@@ -36,7 +36,7 @@ struct Up: AsyncParsableCommand {
     static let standardRegions = ["us-east-1", "eu-west-1", "ap-northeast-1"]
 
     func run() async throws {
-        let directory = ClusterDirectory(cluster.dataDirectory)
+        let directory = ClusterDirectory(cluster.dataDirectory, isCreating: true)
         let began = ContinuousClock.now
         // From here on a signal is a wish: whatever was started is ended first.
         let stop = StopRequest()

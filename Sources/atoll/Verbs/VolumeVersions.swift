@@ -12,7 +12,9 @@ struct VolumeCommit: AsyncParsableCommand {
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
-    func run() async throws {
+    func run() async throws { try await output.reportingFailure(publish) }
+
+    private func publish() async throws {
         let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
         let verb = FilesystemVerb(kind: .volume, verb: "commit", target: mount?.target(target) ?? target)
         try await verb.run { connection in
@@ -73,7 +75,9 @@ struct VolumeReload: AsyncParsableCommand {
         return local ? .local : .latest
     }
 
-    func run() async throws {
+    func run() async throws { try await output.reportingFailure(reload) }
+
+    private func reload() async throws {
         let mode = try reloadMode()
         let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
         let verb = FilesystemVerb(kind: .volume, verb: "reload", target: mount?.target(target) ?? target)
