@@ -1,0 +1,44 @@
+"""Network file systems and volumes of an Atoll cluster, and functions that mount them."""
+
+from typing import TYPE_CHECKING
+
+from . import exception
+from ._output import enable_output
+from ._runtime.context import is_local
+from .app import App, Stub
+from .client import Client
+from .exception import Error
+from .functions import Function, FunctionCall
+from .network_file_system import NetworkFileSystem, SharedVolume
+from .records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version, VolumeInfo
+from .retries import Retries
+from .volume import Volume
+
+__version__ = "0.1.0"
+
+__all__ = [
+    "App",
+    "Change",
+    "Client",
+    "Conflict",
+    "Error",
+    "FileEntry",
+    "FileEntryType",
+    "Function",
+    "FunctionCall",
+    "NetworkFileSystem",
+    "Receipt",
+    "Retries",
+    "SharedVolume",
+    "Stub",
+    "Version",
+    "Volume",
+    "VolumeInfo",
+    "enable_output",
+    "exception",
+    "is_local",
+]
+
+# Type checkers should go on reporting unknown names.
+if not TYPE_CHECKING:
+    from ._unsupported import module_attribute as __getattr__  # noqa: F401

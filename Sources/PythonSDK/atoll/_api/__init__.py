@@ -1,0 +1,1 @@
+"""The HTTP API: transport, catalog and file operations. Everything here blocks."""

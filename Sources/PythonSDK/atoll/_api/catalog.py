@@ -1,0 +1,102 @@
+"""Creates, finds, lists, renames and deletes file systems."""
+
+import os
+import uuid
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Literal, TypeAlias
+
+from ..exception import InvalidError, NotFoundError
+from . import decode, errors
+from .transport import JSON, TRANSIENT, Request, Transport
+
+Kind: TypeAlias = Literal["nfs", "volume"]
+
+CLASS_NAMES: dict[Kind, str] = {"nfs": "NetworkFileSystem", "volume": "Volume"}
+ID_PREFIXES: dict[Kind, str] = {"nfs": "sv-", "volume": "vo-"}
+_PAGE = 100
+
+
+@dataclass(frozen=True)
+class Record:
+    """A file system in the catalog. `region` is its primary or home region."""
+
+    id: str
+    kind: Kind
+    name: str | None
+    region: str
+    version: int | None
+    created_at: datetime
+    created_by: str
+
+    @property
+    def label(self) -> str:
+        return f"{CLASS_NAMES[self.kind]} {self.name or self.id!r}"
+
+    @staticmethod
+    def decode(value: JSON) -> "Record":
+        created = decode.moment(value["created_at_ns"])
+        return Record(value["id"], value["kind"], value["name"], value["region"], value.get("version"), created, value["created_by"])
+
+
+def idempotency_key() -> dict[str, str]:
+    """A header that lets any node recognise the repetitions of one request."""
+    return {"idempotency-key": uuid.uuid4().hex}
+
+
+def by_name(transport: Transport, kind: Kind | None, name: str, environment: str) -> Record:
+    what = "file system" if kind is None else CLASS_NAMES[kind]
+    request = Request("GET", "/filesystems", f"find {what} {name!r}", query={"name": name, "environment": environment, "fresh": True})
+    try:
+        record = Record.decode(transport.call(request)["filesystems"][0])
+    except NotFoundError as error:
+        if f"environment {environment} does not exist" in str(error):
+            raise NotFoundError(f"environment {environment!r} does not exist; run `atoll environment create {environment}`") from None
+        raise NotFoundError(f"{what} {name!r} not found in environment {environment!r}") from None
+    if kind is not None and record.kind != kind:
+        raise InvalidError(f"{name!r} already exists as a {CLASS_NAMES[record.kind]}, so it cannot be used as a {what}")
+    return record
+
+
+def by_id(transport: Transport, id: str) -> Record:
+    return Record.decode(transport.call(Request("GET", f"/filesystems/{id}", f"find {id}")))
+
+
+def create(transport: Transport, kind: Kind, fields: JSON) -> Record:
+    """The root directory belongs to this user, who could not write in a mount otherwise."""
+    body = {"kind": kind, "root_owner": os.geteuid(), "root_group": os.getegid(), **fields}
+    subject = f"create {CLASS_NAMES[kind]} {fields['name']!r}" if "name" in fields else f"create an ephemeral {CLASS_NAMES[kind]}"
+    return Record.decode(transport.call(Request("POST", "/filesystems", subject, json=body, headers=idempotency_key())))
+
+
+def listing(transport: Transport, kind: Kind | None, environment: str, created_before_ns: int | None = None) -> Iterator[Record]:
+    """Named file systems, newest first."""
+    query: JSON = {"kind": kind, "environment": environment, "created_before_ns": created_before_ns, "limit": _PAGE, "fresh": True}
+    while True:
+        page = transport.call(Request("GET", "/filesystems", "list file systems", query=query))
+        yield from (Record.decode(value) for value in page["filesystems"] if value["name"] is not None)
+        if not page.get("next_cursor"):
+            return
+        query = {**query, "cursor": page["next_cursor"], "fresh": None}
+
+
+def rename(transport: Transport, record: Record, name: str) -> None:
+    transport.call(Request("PATCH", f"/filesystems/{record.id}", f"rename {record.label}", json={"name": name}))
+
+
+def delete(transport: Transport, record: Record) -> None:
+    may_be_done = False
+
+    def attempt(node: str) -> None:
+        nonlocal may_be_done
+        try:
+            transport.send(node, Request("DELETE", f"/filesystems/{record.id}", f"delete {record.label}"))
+        except TRANSIENT as error:
+            may_be_done = may_be_done or not isinstance(error, errors.NotSentError)
+            raise
+        except NotFoundError:
+            if not may_be_done:
+                raise
+
+    transport.retrying(attempt)

@@ -1,0 +1,68 @@
+"""Converts between the API's JSON and the SDK's records."""
+
+import base64
+from collections.abc import Sequence
+from datetime import datetime, timedelta, timezone
+from typing import TypeAlias
+
+from ..exception import InvalidError
+from ..records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version
+from .transport import JSON
+
+Wait: TypeAlias = str | Sequence[str] | None
+
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_TYPES = {
+    "file": FileEntryType.FILE,
+    "dir": FileEntryType.DIRECTORY,
+    "link": FileEntryType.SYMLINK,
+    "fifo": FileEntryType.FIFO,
+    "socket": FileEntryType.SOCKET,
+}
+
+
+def path(value: JSON, name: str = "path") -> str:
+    """Bytes that are not UTF-8 become surrogates, as in `os.listdir`."""
+    if name in value:
+        return str(value[name])
+    return base64.b64decode(value[f"{name}_b64"]).decode(errors="surrogateescape")
+
+
+def path_field(name: str, text: str) -> JSON:
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        return {f"{name}_b64": base64.b64encode(text.encode(errors="surrogateescape")).decode()}
+    return {name: text}
+
+
+def wait_text(wait: Wait) -> str | None:
+    text = wait if wait is None or isinstance(wait, str) else ",".join(wait)
+    if text == "":
+        raise InvalidError("invalid wait: expected 'local', 'majority', 'all', or one or more regions")
+    return text
+
+
+def moment(nanoseconds: int) -> datetime:
+    return EPOCH + timedelta(microseconds=nanoseconds // 1000)
+
+
+def entry(value: JSON, shown_path: str) -> FileEntry:
+    return FileEntry(shown_path, _TYPES.get(value["type"], FileEntryType.UNSPECIFIED), value["mtime_ns"] // 10**9, value["size"])
+
+
+def conflict(value: JSON) -> Conflict:
+    return Conflict(value["index"], path(value), value["reason"], value["losing_version"], value["size"])
+
+
+def receipt(value: JSON) -> Receipt:
+    conflicts = tuple(conflict(item) for item in value["conflicts"])
+    return Receipt(value["version"], value["digest"], value["changes"], conflicts, tuple(value["complete_regions"]))
+
+
+def version(value: JSON) -> Version:
+    return Version(value["version"], moment(value["time_ns"]), value["region"], value["message"], value["digest"], value["changes"])
+
+
+def change(value: JSON) -> Change:
+    return Change(value["kind"], path(value), value["size"], path(value, "from") if value["kind"] == "renamed" else None)

@@ -1,0 +1,74 @@
+"""Turns the API's error responses into exceptions."""
+
+import errno
+import os
+
+import httpx
+
+from .. import exception
+
+_BY_CODE: dict[str, type[exception.Error]] = {
+    "not_found": exception.NotFoundError,
+    "stale": exception.NotFoundError,
+    "already_exists": exception.AlreadyExistsError,
+    "conflict": exception.ConflictError,
+    "busy": exception.ConflictError,
+    "permission_denied": exception.PermissionDeniedError,
+    "not_permitted": exception.PermissionDeniedError,
+    "read_only": exception.PermissionDeniedError,
+    "no_space": exception.ResourceExhaustedError,
+    "quota_exceeded": exception.ResourceExhaustedError,
+    "corrupt": exception.DataLossError,
+    "io_error": exception.ExecutionError,
+    "unavailable": exception.ServiceError,
+    "overloaded": exception.ServiceError,
+    # The session ended with its node's restart; the caller starts over.
+    "bad_handle": exception.ServiceError,
+    "timed_out": exception.TimeoutError,
+}
+_ABOUT_PATH: dict[str, tuple[type[exception.Error], int]] = {
+    "not_found": (exception.PathNotFoundError, errno.ENOENT),
+    "already_exists": (exception.PathExistsError, errno.EEXIST),
+    "is_a_directory": (exception.PathIsDirectoryError, errno.EISDIR),
+    "not_a_directory": (exception.PathNotDirectoryError, errno.ENOTDIR),
+    "not_empty": (exception.DirectoryNotEmptyError, errno.ENOTEMPTY),
+}
+_STRERROR = {errno.EEXIST: "File exists; pass force=True to replace it", errno.ENOTEMPTY: "Directory not empty; pass recursive=True"}
+
+
+class NotSentError(exception.ServiceError):
+    """No connection was made, so the request had no effect."""
+
+
+def about_path(code: str, path: str) -> exception.Error:
+    kind, number = _ABOUT_PATH[code]
+    return kind(number, _STRERROR.get(number) or os.strerror(number), path)
+
+
+def from_response(response: httpx.Response, subject: str, path: str | None) -> exception.Error:
+    """`subject` says what was attempted, and `path` is the file that the request was about."""
+    address = response.url.netloc.decode()
+    try:
+        error = response.json()["error"]
+        code, target, cause, hint = (str(error[field]) for field in ("code", "object", "cause", "hint"))
+    except (ValueError, KeyError, TypeError):
+        kind = exception.ServiceError if response.is_server_error else exception.ExecutionError
+        return kind(f"cannot {subject}: {address} returned HTTP status {response.status_code}, which is not a response of Atoll's API")
+    if response.status_code == 401:
+        return exception.AuthError(f"cannot {subject}: {address} does not accept the token; check ATOLL_TOKEN or ATOLL_TOKEN_FILE")
+    if cause == "there is no such route":
+        return exception.ExecutionError(f"cannot {subject}: the node at {address} is older than this SDK; upgrade it")
+    if path is not None and code in _ABOUT_PATH and not _is_about_filesystem(str(error.get("operation")), target, response.url.path):
+        return about_path(code, path)
+    if cause.startswith("Invalid "):
+        return exception.InvalidError(f"{cause}; {hint}")
+    if target.startswith("environment ") and code == "not_found":
+        cause = f"{target} does not exist"
+    return _BY_CODE.get(code, exception.InvalidError)(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))
+
+
+def _is_about_filesystem(operation: str, target: str, url: str) -> bool:
+    """Whether the file system or its version is missing, rather than a path in it."""
+    if operation in ("open session", "commit"):
+        return True
+    return url.startswith("/v1/filesystems/") and not target.startswith("/") and url.split("/")[3] in target

@@ -1,0 +1,194 @@
+"""Listings, downloads, uploads and changes in one file system. Paths are absolute and already validated."""
+
+import os
+from collections.abc import Callable, Generator
+from dataclasses import dataclass
+from typing import TypeVar
+from urllib.parse import quote
+
+from .. import _threads
+from ..exception import ConflictError, InvalidError
+from ..records import Receipt
+from . import catalog, decode, errors
+from .session import CommitOptions, Session, open_session, timeout_for, transact
+from .source import Source
+from .transport import JSON, TRANSIENT, Request, Retry, Transport
+
+T = TypeVar("T")
+
+# The HTTP client sends a whole body before it reads a refusal, so a larger upload first checks that it may proceed.
+_CHECK_FIRST_BYTES = 8 << 20
+
+
+@dataclass
+class ReadState:
+    """What the first response of a download reported. Further requests with the same state fail if the file has changed."""
+
+    etag: str | None = None
+    size: int | None = None
+
+
+@dataclass(frozen=True)
+class Files:
+    """`version` pins reads to a past version of a volume."""
+
+    transport: Transport
+    record: catalog.Record
+    version: int | None = None
+
+    def walk(self, path: str, depth: int | None = None) -> Generator[tuple[str, JSON], None, None]:
+        """The paths and attributes below a directory, `depth` levels deep. A file, or depth 0, yields the path itself."""
+        cursor = None
+        while True:
+            query: JSON = {"depth": depth, "version": self.version, "cursor": cursor}
+            page = self.transport.call(Request("GET", self._url("tree", path), self._subject("list", path), path, query))
+            yield from ((decode.path(entry), entry) for entry in page["entries"])
+            if not (cursor := page["next_cursor"]):
+                return
+
+    def stat(self, path: str) -> JSON | None:
+        try:
+            return next(self.walk(path, 0))[1]
+        except (FileNotFoundError, NotADirectoryError):
+            return None
+
+    def read(self, path: str, start: int = 0, end: int | None = None, state: ReadState | None = None) -> Generator[bytes, None, None]:
+        """The bytes from `start` up to `end`, which must overlap the file. An interrupted download resumes on another node."""
+        state = state or ReadState()
+        retry = Retry(self.transport)
+        while state.size is None or start < (state.size if end is None else min(end, state.size)):
+            headers = {} if state.etag is None else {"if-match": state.etag}
+            if start > 0 or end is not None:
+                headers["range"] = f"bytes={start}-{'' if end is None else end - 1}"
+            subject = self._subject("read", path)
+            request = Request("GET", self._url("files", path), subject, path, {"version": self.version}, headers, timeout=20)
+            node = retry.next_node()
+            try:
+                with self.transport.stream(node, request) as response:
+                    if "etag" not in response.headers:
+                        raise errors.about_path("is_a_directory", path)
+                    state.etag = response.headers["etag"]
+                    state.size = int(response.headers.get("content-range", response.headers["content-length"]).rpartition("/")[2])
+                    for block in response.iter_raw():
+                        retry.reset()
+                        start += len(block)
+                        yield block
+                        _threads.checkpoint()
+                return
+            except ConflictError:
+                raise ConflictError(f"cannot {subject}: it changed while it was being read; read it again") from None
+            except TRANSIENT as error:
+                retry.failed(node, error)
+
+    def write(self, path: str, source: Source, *, force: bool, reach: Callable[[int], None] = lambda position: None) -> int:
+        """Store a whole file atomically, and on a volume commit it. Returns its size."""
+        self._check_writable()
+        is_volume = self.record.kind == "volume"
+        if (source.size or 0) > _CHECK_FIRST_BYTES:
+            _check_target(path, self.stat(path), force)
+        query: JSON = {"user_id": os.geteuid(), "group_id": os.getegid()}
+        request = self._put(path, source, force, query, catalog.idempotency_key() if is_volume else {})
+        # Replacing a whole file twice gives the same result. Exclusive creation does not.
+        stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force or is_volume)
+        return int(stored["bytes"])
+
+    def stage(self, session: Session, path: str, source: Source, *, force: bool, reach: Callable[[int], None]) -> None:
+        """Write a whole file in a volume's session."""
+        if (source.size or 0) > _CHECK_FIRST_BYTES:
+            _check_target(path, session.stat(path), force)
+        request = self._put(path, source, force, {"session": session.id}, session.headers)
+        self.transport.send(session.address, request, source.blocks(path, reach))
+
+    def remove(self, path: str, *, recursive: bool) -> Receipt | None:
+        if path == "/":
+            raise InvalidError(f"cannot remove the root directory of {self.record.label}; remove its entries, or delete the file system")
+        return self._unlink(path, lambda session: session.perform("remove", path=path, recursive=recursive))
+
+    def rename(self, source: str, target: str) -> Receipt | None:
+        return self._unlink(source, lambda session: session.perform("rename", source=source, target=target))
+
+    def make_directories(self, path: str) -> Receipt | None:
+        return self.change(lambda session: session.perform("make_directory", path=path, parents=True), is_idempotent=True)
+
+    def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False) -> Receipt | None:
+        """Run `action` in a session. On a volume it is one commit, made exactly once.
+
+        On a network file system each operation takes effect at once, and `action` is repeated after a failure only if it is idempotent.
+        """
+        self._check_writable()
+        if self.record.kind == "volume":
+            return transact(self.transport, self.record, action, CommitOptions())
+        self.in_session(action, is_safe=is_idempotent)
+        return None
+
+    def in_session(self, action: Callable[[Session], T], *, is_safe: bool = True, read_only: bool = False) -> T:
+        """Run `action` without a commit. Unless it `is_safe` to repeat, only opening the session is retried."""
+
+        def attempt(node: str) -> T:
+            with open_session(self.transport, self.record, node, read_only=read_only) as session:
+                return action(session) if is_safe else _once(lambda: action(session), has_begun=True)
+
+        try:
+            return self.transport.retrying(attempt)
+        except _OutcomeUnknown as unknown:
+            raise unknown.error from None
+
+    def _unlink(self, path: str, action: Callable[[Session], object]) -> Receipt | None:
+        """Run an action that takes `path` away from its file. A retry must not hit a new file of that name, so it compares inodes."""
+        if self.record.kind == "volume":
+            return self.change(action)
+        inodes: list[int] = []
+
+        def guarded(session: Session) -> None:
+            found = session.stat(path, follow_links=False)
+            if inodes and (found is None or found["inode"] != inodes[0]):
+                return
+            if found is None:
+                raise errors.about_path("not_found", path)
+            inodes.append(found["inode"])
+            action(session)
+
+        return self.change(guarded, is_idempotent=True)
+
+    def _retrying(self, attempt: Callable[[str], T], *, is_safe: bool) -> T:
+        try:
+            return self.transport.retrying(lambda node: attempt(node) if is_safe else _once(lambda: attempt(node), has_begun=False))
+        except _OutcomeUnknown as unknown:
+            raise unknown.error from None
+
+    def _put(self, path: str, source: Source, force: bool, query: JSON, headers: dict[str, str]) -> Request:
+        length = {} if source.size is None else {"content-length": str(source.size)}
+        query = {**query, "force": force, "permissions": source.mode}
+        subject = self._subject("write", path)
+        return Request("PUT", self._url("files", path), subject, path, query, {**headers, **length}, timeout=timeout_for(source.size))
+
+    def _check_writable(self) -> None:
+        if self.version is not None:
+            raise InvalidError(f"version {self.version} of {self.record.label} cannot be changed")
+
+    def _url(self, route: str, path: str) -> str:
+        return f"/filesystems/{self.record.id}/{route}{quote(path, errors='surrogateescape')}"
+
+    def _subject(self, verb: str, path: str) -> str:
+        return f"{verb} {path!r} in {self.record.label}"
+
+
+class _OutcomeUnknown(Exception):
+    """Carries a transient error past the retry loop."""
+
+    def __init__(self, error: Exception) -> None:
+        self.error = error
+
+
+def _once(action: Callable[[], T], *, has_begun: bool) -> T:
+    try:
+        return action()
+    except TRANSIENT as error:
+        if isinstance(error, errors.NotSentError) and not has_begun:
+            raise
+        raise _OutcomeUnknown(type(error)(f"{error}; the outcome is unknown, so check before retrying")) from None
+
+
+def _check_target(path: str, found: JSON | None, force: bool) -> None:
+    if found is not None and (found["type"] == "dir" or not force):
+        raise errors.about_path("is_a_directory" if found["type"] == "dir" else "already_exists", path)

@@ -1,0 +1,72 @@
+"""Chooses the node that gets the next request."""
+
+import threading
+import time
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+_PENALTY_S = 60
+
+
+@dataclass(frozen=True)
+class Node:
+    """An HTTP address. The region of an endpoint that the user named is unknown."""
+
+    address: str
+    region: str | None
+
+
+@dataclass(frozen=True)
+class Member:
+    """A node as gossip reports it."""
+
+    address: str
+    region: str
+    is_alive: bool
+
+
+class Nodes:
+    """Prefers the client's region, then the order in which nodes became known. A node that failed is avoided for a minute."""
+
+    def __init__(self, seeds: Iterable[Node], region: str | None) -> None:
+        self._nodes = {node.address: node for node in seeds}
+        self._failed_at: dict[str, float] = {}
+        self._lock = threading.Lock()
+        self.region = region
+        self._home = region or next(iter(self._nodes.values())).region
+
+    def known(self) -> tuple[Node, ...]:
+        with self._lock:
+            return tuple(self._nodes.values())
+
+    def best(self) -> str:
+        horizon = time.monotonic() - _PENALTY_S
+        with self._lock:
+            return min(
+                self._nodes.values(),
+                key=lambda node: (max(self._failed_at.get(node.address, horizon), horizon), self._is_remote(node)),
+            ).address
+
+    def best_region(self) -> str | None:
+        return self._nodes[self.best()].region
+
+    def failed(self, address: str) -> None:
+        with self._lock:
+            self._failed_at[address] = time.monotonic()
+
+    def succeeded(self, address: str) -> None:
+        with self._lock:
+            self._failed_at.pop(address, None)
+
+    def learn(self, members: Iterable[Member], answering_region: str | None) -> None:
+        with self._lock:
+            self._home = self._home or answering_region
+            for member in members:
+                self._nodes[member.address] = Node(member.address, member.region)
+                if not member.is_alive:
+                    self._failed_at[member.address] = time.monotonic()
+
+    def _is_remote(self, node: Node) -> bool:
+        if node.region is None:
+            return self.region is not None
+        return node.region != self._home

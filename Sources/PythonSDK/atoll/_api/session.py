@@ -1,0 +1,125 @@
+"""Sessions: several operations on one node, and on a volume one commit for all of them."""
+
+import contextlib
+import os
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from ..exception import AlreadyExistsError, Error, InvalidError, NotFoundError
+from ..records import Receipt
+from . import catalog, decode
+from .transport import JSON, Request, Transport
+
+# How long a node keeps the staged changes of a client that was killed.
+_IDLE_LIMIT_MS = 120_000
+_MESSAGE_BYTES = 4_000
+
+
+@dataclass(frozen=True)
+class CommitOptions:
+    message: str = ""
+    wait: decode.Wait = None
+    if_unchanged: bool = False
+
+    def __post_init__(self) -> None:
+        decode.wait_text(self.wait)
+        if not isinstance(self.message, str) or "\0" in self.message or len(self.message.encode()) > _MESSAGE_BYTES:
+            raise InvalidError(f"invalid commit message: expected text of at most {_MESSAGE_BYTES:,} bytes")
+
+    def fields(self) -> JSON:
+        wait = decode.wait_text(self.wait)
+        return {"message": self.message, "if_unchanged": self.if_unchanged, **({} if wait is None else {"wait": wait})}
+
+
+def timeout_for(size: int | None) -> float:
+    """Seconds that a node may take to make this many bytes durable, assuming links of at least 2 MiB/s."""
+    return 600 if size is None else min(600, 30 + size / (2 << 20))
+
+
+@dataclass(frozen=True)
+class Session:
+    transport: Transport
+    record: catalog.Record
+    address: str
+    id: str
+    # Routes each request to the session's node, even through a load balancer.
+    headers: dict[str, str]
+
+    def perform(self, operation: str, *, timeout: float = 30, headers: dict[str, str] | None = None, **fields: object) -> JSON:
+        """Execute one operation of the API. Fields named `path`, `source` and `target` are paths."""
+        body: JSON = {"op": operation}
+        paths = {"path": "path", "source": "from", "target": "to"}
+        for name, value in fields.items():
+            body.update(
+                decode.path_field(paths[name], value) if name in paths and isinstance(value, str) else {paths.get(name, name): value}
+            )
+        path = fields.get("path", fields.get("target"))
+        request = Request(
+            "POST",
+            f"/sessions/{self.id}/operations",
+            f"run {operation} on {self.record.label}",
+            path=path if isinstance(path, str) else None,
+            json=body,
+            headers={**self.headers, **(headers or {})},
+            timeout=timeout,
+        )
+        return self.transport.send(self.address, request)
+
+    def stat(self, path: str, *, follow_links: bool = True) -> JSON | None:
+        try:
+            attributes: JSON = self.perform("stat", path=path, follow_links=follow_links)["attributes"]
+        except (FileNotFoundError, NotADirectoryError):
+            return None
+        return attributes
+
+
+@contextlib.contextmanager
+def open_session(transport: Transport, record: catalog.Record, address: str, *, read_only: bool = False) -> Iterator[Session]:
+    options = {"read_only": read_only, "user_id": os.geteuid(), "group_id": os.getegid(), "idle_limit_ms": _IDLE_LIMIT_MS}
+    request = Request("POST", f"/filesystems/{record.id}/sessions", f"open {record.label}", json={**options, "attribute_cache_ms": 0})
+    opened = transport.send(address, request)
+    headers = {"atoll-node": str(opened["node"])} if "node" in opened else {}
+    try:
+        yield Session(transport, record, address, opened["session"], headers)
+    finally:
+        # If this fails, the node ends the session once it has been idle.
+        with contextlib.suppress(Error):
+            transport.send(address, Request("DELETE", f"/sessions/{opened['session']}", "close a session", headers=headers, timeout=1))
+
+
+def transact(
+    transport: Transport, record: catalog.Record, stage: Callable[[Session], object], options: CommitOptions, size: int | None = 0
+) -> Receipt:
+    """Stage changes on a volume and commit them as one version. If the node fails, they are staged again on another.
+
+    All attempts share an idempotency key, so a commit whose response was lost is not made twice.
+    """
+    key = catalog.idempotency_key()
+    may_be_committed = False
+
+    def commit(session: Session) -> JSON:
+        return session.perform("commit", timeout=timeout_for(size), headers=key, **options.fields())
+
+    def earlier(address: str) -> JSON | None:
+        if not may_be_committed:
+            return None
+        with open_session(transport, record, address) as session:
+            outcome = commit(session)
+        return outcome if outcome["replayed"] else None
+
+    def attempt(address: str) -> JSON:
+        nonlocal may_be_committed
+        if outcome := earlier(address):
+            return outcome
+        with open_session(transport, record, address) as session:
+            try:
+                stage(session)
+            except (AlreadyExistsError, NotFoundError):
+                # The earlier attempt may have been committed just after the check above.
+                if outcome := earlier(address):
+                    return outcome
+                raise
+            may_be_committed = True
+            return commit(session)
+
+    return decode.receipt(transport.retrying(attempt))

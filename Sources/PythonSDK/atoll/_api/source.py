@@ -1,0 +1,81 @@
+"""The content of an upload."""
+
+import contextlib
+import io
+import os
+import stat
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO
+
+from .. import _names, _threads
+from ..exception import ExecutionError, InvalidError
+
+_BLOCK_BYTES = 1 << 20
+
+
+@dataclass
+class Source:
+    """A local path or a binary file object, read from its start for each attempt. `size` is None for a pipe."""
+
+    content: Path | IO[bytes]
+    size: int | None
+    mode: int
+    _is_consumed: bool = False
+
+    @staticmethod
+    def of(content: _names.PathLike | IO[bytes], mode: int | None = None) -> "Source":
+        if mode is not None and not 0 <= mode <= 0o7777:
+            raise InvalidError(f"invalid mode {mode:#o}: expected permission bits, at most 0o7777")
+        if isinstance(content, (str, os.PathLike)):
+            status = os.stat(content)
+            if not stat.S_ISREG(status.st_mode):
+                raise InvalidError(f"cannot upload {os.fspath(content)}: it is not a regular file")
+            return Source(Path(content).absolute(), status.st_size, stat.S_IMODE(status.st_mode) if mode is None else mode)
+        if not hasattr(content, "read") or isinstance(content, io.TextIOBase):
+            raise InvalidError(f"cannot upload a {type(content).__name__}: expected a file opened in binary mode, or io.BytesIO")
+        size = None
+        if getattr(content, "seekable", bool)():
+            content.seek(0, os.SEEK_END)
+            size = content.tell()
+            content.seek(0)
+        return Source(content, size, 0o644 if mode is None else mode)
+
+    def blocks(self, name: str, reach: Callable[[int], None]) -> Iterator[bytes]:
+        if self.size is None and self._is_consumed:
+            raise ExecutionError(f"cannot retry the upload of {name}: its source cannot seek; check whether it was stored")
+        self._is_consumed = True
+        with open(self.content, "rb", buffering=0) if isinstance(self.content, Path) else contextlib.nullcontext(self.content) as file:
+            if self.size is not None:
+                file.seek(0)
+            sent = 0
+            while block := file.read(_BLOCK_BYTES if self.size is None else min(_BLOCK_BYTES, self.size - sent)):
+                _threads.checkpoint()
+                sent += len(block)
+                reach(sent)
+                yield block
+        if self.size is not None and sent < self.size:
+            raise ExecutionError(f"cannot upload {name}: its source shrank from {self.size} to {sent} bytes; nothing was stored")
+
+
+def directory(local: _names.PathLike, remote: _names.PathLike, *, recursive: bool = True) -> dict[str, Source]:
+    """The regular files in `local`, and links to such files, by remote path."""
+
+    def fail(error: OSError) -> None:
+        raise error
+
+    root = _names.normal_path(remote)
+    sources = {}
+    for folder, _, names in os.walk(local, onerror=fail):
+        for file in (Path(folder, name) for name in sorted(names)):
+            if file.is_file():
+                sources[_names.normal_path(f"{root}/{file.relative_to(local)}")] = Source.of(file)
+        if not recursive:
+            break
+    return sources
+
+
+def total_size(sources: dict[str, Source]) -> int | None:
+    sizes = [source.size for source in sources.values() if source.size is not None]
+    return sum(sizes) if len(sizes) == len(sources) else None

@@ -1,0 +1,155 @@
+"""HTTP requests, with retries and failover between nodes."""
+
+import contextlib
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, TypeAlias, TypeVar
+
+import httpx
+
+from .. import _threads
+from ..exception import InvalidError, ServiceError, TimeoutError
+from . import errors
+from .nodes import Member, Nodes
+
+T = TypeVar("T")
+JSON: TypeAlias = dict[str, Any]
+
+TRANSIENT = (ServiceError, TimeoutError)
+_CONNECT_TIMEOUT_S = 3
+# Added to a request's timeout, so that the node's own error, which says what it waited for, arrives first.
+_SLACK_S = 3
+_MEMBERS_MAX_AGE_S = 60
+
+
+@dataclass(frozen=True)
+class Request:
+    """`subject` completes "cannot …" in errors. With `path`, file errors become `OSError`s about that path."""
+
+    method: str
+    url: str
+    subject: str
+    path: str | None = None
+    query: Mapping[str, str | int | bool | None] = field(default_factory=dict)
+    headers: Mapping[str, str] = field(default_factory=dict)
+    json: JSON | None = None
+    timeout: float = 10
+
+
+class Transport:
+    """Sends requests to the nodes of one cluster. Safe for concurrent use."""
+
+    def __init__(self, nodes: Nodes, token: str, retry_for: float) -> None:
+        self.nodes = nodes
+        self._retry_for = retry_for
+        self._learned_at: float | None = None
+        # Like the command line, the SDK ignores proxy variables: a proxy would see the token.
+        limits = httpx.Limits(max_connections=256, max_keepalive_connections=64, keepalive_expiry=30)
+        self._http = httpx.Client(headers={"authorization": f"Bearer {token}"}, limits=limits, trust_env=False)
+
+    def call(self, request: Request) -> JSON:
+        """Send a request that is safe to repeat."""
+        return self.retrying(lambda node: self.send(node, request))
+
+    def retrying(self, attempt: Callable[[str], T]) -> T:
+        """Call `attempt` with one node's address after another, until it succeeds or fails for good."""
+        retry = Retry(self)
+        while True:
+            node = retry.next_node()
+            try:
+                return attempt(node)
+            except TRANSIENT as error:
+                retry.failed(node, error)
+
+    def send(self, node: str, request: Request, content: Iterable[bytes] | None = None) -> JSON:
+        """One attempt. `replayed` is added to the result if an earlier attempt had made the change."""
+        with self.stream(node, request, content) as response:
+            if not response.read():
+                return {}
+        try:
+            return {**response.json(), "replayed": "atoll-replayed" in response.headers}
+        except (ValueError, TypeError):
+            raise errors.from_response(response, request.subject, None) from None
+
+    @contextlib.contextmanager
+    def stream(self, node: str, request: Request, content: Iterable[bytes] | None = None) -> Iterator[httpx.Response]:
+        _threads.checkpoint()
+        try:
+            with self._http.stream(
+                request.method,
+                f"http://{node}/v1{request.url}",
+                params={name: value for name, value in request.query.items() if value is not None},
+                headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000))},
+                json=request.json,
+                content=content,
+                timeout=httpx.Timeout(request.timeout + _SLACK_S, connect=_CONNECT_TIMEOUT_S),
+            ) as response:
+                if not response.is_success:
+                    response.read()
+                    raise errors.from_response(response, request.subject, request.path)
+                self.nodes.succeeded(node)
+                yield response
+        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout) as error:
+            raise errors.NotSentError(f"cannot {request.subject}: no connection to {node} ({error}); see `atoll status`") from None
+        except httpx.TimeoutException:
+            raise TimeoutError(f"cannot {request.subject}: {node} did not answer within {request.timeout:g} s") from None
+        except httpx.TransportError as error:
+            raise ServiceError(f"cannot {request.subject}: the connection to {node} broke ({error})") from None
+
+    def members(self) -> list[Member]:
+        """The cluster's nodes in the order in which they joined."""
+        retry = Retry(self)
+        while True:
+            node = self.nodes.best()
+            try:
+                return self._learn(node)
+            except TRANSIENT as error:
+                retry.failed(node, error)
+
+    def _learn(self, node: str) -> list[Member]:
+        view = self.send(node, Request("GET", "/members", "reach the cluster", timeout=2))
+        entries = sorted(
+            (entry for entry in view["members"] if "http" in entry["endpoints"] and entry["status"] != "left"),
+            key=lambda entry: entry["id"],
+        )
+        members = [Member(entry["endpoints"]["http"], entry["region"], entry["status"] == "alive") for entry in entries]
+        regions = list(dict.fromkeys(entry["region"] for entry in view["members"]))
+        if self.nodes.region is not None and self.nodes.region not in regions:
+            raise InvalidError(f"unknown region {self.nodes.region!r}; the cluster has {', '.join(regions)}")
+        self.nodes.learn(members, next((entry["region"] for entry in entries if entry["id"] == view["node"]), None))
+        self._learned_at = time.monotonic()
+        return members
+
+
+class Retry:
+    """The retries of one call. Its time limit starts at the first failure, so that a long transfer gets retries too."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+        self.reset()
+
+    def reset(self) -> None:
+        self._deadline: float | None = None
+        self._pause = 0.02
+        self._best_error: Exception | None = None
+
+    def next_node(self) -> str:
+        learned_at = self._transport._learned_at
+        # The other nodes must be known before the current one fails.
+        if self._deadline is None and (learned_at is None or time.monotonic() - learned_at > _MEMBERS_MAX_AGE_S):
+            self._transport.members()
+        return self._transport.nodes.best()
+
+    def failed(self, node: str, error: Exception) -> None:
+        """Wait before the next attempt, or raise if time is up."""
+        self._transport.nodes.failed(node)
+        # A node's own explanation is more useful than a refused connection, which also hides that the outcome is unknown.
+        if self._best_error is None or not isinstance(error, errors.NotSentError):
+            self._best_error = error
+        if self._deadline is None:
+            self._deadline = time.monotonic() + self._transport._retry_for
+        if time.monotonic() + self._pause > self._deadline:
+            raise ServiceError(str(error)) if isinstance(self._best_error, errors.NotSentError) else self._best_error from None
+        _threads.sleep(self._pause)
+        self._pause = min(self._pause * 2, 1)

@@ -1,0 +1,80 @@
+"""Uploads of several files to a volume as one commit."""
+
+from types import TracebackType
+from typing import IO, TYPE_CHECKING
+
+from typing_extensions import Self
+
+from . import _names, _threads
+from ._api import source
+from ._api.session import CommitOptions, Session, transact
+from ._output import Progress, ProgressCallback
+from .exception import InvalidError, TimeoutError, VolumeUploadTimeoutError
+from .records import Receipt
+
+if TYPE_CHECKING:
+    from .volume import Volume
+
+_TRANSFERS = 16
+
+
+class BatchUpload:
+    """Collects files, and uploads them when the `with` block ends without an exception. Then `receipt` describes the commit."""
+
+    def __init__(self, volume: "Volume", force: bool, options: CommitOptions, progress_cb: ProgressCallback | None) -> None:
+        self.receipt: Receipt | None = None
+        self._volume = volume
+        self._force = force
+        self._options = options
+        self._progress_cb = progress_cb
+        self._sources: dict[str, source.Source] | None = None
+
+    def put_file(self, local_file: _names.PathLike | IO[bytes], remote_path: _names.PathLike, mode: int | None = None) -> None:
+        """Add a local file or a binary file object, which is read from its start when the block ends."""
+        path = _names.normal_path(remote_path)
+        if _names.path_text(remote_path).endswith("/") or path == "/":
+            raise ValueError(f"remote_path ({remote_path}) must refer to a file; it cannot end with /")
+        self._pending()[path] = source.Source.of(local_file, mode)
+
+    def put_directory(self, local_path: _names.PathLike, remote_path: _names.PathLike, recursive: bool = True) -> None:
+        """Add the regular files of a local directory."""
+        self._pending().update(source.directory(local_path, remote_path, recursive=recursive))
+
+    def __enter__(self) -> Self:
+        self._sources = {}
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        sources, self._sources = self._pending(), None
+        if kind is None:
+            self._upload(sources)
+
+    async def __aenter__(self) -> Self:
+        return self.__enter__()
+
+    async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        await _threads.in_thread(lambda: self.__exit__(kind, error, traceback))
+
+    def _pending(self) -> dict[str, source.Source]:
+        if self._sources is None:
+            raise InvalidError("add files inside `with volume.batch_upload() as batch:`")
+        return self._sources
+
+    def _upload(self, sources: dict[str, source.Source]) -> None:
+        files = self._volume._files()
+        size = source.total_size(sources)
+        # A file object that was added twice cannot be read by two threads.
+        is_shared = len({id(item.content) for item in sources.values()}) < len(sources)
+        with Progress(files.record.label, size, self._progress_cb) as progress:
+
+            def stage(session: Session) -> None:
+                def send(path: str) -> None:
+                    with progress.file(path, sources[path].size) as reach:
+                        files.stage(session, path, sources[path], force=self._force, reach=reach)
+
+                _threads.run_parallel(send, sources, 1 if is_shared else min(_TRANSFERS, len(sources)))
+
+            try:
+                self.receipt = transact(files.transport, files.record, stage, self._options, size)
+            except TimeoutError as error:
+                raise VolumeUploadTimeoutError(f"{error}; the batch was committed whole or not at all: see history()") from None

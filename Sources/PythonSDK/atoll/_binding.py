@@ -1,0 +1,96 @@
+"""The link from a lazy handle to a file system in the catalog."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ._api import catalog
+from ._runtime import context
+from .client import Client
+from .exception import InvalidError, NotFoundError
+
+# Creation fields of the HTTP API that `experimental_options` may set.
+_OPTIONS = frozenset(
+    {"region", "durability", "max_lag_s", "max_lag_bytes", "replicas_per_region", "voter_regions", "copies_per_region"}
+    | {"kept_versions", "kept_age_s", "quota_bytes", "root_owner", "root_group", "root_permissions"}
+)
+
+
+def active_client(client: Client | None) -> Client:
+    """Inside `with app.run(...)`, calls default to the app's client and environment."""
+    return client or (context.runs[-1].client if context.runs else Client.from_env())
+
+
+def creation_fields(options: Mapping[str, object] | None, *, version: int | None = None, region: str | None = None) -> dict[str, object]:
+    if version not in (None, 1, 2):
+        raise InvalidError(f"invalid version {version!r}: expected 1 or 2")
+    if unknown := sorted(set(options or {}) - _OPTIONS):
+        raise InvalidError(f"unknown option {unknown[0]!r}; the options are {', '.join(sorted(_OPTIONS))}")
+    return {**(options or {}), **{name: value for name, value in (("version", version), ("region", region)) if value is not None}}
+
+
+@dataclass
+class Binding:
+    """Once `record` is set it never follows the name again, so a handle to a deleted file system keeps failing.
+
+    With neither `name`, `id` nor `record`, the file system is anonymous: each running app creates its own.
+    """
+
+    kind: catalog.Kind
+    name: str | None = None
+    id: str | None = None
+    environment: str | None = None
+    create_if_missing: bool = False
+    fields: dict[str, object] = field(default_factory=dict)
+    client: Client | None = None
+    record: catalog.Record | None = None
+
+    @property
+    def is_anonymous(self) -> bool:
+        return self.name is None and self.id is None
+
+    def connect(self) -> Client:
+        return self.client or Client.from_env()
+
+    def resolve(self, client: Client | None = None, *, may_create: bool = True) -> catalog.Record | None:
+        """None only if the file system is still to be created and `may_create` is false."""
+        if self.record is not None:
+            return self.record
+        if self.is_anonymous:
+            return self._create_anonymous() if may_create else None
+        chosen = active_client(self.client or client)
+        record = self._find(chosen, chosen._resolve_environment(self.environment), may_create)
+        if record is not None:
+            self._check(record)
+            self.adopt(record, chosen)
+        return record
+
+    def adopt(self, record: catalog.Record, client: Client) -> None:
+        # A handle without a client of its own uses the default of whichever process unpickles it.
+        self.client = None if client is Client._default else client
+        self.record = record
+
+    def _find(self, client: Client, environment: str, may_create: bool) -> catalog.Record | None:
+        if self.name is None:
+            return catalog.by_id(client._transport, str(self.id))
+        try:
+            return catalog.by_name(client._transport, self.kind, self.name, environment)
+        except NotFoundError as error:
+            if str(error).startswith("environment "):
+                raise
+            if not self.create_if_missing:
+                raise NotFoundError(f"{error}; create it, or pass create_if_missing=True") from None
+        fields = {**self.fields, "name": self.name, "environment": environment, "mode": "create_if_missing"}
+        return catalog.create(client._transport, self.kind, fields) if may_create else None
+
+    def _check(self, record: catalog.Record) -> None:
+        version, region = self.fields.get("version"), self.fields.get("region")
+        if version is not None and record.version not in (None, version):
+            raise InvalidError(f"{record.label} exists but has version v{record.version}, not v{version}")
+        if self.kind == "nfs" and region not in (None, record.region):
+            raise InvalidError(f"{record.label} exists but its primary region is {record.region}, not {region}")
+
+    def _create_anonymous(self) -> catalog.Record:
+        what = catalog.CLASS_NAMES[self.kind]
+        if not context.runs:
+            raise InvalidError(f"a {what} without a name exists only inside `with app.run():`; use from_name() or ephemeral()")
+        return context.runs[-1].own(self)

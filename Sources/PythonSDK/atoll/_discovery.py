@@ -1,0 +1,109 @@
+"""Finds the cluster as the command line does, and starts a local one if there is none."""
+
+import fcntl
+import json
+import os
+import re
+import shlex
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TextIO
+
+from . import _output, _program, _threads
+from ._api.nodes import Node
+from .exception import AuthError, InvalidError, ServiceError
+
+_ADDRESS = re.compile(r"(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9_.-]+):(\d{1,5})")
+_START_TIMEOUT_S = 120
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """How to reach a cluster. `directory` is set for a local one."""
+
+    nodes: tuple[Node, ...]
+    token: str = field(repr=False)
+    directory: str | None = None
+
+
+def find() -> Cluster:
+    if endpoint := os.environ.get("ATOLL_ENDPOINT"):
+        return remote(endpoint, None)
+    if directory := os.environ.get("ATOLL_CLUSTER"):
+        return local(Path(directory))
+    if Path("atoll-data").exists():
+        return local(Path("atoll-data"))
+    return _user_cluster()
+
+
+def remote(endpoint: str, token: str | None) -> Cluster:
+    address = endpoint.removeprefix("http://").removesuffix("/")
+    match = _ADDRESS.fullmatch(address)
+    if match is None or not 0 < int(match[2]) < 65536:
+        raise InvalidError(f"invalid endpoint {endpoint!r}: expected the HOST:PORT of a node's HTTP API")
+    if token is None:
+        file = os.environ.get("ATOLL_TOKEN_FILE")
+        token = _read_token(Path(file)) if file else os.environ.get("ATOLL_TOKEN", "")
+    if not re.fullmatch(r"[!-~]+", token.strip()):
+        raise AuthError(f"no valid token for {address}; set ATOLL_TOKEN or ATOLL_TOKEN_FILE")
+    return Cluster((Node(address, None),), token.strip())
+
+
+def local(directory: Path) -> Cluster:
+    directory = directory.absolute()
+    up = f"`atoll up --detach --data-dir {shlex.quote(str(directory))}`"
+    if not (directory / "cluster.json").exists():
+        raise ServiceError(f"there is no cluster in {directory}; create one with {up}")
+    cluster = _running(directory)
+    if cluster is None:
+        raise ServiceError(f"the cluster in {directory} is not running; start it with {up}")
+    return cluster
+
+
+def _running(directory: Path) -> Cluster | None:
+    """None if no node runs. The program checks this, so that the token never goes to a stopped node's port."""
+    result = _program.run(f"find the nodes of {directory}", ["status", "--json", f"--data-dir={directory}"], timeout=60)
+    try:
+        nodes = json.loads(result.stdout)["nodes"]
+    except (ValueError, KeyError):
+        raise ServiceError(f"cannot find the nodes of {directory}: {_program.complaint(result.stderr)}") from None
+    running = tuple(Node(node["endpoints"]["http"], node["region"]) for node in nodes if node["pid"] and "http" in node["endpoints"])
+    return Cluster(running, _read_token(directory / "admin-token"), str(directory)) if running else None
+
+
+def _user_cluster() -> Cluster:
+    base = os.environ.get("XDG_DATA_HOME", "")
+    home = (Path(base) if base.startswith("/") else Path.home() / ".local/share") / "atoll"
+    directory = home / "cluster"
+    purpose = "start a local cluster, and neither ATOLL_ENDPOINT nor ATOLL_CLUSTER names another"
+    _program.find(purpose)
+    home.mkdir(parents=True, exist_ok=True)
+    with open(home / "start.lock", "w") as lock:
+        _acquire(lock)
+        if (directory / "cluster.json").exists() and (cluster := _running(directory)):
+            return cluster
+        result = _program.run(purpose, ["up", "--detach", f"--data-dir={directory}"], timeout=_START_TIMEOUT_S)
+        if result.returncode != 0:
+            raise ServiceError(f"cannot start a local cluster in {directory}: {_program.complaint(result.stderr)}")
+    _output.notice(f"started a local cluster, which keeps running; stop it with `atoll down --data-dir {shlex.quote(str(directory))}`")
+    return local(directory)
+
+
+def _acquire(lock: TextIO) -> None:
+    """Programs that start at the same moment must not each start a cluster."""
+    deadline = time.monotonic() + _START_TIMEOUT_S
+    while True:
+        try:
+            return fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            if time.monotonic() > deadline:
+                raise ServiceError(f"another program has held {lock.name} for {_START_TIMEOUT_S} s while starting the cluster") from None
+            _threads.sleep(0.05)
+
+
+def _read_token(file: Path) -> str:
+    try:
+        return file.read_text(errors="replace").strip()
+    except OSError as error:
+        raise AuthError(f"cannot read the token file {file}: {error.strerror}") from None

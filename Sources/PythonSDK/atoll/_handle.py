@@ -1,0 +1,212 @@
+"""What the handles of volumes and network file systems share."""
+
+import contextlib
+import copy
+import dataclasses
+from collections.abc import Generator, Iterator
+from typing import IO, ClassVar
+
+from typing_extensions import Self
+
+from . import _mounts, _names, _unsupported
+from ._aio import Context, Stream, blocking, immediate
+from ._api import catalog
+from ._api.files import Files, ReadState
+from ._api.lease import Lease
+from ._binding import Binding, active_client
+from ._output import Progress, ProgressCallback
+from .client import Client
+from .exception import ExecutionError, InvalidError
+from .records import VolumeInfo
+
+
+class Handle:
+    """A lazy reference to a file system. Nothing is contacted until first use, and the handle can be pickled."""
+
+    _kind: ClassVar[catalog.Kind]
+    _binding: Binding
+    _options = _mounts.MountOptions()
+    _refuses_writes = False
+
+    def __init__(self) -> None:
+        """Deprecated: an empty file system that lives as long as the app that uses it."""
+        name = catalog.CLASS_NAMES[self._kind]
+        _unsupported.deprecated(f"{name}()", f"{name}.ephemeral() or {name}.from_name()")
+        self._binding = Binding(self._kind)
+
+    @classmethod
+    def from_id(cls, object_id: str, client: Client | None = None) -> Self:
+        prefix = catalog.ID_PREFIXES[cls._kind]
+        if not _names.is_id(object_id) or not object_id.startswith(prefix):
+            raise ExecutionError(f"{object_id!r:.100} is not the id of a {catalog.CLASS_NAMES[cls._kind]}, which starts with {prefix}")
+        return cls._of(Binding(cls._kind, id=object_id, client=client))
+
+    @classmethod
+    def new(cls, cloud: str | None = None) -> Self:
+        """Deprecated: the same as the bare constructor."""
+        name = catalog.CLASS_NAMES[cls._kind]
+        _check_cloud(cloud)
+        _unsupported.deprecated(f"{name}.new()", f"{name}.ephemeral() or {name}.from_name()")
+        return cls._of(Binding(cls._kind))
+
+    @classmethod
+    def persisted(cls, label: str, namespace: object = None, environment_name: str | None = None, cloud: str | None = None) -> Self:
+        """Deprecated: `from_name(label, create_if_missing=True)`."""
+        name = catalog.CLASS_NAMES[cls._kind]
+        _check_cloud(cloud)
+        _unsupported.deprecated(f"{name}.persisted()", f"{name}.from_name(name, create_if_missing=True)")
+        return cls._named(label, environment_name, True, None, {})
+
+    def persist(self, label: str, namespace: object = None, environment_name: str | None = None) -> Self:
+        """Deprecated: `from_name(label, create_if_missing=True)`."""
+        _unsupported.deprecated("persist()", f"{catalog.CLASS_NAMES[self._kind]}.from_name(name, create_if_missing=True)")
+        return self._named(label, environment_name, True, None, {})
+
+    @classmethod
+    def lookup(
+        cls,
+        label: str,
+        namespace: object = None,
+        client: Client | None = None,
+        environment_name: str | None = None,
+        create_if_missing: bool = False,
+    ) -> Self:
+        """Deprecated: `from_name(label).hydrate()`."""
+        name = catalog.CLASS_NAMES[cls._kind]
+        _unsupported.deprecated(f"{name}.lookup()", f"{name}.from_name(name).hydrate()")
+        handle = cls._named(label, environment_name, create_if_missing, client, {})
+        handle._binding.resolve()
+        return handle
+
+    @property
+    def name(self) -> str | None:
+        record = self._binding.record
+        return self._binding.name if record is None else record.name
+
+    @property
+    def is_hydrated(self) -> bool:
+        return self._binding.record is not None
+
+    @property
+    def object_id(self) -> str:
+        if self._binding.record is None:
+            raise AttributeError(f"{self!r} has no object_id until it is used; call hydrate() first")
+        return self._binding.record.id
+
+    @blocking
+    def info(self) -> VolumeInfo:
+        record = self._record()
+        return VolumeInfo(record.name, record.created_at, record.created_by)
+
+    @immediate
+    def read_file(self, path: _names.PathLike) -> Stream[bytes]:
+        """The file's content in blocks. For a volume this is committed content, whatever a mount has staged."""
+        remote = _names.normal_path(path)
+
+        def blocks() -> Generator[bytes, None, None]:
+            yield from self._files().read(remote)
+
+        return Stream(blocks())
+
+    @blocking
+    def read_file_into_fileobj(self, path: _names.PathLike, fileobj: IO[bytes], progress_cb: ProgressCallback | None = None) -> int:
+        """Write the file's content to `fileobj` and return its size."""
+        remote = _names.normal_path(path)
+        files, state, written = self._files(), ReadState(), 0
+        with contextlib.closing(files.read(remote, state=state)) as blocks:
+            block = next(blocks, b"")
+            with Progress(remote, state.size, progress_cb) as progress, progress.file(remote, state.size) as reach:
+                while block:
+                    _write_all(fileobj, block)
+                    written += len(block)
+                    reach(written)
+                    block = next(blocks, b"")
+        return written
+
+    def with_mount_options(self, *, read_only: bool | None = None, sub_path: _names.PathLike | None = None) -> Self:
+        """A handle whose mounts are read-only, or show one directory, which is created if it is missing. Other calls are unaffected."""
+        if self._refuses_writes:
+            raise InvalidError("read_only() cannot be combined with with_mount_options(); pass read_only=True there instead")
+        directory = self._options.sub_path if sub_path is None else _names.normal_path(sub_path)
+        if ":" in directory:
+            raise InvalidError(f"invalid sub_path {directory!r}: it may not contain ':'")
+        is_read_only = self._options.read_only if read_only is None else bool(read_only)
+        return self._with(dataclasses.replace(self._options, read_only=is_read_only, sub_path=directory))
+
+    @immediate
+    def mount(self, path: _names.PathLike, *, region: str | None = None) -> Context[str]:
+        """Mount the file system on an empty or missing directory for the length of a `with` block, which gets its absolute path.
+
+        Every process on the machine sees the mount. When the block ends, a volume's changes are committed.
+        """
+
+        @contextlib.contextmanager
+        def mounted() -> Iterator[str]:
+            directory = _mounts.check_directory(path)
+            source = self._prepare_mount()
+            with _mounts.mounted(self._binding.connect(), source, directory, region):
+                yield directory
+
+        return Context(mounted())
+
+    def __repr__(self) -> str:
+        binding, what = self._binding, catalog.CLASS_NAMES[self._kind]
+        if binding.name is not None:
+            return f"{what}.from_name({binding.name!r})"
+        return f"{what}()" if binding.id is None else f"{what}.from_id({binding.id!r})"
+
+    @classmethod
+    def _of(cls, binding: Binding) -> Self:
+        handle = object.__new__(cls)
+        handle._binding = binding
+        return handle
+
+    @classmethod
+    def _hydrated(cls, record: catalog.Record, client: Client) -> Self:
+        binding = Binding(cls._kind, name=record.name, id=record.id)
+        binding.adopt(record, client)
+        return cls._of(binding)
+
+    @classmethod
+    def _named(cls, name: str, environment: str | None, create: bool, client: Client | None, fields: dict[str, object]) -> Self:
+        _names.check_name(name, catalog.CLASS_NAMES[cls._kind])
+        return cls._of(Binding(cls._kind, name, None, _names.check_environment(environment), create, fields, client))
+
+    @classmethod
+    @contextlib.contextmanager
+    def _ephemeral(cls, client: Client | None, environment: str | None, fields: dict[str, object]) -> Iterator[Self]:
+        client = active_client(client)
+        description = f"ephemeral {catalog.CLASS_NAMES[cls._kind]}"
+        with contextlib.closing(Lease(client, "ephemeral", description, client._resolve_environment(environment))) as lease:
+            yield cls._hydrated(lease.create(cls._kind, fields), client)
+
+    def _with(self, options: _mounts.MountOptions) -> Self:
+        handle = copy.copy(self)
+        handle._options = options
+        return handle
+
+    def _record(self, client: Client | None = None) -> catalog.Record:
+        record = self._binding.resolve(client)
+        assert record is not None
+        return record
+
+    def _files(self) -> Files:
+        record = self._record()
+        return Files(self._binding.connect()._transport, record, self._options.version)
+
+    def _prepare_mount(self) -> _mounts.Source:
+        source = _mounts.Source(self._record(), self._options)
+        source.create_directory(self._files())
+        return source
+
+
+def _write_all(file: IO[bytes], block: bytes) -> None:
+    """An unbuffered file may take only a part."""
+    while block:
+        count = file.write(block)
+        block = block[count:] if isinstance(count, int) else b""
+
+
+def _check_cloud(cloud: str | None) -> None:
+    if cloud is not None:
+        _unsupported.refuse("argument 'cloud'", "cloud")

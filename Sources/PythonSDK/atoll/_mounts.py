@@ -1,0 +1,195 @@
+"""Mounts that this process uses, and `commit` and `reload` in them."""
+
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import IO
+
+from . import _names, _program, _threads
+from ._api import catalog, errors
+from ._api.files import Files
+from ._api.transport import JSON
+from ._lifeline import Lifeline
+from .client import Client
+from .exception import ExecutionError, InvalidError, TimeoutError, VolumeConflictError, VolumeMountError
+
+_MOUNT_TIMEOUT_S = 90
+# The program gives its final commit 60 s.
+UNMOUNT_TIMEOUT_S = 90
+
+
+@dataclass(frozen=True)
+class MountOptions:
+    read_only: bool = False
+    sub_path: str = "/"
+    version: int | None = None
+
+
+@dataclass(frozen=True)
+class Source:
+    """What a mount shows."""
+
+    record: catalog.Record
+    options: MountOptions
+
+    def create_directory(self, files: Files) -> None:
+        path = self.options.sub_path
+        if path == "/":
+            return
+        found = files.stat(path)
+        if found is None and files.version is None:
+            files.make_directories(path)
+        elif found is None or found["type"] != "dir":
+            raise errors.about_path("not_found" if found is None else "not_a_directory", path)
+
+    def run_argument(self, path: str) -> str:
+        """For `atoll run --mount`."""
+        version = "" if self.options.version is None else f"@{self.options.version}"
+        return f"{self.record.kind}/{self.record.id}{version}{self.options.sub_path.rstrip('/')}:{path}{':ro' * self.options.read_only}"
+
+    def mount_arguments(self) -> list[str]:
+        """For `atoll mount`."""
+        arguments = [f"{self.record.kind}/{self.record.id}", f"--sub-path={self.options.sub_path}"]
+        if self.options.version is not None:
+            arguments.append(f"--at={self.options.version}")
+        return arguments + ["--read-only"] * self.options.read_only
+
+
+# By mount point.
+active: dict[str, Source] = {}
+_commands = threading.Lock()
+
+
+def check_directory(path: _names.PathLike) -> str:
+    directory = os.path.realpath(_names.path_text(path))
+    if os.path.lexists(directory) and (os.path.ismount(directory) or not os.path.isdir(directory) or os.listdir(directory)):
+        raise InvalidError(f"cannot mount on {directory}: it is not an empty directory, or something is mounted there")
+    return directory
+
+
+@contextlib.contextmanager
+def mounted(client: Client, source: Source, directory: str, region: str | None) -> Iterator[None]:
+    """If this process is killed, the mount ends without a final commit."""
+    subject = f"mount {source.record.label} on {directory}"
+    region = region or client._region
+    if region is not None and region not in (regions := client.regions):
+        raise InvalidError(f"unknown region {region!r}; the cluster has {', '.join(regions)}")
+    region = region or client._transport.nodes.best_region()
+    arguments = ["mount", "--foreground", "--end-with-input", *source.mount_arguments(), directory]
+    command = [_program.find(subject), *arguments, *([f"--region={region}"] if region else [])]
+    variables = client._child_variables(region)
+    with contextlib.ExitStack() as stack:
+        if not os.path.exists(directory):
+            os.makedirs(directory, exist_ok=True)
+            stack.callback(_remove_if_empty, directory)
+        log = stack.enter_context(tempfile.TemporaryFile("a+", errors="replace"))
+        lifeline = Lifeline()
+        # A session of its own keeps Ctrl-C from unmounting before the `with` block has ended.
+        process = subprocess.Popen(command, stdin=lifeline.reader, stdout=log, stderr=log, env=variables, start_new_session=True, cwd="/")
+        lifeline.handed_over()
+        stack.callback(_end, process, lifeline)
+        _wait_until_mounted(process, directory, subject, log)
+        shown = _text(log)
+        sys.stderr.write(shown)
+        active[directory] = source
+        try:
+            yield
+        finally:
+            del active[directory]
+            _unmount(process, directory, log, shown)
+
+
+def command(record: catalog.Record, options: MountOptions, client: Client, verb: str, arguments: list[str]) -> JSON:
+    """Run `atoll volume VERB` on the volume's mount."""
+    subject = f"{verb} {record.label}"
+    directory = mount_point(record, options, subject)
+    variables = client._child_variables(None)
+    with _commands:
+        result = _program.run(subject, ["volume", verb, directory, "--json", *arguments], timeout=180, env=variables)
+    try:
+        report: JSON = json.loads(result.stdout)
+    except ValueError:
+        report = {}
+    if result.returncode == 0:
+        return report
+    error = report.get("error", {})
+    if error.get("code") == "busy":
+        raise VolumeConflictError(f"cannot {subject}: there are open files preventing the operation{_open_files(directory)}")
+    if error.get("code") == "conflict":
+        advice = "call commit() first, or reload(discard=True)" if verb == "reload" else "reload(discard=True) and make the change again"
+        raise VolumeConflictError(f"cannot {subject}: {error['cause']}; {advice}")
+    raise VolumeMountError(f"cannot {subject}: {_program.complaint(result.stderr)}")
+
+
+def mount_point(record: catalog.Record, options: MountOptions, subject: str) -> str:
+    """A handle means the mount that has its options, or else the volume's only mount."""
+    sources = {path: source for path, source in active.copy().items() if source.record.id == record.id}
+    paths = [path for path, source in sources.items() if source.options == options] or list(sources)
+    if not paths:
+        raise VolumeMountError(f"cannot {subject}: it is not mounted here; call this in a function that mounts it, or inside mount()")
+    if len(paths) > 1:
+        raise VolumeMountError(f"cannot {subject}: this process has mounted it on {' and '.join(paths)}; mount it once")
+    return paths[0]
+
+
+def _wait_until_mounted(process: "subprocess.Popen[bytes]", directory: str, subject: str, log: IO[str]) -> None:
+    deadline = time.monotonic() + _MOUNT_TIMEOUT_S
+    while not os.path.ismount(directory):
+        if process.poll() is not None:
+            raise ExecutionError(f"cannot {subject}: {_program.complaint(_text(log))}")
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"cannot {subject} within {_MOUNT_TIMEOUT_S} s: {_program.complaint(_text(log))}")
+        _threads.sleep(0.01)
+
+
+def _unmount(process: "subprocess.Popen[bytes]", directory: str, log: IO[str], shown: str) -> None:
+    # `atoll unmount` waits for the mount's process to disappear, so that process must be reaped meanwhile.
+    reaper = threading.Thread(target=process.wait, daemon=True)
+    reaper.start()
+    _program.run(f"unmount {directory}", ["unmount", "--lazy", directory], timeout=UNMOUNT_TIMEOUT_S + 10)
+    # It is still running if files are open. The signal makes it commit and exit.
+    process.terminate()
+    reaper.join(UNMOUNT_TIMEOUT_S)
+    said = _text(log).removeprefix(shown)
+    if process.returncode != 0:
+        raise ExecutionError(f"the mount on {directory} failed, and its last changes may be lost: {_program.complaint(said)}")
+    sys.stderr.write(said)
+
+
+def _end(process: "subprocess.Popen[bytes]", lifeline: Lifeline) -> None:
+    lifeline.cut()
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        process.wait(5)
+
+
+def _remove_if_empty(directory: str) -> None:
+    with contextlib.suppress(OSError):
+        os.rmdir(directory)
+
+
+def _text(log: IO[str]) -> str:
+    log.seek(0)
+    return log.read()
+
+
+def _open_files(directory: str) -> str:
+    """Names a file that keeps the mount busy, as far as /proc shows one."""
+    for pid in [str(os.getpid()), *filter(str.isdigit, os.listdir("/proc"))]:
+        with contextlib.suppress(OSError):
+            # Other workers have other mounts at the same path.
+            if os.readlink(f"/proc/{pid}/ns/mnt") != os.readlink("/proc/self/ns/mnt"):
+                continue
+            for descriptor in os.listdir(f"/proc/{pid}/fd"):
+                with contextlib.suppress(OSError):
+                    target = os.readlink(f"/proc/{pid}/fd/{descriptor}")
+                    if target.startswith(f"{directory}/"):
+                        owner = "" if int(pid) == os.getpid() else f" in process {pid}"
+                        return f": path {target.removeprefix(f'{directory}/')} is open{owner}"
+    return ""

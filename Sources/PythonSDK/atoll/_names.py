@@ -1,0 +1,77 @@
+"""Validation of names and paths, so that a bad one fails before any request is sent."""
+
+import os
+import posixpath
+import re
+from typing import TypeAlias
+
+from .exception import InvalidError
+
+PathLike: TypeAlias = str | os.PathLike[str]
+
+_PLAIN = re.compile(r"[A-Za-z0-9_.-]{1,64}")
+_ID = re.compile(r"(sv|vo|ap)-[A-Za-z0-9]{22}")
+_PLAIN_RULE = "use 1 to 64 letters, digits, dashes, underscores and periods"
+
+
+def is_id(text: object) -> bool:
+    return isinstance(text, str) and _ID.fullmatch(text) is not None
+
+
+def check_name(name: str, what: str) -> str:
+    if not isinstance(name, str) or not _PLAIN.fullmatch(name) or name in (".", "..") or is_id(name):
+        raise InvalidError(f"Invalid {what} name: {name!r:.100}; {_PLAIN_RULE}, and nothing shaped like an id")
+    return name
+
+
+def check_workspace(name: str) -> str:
+    if not isinstance(name, str) or not _PLAIN.fullmatch(name):
+        raise InvalidError(f"Invalid workspace name: {name!r:.100}; {_PLAIN_RULE}")
+    return name
+
+
+def check_environment(text: str | None) -> str | None:
+    """Accepts NAME and WORKSPACE/NAME. Empty means the active environment."""
+    if text is None or text == "":
+        return None
+    workspace, slash, name = str(text).rpartition("/")
+    if slash:
+        check_workspace(workspace)
+    if not isinstance(text, str) or not _PLAIN.fullmatch(name) or not name[0].isalnum() or name.startswith("en-"):
+        raise InvalidError(f"Invalid environment name: {text!r:.100}; {_PLAIN_RULE}, starting with a letter or digit and not with en-")
+    return text
+
+
+def path_text(path: PathLike) -> str:
+    text = os.fspath(path) if isinstance(path, os.PathLike) else path
+    if not isinstance(text, str):
+        raise InvalidError(f"invalid path {path!r:.100}: expected a string or a path object")
+    return text
+
+
+def normal_path(path: PathLike) -> str:
+    """The absolute form of a path inside a file system."""
+    text = path_text(path)
+    parts = [part for part in text.split("/") if part not in ("", ".")]
+    try:
+        sizes = [len(part.encode(errors="surrogateescape")) for part in parts]
+    except UnicodeEncodeError:
+        raise InvalidError(f"invalid path {text!r:.100}: it cannot be encoded as UTF-8") from None
+    if ".." in parts or "\0" in text:
+        raise InvalidError(f"invalid path {text!r:.100}: it may not contain '..' or NUL")
+    if max(sizes, default=0) > 255 or sum(sizes) + len(sizes) > 4096:
+        raise InvalidError(f"invalid path {text!r:.100}: a name has at most 255 bytes, and a path at most 4,096")
+    return "/" + "/".join(parts)
+
+
+def check_mount_path(path: PathLike) -> str:
+    """A function's mount point. One trailing slash is allowed."""
+    text = path_text(path)
+    trimmed = text.removesuffix("/") or "/"
+    if not trimmed.startswith("/") or trimmed.startswith("//") or posixpath.normpath(trimmed) != trimmed or not text:
+        raise InvalidError(f"invalid mount path {text!r}: it must be a canonical, absolute path")
+    if trimmed in ("/", "/root", "/tmp"):
+        raise InvalidError(f"invalid mount path {text!r}: it would hide the system's own files; choose a directory below it")
+    if ":" in trimmed or "\0" in trimmed:
+        raise InvalidError(f"invalid mount path {text!r}: it may not contain ':' or NUL")
+    return trimmed

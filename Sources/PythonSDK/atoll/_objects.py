@@ -1,0 +1,95 @@
+"""`Volume.objects` and `NetworkFileSystem.objects`: named file systems as a collection."""
+
+import builtins
+import itertools
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Generic, TypeVar
+
+from . import _names
+from ._aio import blocking
+from ._api import catalog, decode
+from ._binding import active_client, creation_fields
+from ._handle import Handle
+from .client import Client
+from .exception import InvalidError, NotFoundError
+
+H = TypeVar("H", bound=Handle)
+
+
+class Objects(Generic[H]):
+    def __init__(self, handle_type: type[H]) -> None:
+        self._type = handle_type
+        self._kind = handle_type._kind
+
+    @blocking
+    def create(
+        self,
+        name: str,
+        *,
+        version: int | None = None,
+        allow_existing: bool = False,
+        environment_name: str | None = None,
+        client: Client | None = None,
+        experimental_options: Mapping[str, object] | None = None,
+    ) -> None:
+        """Create a file system. `experimental_options` sets creation fields of the HTTP API, such as `region` or `quota_bytes`."""
+        fields = creation_fields(experimental_options, version=version)
+        if allow_existing:
+            self._type._named(name, environment_name, True, client, fields)._record()
+        else:
+            self._create(name, fields, environment_name, client)
+
+    @blocking
+    def list(
+        self,
+        *,
+        max_objects: int | None = None,
+        created_before: datetime | str | None = None,
+        environment_name: str | None = "",
+        client: Client | None = None,
+    ) -> builtins.list[H]:
+        """Named file systems, newest first. `created_before` is a datetime or ISO 8601 text, in local time unless it has a zone."""
+        if max_objects is not None and max_objects < 0:
+            raise InvalidError(f"invalid max_objects {max_objects}: it cannot be negative")
+        before = None if created_before is None else _nanoseconds(created_before)
+        client = active_client(client)
+        records = catalog.listing(client._transport, self._kind, client._resolve_environment(environment_name), before)
+        return [self._type._hydrated(record, client) for record in itertools.islice(records, max_objects)]
+
+    @blocking
+    def delete(self, name: str, *, allow_missing: bool = False, environment_name: str | None = None, client: Client | None = None) -> None:
+        """Delete a file system and all its data. This cannot be undone."""
+        try:
+            client, record = self._find(name, environment_name, client)
+            catalog.delete(client._transport, record)
+        except NotFoundError:
+            if not allow_missing:
+                raise
+
+    def _create(self, name: str, fields: dict[str, object], environment: str | None, client: Client | None) -> catalog.Record:
+        _names.check_name(name, catalog.CLASS_NAMES[self._kind])
+        client = active_client(client)
+        body = {**fields, "name": name, "environment": client._resolve_environment(environment)}
+        return catalog.create(client._transport, self._kind, body)
+
+    def _rename(self, old_name: str, new_name: str, environment: str | None, client: Client | None) -> None:
+        _names.check_name(new_name, catalog.CLASS_NAMES[self._kind])
+        client, record = self._find(old_name, environment, client)
+        catalog.rename(client._transport, record, new_name)
+
+    def _find(self, name: str, environment: str | None, client: Client | None) -> tuple[Client, catalog.Record]:
+        _names.check_name(name, catalog.CLASS_NAMES[self._kind])
+        client = active_client(client)
+        environment = client._resolve_environment(environment)
+        return client, catalog.by_name(client._transport, self._kind, name, environment)
+
+
+def _nanoseconds(moment: datetime | str) -> int:
+    if not isinstance(moment, datetime):
+        try:
+            # Python 3.10 does not read the suffix Z.
+            moment = datetime.fromisoformat(moment.replace("Z", "+00:00"))
+        except (ValueError, AttributeError):
+            raise InvalidError(f"invalid created_before {moment!r}: expected a datetime or a date such as '2025-01-31'") from None
+    return max(0, (moment.astimezone() - decode.EPOCH) // timedelta(microseconds=1) * 1000)

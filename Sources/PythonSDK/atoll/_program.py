@@ -1,0 +1,38 @@
+"""Finds and runs the `atoll` program, which provides local clusters and mounts."""
+
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+
+from .exception import ExecutionError, TimeoutError
+
+
+def find(purpose: str) -> str:
+    """ATOLL_BINARY, else `atoll` on PATH or beside the Python interpreter."""
+    if named := os.environ.get("ATOLL_BINARY"):
+        if found := shutil.which(named):
+            return os.path.abspath(found)
+        raise ExecutionError(f"cannot {purpose}: ATOLL_BINARY is {named!r}, which is not an executable file")
+    if found := shutil.which("atoll") or shutil.which("atoll", path=os.path.dirname(sys.executable)):
+        return os.path.abspath(found)
+    raise ExecutionError(f"cannot {purpose}: the atoll program is not on PATH; add it, or set ATOLL_BINARY to its path")
+
+
+def run(
+    purpose: str, arguments: Sequence[str], *, timeout: float, env: Mapping[str, str] | None = None
+) -> subprocess.CompletedProcess[str]:
+    try:
+        return subprocess.run(
+            [find(purpose), *arguments], stdin=subprocess.DEVNULL, capture_output=True, errors="replace", timeout=timeout, env=env, cwd="/"
+        )
+    except subprocess.TimeoutExpired:
+        raise TimeoutError(f"cannot {purpose}: `atoll {arguments[0]}` did not finish within {timeout:g} s") from None
+
+
+def complaint(stderr: str) -> str:
+    """The program's error message, without the warnings before it."""
+    lines = stderr.strip().splitlines()
+    errors = [line.removeprefix("atoll: ") for line in lines if line.startswith("atoll: ")]
+    return (errors or lines or ["it printed no reason"])[-1]

@@ -1,0 +1,57 @@
+"""Runs many calls with a bounded number in flight."""
+
+import collections
+import queue
+from collections.abc import Callable, Generator, Iterable
+from concurrent.futures import Future
+from typing import Any
+
+from .. import _threads
+from .protocol import Outcome
+
+# More than the largest pool, so that every worker has a call.
+_IN_FLIGHT = 512
+
+
+def results(
+    submit: Callable[[Iterable[Any]], Future[Outcome]], inputs: Iterable[Iterable[Any]], *, in_order: bool, return_exceptions: bool
+) -> Generator[Any, None, None]:
+    """If the consumer stops early or a call raises, the remaining calls are cancelled."""
+    pending: collections.deque[Future[Outcome]] = collections.deque()
+    finished: queue.SimpleQueue[Future[Outcome]] = queue.SimpleQueue()
+    ready: set[Future[Outcome]] = set()
+
+    def has_result() -> bool:
+        while not finished.empty():
+            ready.add(finished.get())
+        return bool(ready) and (not in_order or pending[0] in ready)
+
+    def take() -> Any:
+        while not has_result():
+            _threads.checkpoint()
+            try:
+                ready.add(finished.get(timeout=0.2))
+            except queue.Empty:
+                continue
+        future = next(each for each in pending if each in ready)
+        pending.remove(future)
+        ready.remove(future)
+        try:
+            return future.result().unwrap()
+        except Exception as error:
+            if return_exceptions:
+                return error
+            raise
+
+    try:
+        for arguments in inputs:
+            pending.append(submit(arguments))
+            pending[-1].add_done_callback(finished.put)
+            while len(pending) >= _IN_FLIGHT or has_result():
+                yield take()
+        while pending:
+            yield take()
+    finally:
+        # The last first, so that no worker moves on to a call that is about to be cancelled.
+        for future in reversed(pending):
+            future.cancel()

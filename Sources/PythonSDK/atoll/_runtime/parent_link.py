@@ -1,0 +1,49 @@
+"""A worker's side of the channel. Calls that a function makes go to the app's process, which owns all workers."""
+
+import contextlib
+import itertools
+import queue
+import threading
+from concurrent.futures import Future, InvalidStateError
+from typing import TYPE_CHECKING, Any
+
+from .protocol import Cancel, Channel, Outcome, Reply, Settings, Stop, Submit, dumps
+
+if TYPE_CHECKING:
+    from ..functions import Function
+
+
+class ParentLink:
+    def __init__(self, channel: Channel) -> None:
+        self.channel = channel
+        # Holds one message at most: the parent waits for each call's outcome.
+        self.inbox: queue.SimpleQueue[object] = queue.SimpleQueue()
+        self._numbers = itertools.count()
+        self._pending: dict[int, Future[Outcome]] = {}
+        self._announced: set[Settings] = set()
+        self._lock = threading.Lock()
+        threading.Thread(target=self._receive, name="atoll-parent", daemon=True).start()
+
+    def submit(self, function: "Function[..., Any]", arguments: bytes) -> Future[Outcome]:
+        settings = function._settings()
+        future: Future[Outcome] = Future()
+        with self._lock:
+            pickled = None
+            if settings not in self._announced:
+                function._prepare_mounts()
+                pickled = dumps(function, f"function {settings.name}")
+                self._announced.add(settings)
+            number = next(self._numbers)
+            self._pending[number] = future
+            self.channel.send(Submit(number, settings, pickled, arguments))
+        future.add_done_callback(lambda done: self.channel.send(Cancel(number)) if done.cancelled() else None)
+        return future
+
+    def _receive(self) -> None:
+        while (message := self.channel.receive()) is not None:
+            if isinstance(message, Reply):
+                with contextlib.suppress(InvalidStateError):
+                    self._pending.pop(message.number).set_result(message.outcome)
+            else:
+                self.inbox.put(message)
+        self.inbox.put(Stop())

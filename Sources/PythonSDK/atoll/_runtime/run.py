@@ -1,0 +1,151 @@
+"""One `with app.run():` block: the app in the catalog, its file systems and its workers."""
+
+import os
+import sys
+import threading
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any
+
+from .. import _output
+from .._api.catalog import Record
+from .._api.lease import Lease
+from .._binding import Binding
+from ..client import Client
+from ..exception import Error, ExecutionError, InvalidError, ResourceExhaustedError
+from .pool import Pool
+from .protocol import Outcome, Settings, Setup, Submit, dumps
+from .regions import Regions
+from .worker import Worker
+
+if TYPE_CHECKING:
+    from ..functions import Function
+
+_NESTING_LIMIT = 16
+_DEFAULT_WORKERS_MAX = 8
+
+
+class AppRun:
+    def __init__(self, name: str, functions: "list[Function[..., Any]]", client: Client) -> None:
+        self.client = client
+        self._name = name
+        self._functions = functions
+        self._pid = os.getpid()
+        self._environment = client._resolve_environment(None)
+        self._regions = Regions(client)
+        self._lock = threading.RLock()
+        self._pickles: dict[Settings, bytes] = {}
+        self._pools: dict[tuple[Settings, int], Pool] = {}
+        self._anonymous: list[Binding] = []
+        self._warned: set[tuple[str, ...]] = set()
+        self._failures: list[str] = []
+        self._workers = 0
+        self._ending: Outcome | None = None
+        # Everything that can be wrong is checked before anything is created.
+        for function in functions:
+            self._regions.matching(function._options.regions)
+            function._check_mounts(client)
+        self.lease = Lease(client, name, f"python {os.path.basename(sys.argv[0])}"[:60], self._environment, self._lost)
+
+    def start(self) -> None:
+        for function in self._functions:
+            function._settings()
+        _output.status(f"app {self._name} is running as {self.lease.app_id}")
+
+    def own(self, binding: Binding) -> Record:
+        """Create an anonymous file system that ends with this run."""
+        with self._lock:
+            if binding.record is None:
+                binding.adopt(self.lease.create(binding.kind, binding.fields), self.client)
+                self._anonymous.append(binding)
+            assert binding.record is not None
+            return binding.record
+
+    def submit(self, function: "Function[..., Any]", arguments: bytes) -> Future[Outcome]:
+        if os.getpid() != self._pid:
+            raise InvalidError(f"cannot call {function.name} from a forked process; use threads, map() or spawn()")
+        settings = function._settings()
+        if settings not in self._pickles:
+            self._regions.matching(settings.regions)
+            function._prepare_mounts()
+            self._pickles[settings] = dumps(function, f"function {settings.name} or a global variable that it uses")
+        return self._submit(settings, arguments, ())
+
+    def close(self) -> list[str]:
+        """Stop the workers and the app. Returns what could not be committed."""
+        if os.getpid() != self._pid:
+            return []
+        try:
+            if cancelled := self._end(f"app {self._name} has ended"):
+                _output.notice(f"cancelled {cancelled} unfinished call{'s' * (cancelled > 1)} at the end of app {self._name}")
+            for pool in list(self._pools.values()):
+                pool.join()
+        finally:
+            self.lease.close()
+            for binding in self._anonymous:
+                binding.record = binding.client = None
+        _output.status(f"app {self._name} has ended")
+        return self._failures
+
+    def _lost(self, reason: str) -> None:
+        self._end(f"app {self._name} ({self.lease.app_id}) is no longer running: {reason}")
+
+    def _end(self, reason: str) -> int:
+        with self._lock:
+            outcome = self._ending = self._ending or Outcome.of_error(ExecutionError(reason))
+            pools = list(self._pools.values())
+        return sum(pool.end(outcome) for pool in pools)
+
+    def _submit(self, settings: Settings, arguments: bytes, callers: tuple[Settings, ...]) -> Future[Outcome]:
+        if len(callers) > _NESTING_LIMIT:
+            raise ResourceExhaustedError(f"calls of {settings.name} are nested more than {_NESTING_LIMIT} deep")
+        # Each level of a recursion has its own pool, so that a call never waits for its own caller's worker.
+        key = (settings, callers.count(settings))
+        with self._lock:
+            if self._ending is not None:
+                self._ending.unwrap()
+            if key not in self._pools:
+                spread = len(self._regions.matching(settings.regions))
+                size = settings.max_workers or max(spread, min(os.cpu_count() or 1, _DEFAULT_WORKERS_MAX))
+                self._pools[key] = Pool(settings, size, lambda: self._start_worker(settings, (*callers, settings)), self._stop_worker)
+            return self._pools[key].submit(arguments)
+
+    def _submit_nested(self, call: Submit, callers: tuple[Settings, ...]) -> Future[Outcome]:
+        if call.function is not None:
+            self._pickles.setdefault(call.settings, call.function)
+        try:
+            return self._submit(call.settings, call.arguments, callers)
+        except Error as error:
+            failed: Future[Outcome] = Future()
+            failed.set_result(Outcome.of_error(error.with_traceback(None)))
+            return failed
+
+    def _start_worker(self, settings: Settings, callers: tuple[Settings, ...]) -> Worker:
+        region = self._regions.choose(settings.regions)
+        records = {function._tag: function._records() for function in list(self._functions)}
+        setup = Setup(self.client._for_child(region, self._environment), settings, self._pickles[settings], records)
+        variables = self.client._child_variables(region)
+        variables.update(ATOLL_REGION=region, ATOLL_ENVIRONMENT=self._environment, ATOLL_APP=self.lease.app_id)
+        situation = (region, *(source.record.id for _, source in settings.mounts if source.record.kind == "nfs"))
+        _output.status(f"starting a worker for {settings.name} in {region}")
+        worker = Worker(setup, region, variables, lambda call: self._submit_nested(call, callers), lambda text: self._warn(situation, text))
+        self._count_workers(1)
+        return worker
+
+    def _stop_worker(self, worker: Worker, was_healthy: bool) -> None:
+        """The failure of a worker that was not healthy has been reported to its caller."""
+        failure = worker.stop()
+        self._count_workers(-1)
+        if failure is not None and was_healthy:
+            self._failures.append(f"a worker in {worker.region} may not have committed its last changes: {failure}")
+
+    def _count_workers(self, change: int) -> None:
+        with self._lock:
+            self._workers += change
+            self.lease.report_tasks(self._workers)
+
+    def _warn(self, situation: tuple[str, ...], text: str) -> None:
+        """Every worker would repeat the warning that a network file system is in another region."""
+        with self._lock:
+            if text and situation not in self._warned:
+                self._warned.add(situation)
+                sys.stderr.write(text)

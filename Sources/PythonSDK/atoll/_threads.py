@@ -1,0 +1,108 @@
+"""Blocking work on other threads, and its cancellation.
+
+A thread cannot be interrupted, so transfers and retry loops call `checkpoint` or `sleep`, which raise once the work is cancelled.
+"""
+
+import asyncio
+import contextlib
+import functools
+import os
+import threading
+import time
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import TypeVar
+
+T = TypeVar("T")
+
+_local = threading.local()
+
+
+class Cancelled(BaseException):
+    """Unwinds work whose caller has gone. It never reaches the user."""
+
+
+def _tokens() -> tuple[threading.Event, ...]:
+    return getattr(_local, "tokens", ())
+
+
+def checkpoint() -> None:
+    if any(token.is_set() for token in _tokens()):
+        raise Cancelled
+
+
+def sleep(seconds: float) -> None:
+    time.sleep(seconds)
+    checkpoint()
+
+
+def _run(tokens: tuple[threading.Event, ...], work: Callable[[], T]) -> T:
+    _local.tokens = tokens
+    try:
+        checkpoint()
+        return work()
+    finally:
+        _local.tokens = ()
+
+
+@functools.cache
+def _executor(pid: int) -> ThreadPoolExecutor:
+    """One per process, because threads do not survive a fork. asyncio's default executor is too small for network waits."""
+    return ThreadPoolExecutor(64, thread_name_prefix="atoll")
+
+
+async def in_thread(work: Callable[[], T], *, undo: Callable[[], object] | None = None) -> T:
+    """Await `work`. If the task is cancelled and `work` succeeds all the same, `undo` runs after it."""
+    token = threading.Event()
+    future = _executor(os.getpid()).submit(_run, (token,), work)
+    try:
+        return await asyncio.wrap_future(future)
+    except asyncio.CancelledError:
+        token.set()
+        if undo is not None:
+            future.add_done_callback(lambda done: done.cancelled() or done.exception() or undo())
+        raise
+
+
+async def finish_in_thread(work: Callable[[], T]) -> T:
+    """Await clean-up, which goes on even if the task is cancelled."""
+    return await asyncio.shield(asyncio.wrap_future(_executor(os.getpid()).submit(work)))
+
+
+def run_parallel(work: Callable[[T], object], items: Iterable[T], threads: int) -> None:
+    """Apply `work` to every item. The first failure, or Ctrl-C, cancels the rest."""
+    stop = threading.Event()
+    tokens = (*_tokens(), stop)
+    remaining = iter(items)
+    lock = threading.Lock()
+    failures: list[BaseException] = []
+
+    def drain() -> None:
+        while True:
+            with lock:
+                try:
+                    item = next(remaining)
+                except StopIteration:
+                    return
+            checkpoint()
+            work(item)
+
+    def guarded() -> None:
+        try:
+            with contextlib.suppress(Cancelled):
+                _run(tokens, drain)
+        except BaseException as error:
+            failures.append(error)
+            stop.set()
+
+    workers = [threading.Thread(target=guarded, name="atoll-transfer", daemon=True) for _ in range(threads)]
+    try:
+        for worker in workers:
+            worker.start()
+        for worker in workers:
+            worker.join()
+    finally:
+        stop.set()
+    checkpoint()
+    if failures:
+        raise failures[0]

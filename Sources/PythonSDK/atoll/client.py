@@ -1,0 +1,120 @@
+"""The connection to a cluster."""
+
+import copy
+import os
+import threading
+from pathlib import Path
+from typing import Any, ClassVar
+
+from . import _discovery, _names
+from ._aio import Blocking
+from ._api.nodes import Nodes
+from ._api.transport import Transport
+from .exception import InvalidError, ServiceError
+
+
+class Client:
+    """A cluster, a token, and the defaults for region and environment. Nothing is contacted until first use.
+
+    Without `endpoint` or `data_dir`, the cluster is found as the command line finds it. `region` is where requests go first.
+    `environment` and `workspace` default to ATOLL_ENVIRONMENT and ATOLL_WORKSPACE, and `region` to ATOLL_REGION. A call that no node
+    can serve is retried for `retry_for` seconds.
+    """
+
+    _default: ClassVar["Client | None"] = None
+
+    def __init__(
+        self,
+        endpoint: str | None = None,
+        token: str | None = None,
+        *,
+        data_dir: _names.PathLike | None = None,
+        region: str | None = None,
+        environment: str | None = None,
+        workspace: str | None = None,
+        retry_for: float = 30,
+    ) -> None:
+        if endpoint is not None and data_dir is not None:
+            raise InvalidError("endpoint and data_dir name two clusters; pass one of them")
+        if token is not None and endpoint is None:
+            raise InvalidError("token needs an endpoint")
+        self._found = None if endpoint is None else _discovery.remote(endpoint, token)
+        self._directory = None if data_dir is None else Path(data_dir).absolute()
+        self._region = region or os.environ.get("ATOLL_REGION") or None
+        self._environment = _names.check_environment(environment)
+        self._workspace = None if workspace is None else _names.check_workspace(workspace)
+        self._retry_for = retry_for
+        self._lock = threading.Lock()
+        self._connection: tuple[int, Transport] | None = None
+
+    @Blocking
+    @staticmethod
+    def from_env() -> "Client":
+        """The client that calls use when they are given none."""
+        if Client._default is None:
+            Client._default = Client()
+        return Client._default
+
+    @property
+    def regions(self) -> list[str]:
+        """The cluster's regions, in the order in which their nodes joined."""
+        return list(dict.fromkeys(member.region for member in self._transport.members()))
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**self.__dict__, "_lock": None, "_connection": None}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        self.__dict__.update(state, _lock=threading.Lock())
+        # In a worker, requests to the worker's own cluster start from the worker's region.
+        default = Client._default
+        if self._region is None and default and default._found and self._found and default._found.token == self._found.token:
+            self._region = default._region
+
+    @property
+    def _cluster(self) -> _discovery.Cluster:
+        with self._lock:
+            if self._found is None:
+                self._found = _discovery.find() if self._directory is None else _discovery.local(self._directory)
+            return self._found
+
+    @property
+    def _transport(self) -> Transport:
+        cluster = self._cluster
+        with self._lock:
+            # A forked process must not share its parent's connections.
+            if self._connection is None or self._connection[0] != os.getpid():
+                self._connection = (os.getpid(), Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for))
+            return self._connection[1]
+
+    def _resolve_environment(self, name: str | None) -> str:
+        """The environment as the API takes it: NAME or WORKSPACE/NAME."""
+        name = _names.check_environment(name or self._environment or os.environ.get("ATOLL_ENVIRONMENT")) or "main"
+        workspace = _names.check_workspace(self._workspace or os.environ.get("ATOLL_WORKSPACE") or "default")
+        return name if "/" in name or workspace == "default" else f"{workspace}/{name}"
+
+    def _in_environment(self, environment: str | None) -> "Client":
+        if environment is None:
+            return self
+        other = copy.copy(self)
+        other._environment = self._resolve_environment(environment)
+        return other
+
+    def _for_child(self, region: str | None, environment: str) -> "Client":
+        """A copy for another process. It knows every node, so it can fail over from its first request."""
+        cluster = self._cluster
+        child = Client(region=region or self._region, environment=environment, workspace="default", retry_for=self._retry_for)
+        child._found = _discovery.Cluster(self._transport.nodes.known(), cluster.token, cluster.directory)
+        return child
+
+    def _child_variables(self, region: str | None) -> dict[str, str]:
+        """The environment variables with which the `atoll` program reaches this cluster from `region`."""
+        cluster = self._cluster
+        replaced = ("ATOLL_ENDPOINT", "ATOLL_TOKEN", "ATOLL_TOKEN_FILE", "ATOLL_CLUSTER", "ATOLL_WORKSPACE")
+        variables = {name: value for name, value in os.environ.items() if name not in replaced}
+        if cluster.directory is not None:
+            return {**variables, "ATOLL_CLUSTER": cluster.directory}
+        addresses = [member.address for member in self._transport.members() if member.is_alive and member.region == region]
+        if region is not None and not addresses:
+            raise ServiceError(f"no node of {region} is running; see `atoll status`")
+        endpoint = addresses[0] if addresses else self._transport.nodes.best()
+        return {**variables, "ATOLL_ENDPOINT": endpoint, "ATOLL_TOKEN": cluster.token}

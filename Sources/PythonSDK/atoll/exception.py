@@ -1,0 +1,101 @@
+"""The SDK's exceptions. Errors about a path also derive from the matching `OSError`."""
+
+
+class Error(Exception):
+    """Base class of the SDK's errors."""
+
+
+class NotFoundError(Error):
+    """The file system, environment or version does not exist."""
+
+
+class AlreadyExistsError(Error):
+    """The name is taken."""
+
+
+class InvalidError(Error):
+    """An argument is wrong, or the call is not possible here."""
+
+
+class ConflictError(InvalidError):
+    """The call conflicts with the current state."""
+
+
+class UnsupportedError(InvalidError, AttributeError):
+    """The program uses a Modal feature that Atoll does not have."""
+
+
+class ResourceExhaustedError(Error):
+    """A disk, quota or other limit is full."""
+
+
+class AuthError(Error):
+    """The token is missing, unknown, revoked or expired."""
+
+
+class PermissionDeniedError(Error):
+    """The token's scope does not allow the call."""
+
+
+class DataLossError(Error):
+    """No reachable copy of the data is intact."""
+
+
+class ServiceError(Error):
+    """No node could serve the call."""
+
+
+class ExecutionError(Error):
+    """A worker, mount or transfer failed."""
+
+
+class RemoteError(Error):
+    """A function raised an exception that could not be pickled. The message has its traceback."""
+
+
+class TimeoutError(Error):
+    """The cluster did not answer in time. A change may or may not have been made."""
+
+
+class VolumeUploadTimeoutError(TimeoutError):
+    """A batch upload timed out. It was committed either whole or not at all."""
+
+
+class FunctionTimeoutError(TimeoutError):
+    """A call ran longer than its function's `timeout`, and its worker was killed."""
+
+
+class VolumeMountError(Error, RuntimeError):
+    """`commit` or `reload` failed, or the volume is not mounted."""
+
+
+class VolumeConflictError(ConflictError, VolumeMountError):
+    """`commit` or `reload` was refused because of another commit, uncommitted changes or open files."""
+
+
+class PathNotFoundError(NotFoundError, FileNotFoundError):
+    """The path does not exist."""
+
+
+class PathExistsError(AlreadyExistsError, FileExistsError):
+    """The path exists."""
+
+
+class PathIsDirectoryError(InvalidError, IsADirectoryError):
+    """The path is a directory."""
+
+
+class PathNotDirectoryError(InvalidError, NotADirectoryError):
+    """The path, or one of its parents, is not a directory."""
+
+
+class DirectoryNotEmptyError(InvalidError, OSError):
+    """The directory has entries."""
+
+
+class DeprecationError(UserWarning):
+    """Warning category for spellings from older guides."""
+
+
+class ResourceHintWarning(UserWarning):
+    """Warning category for ignored resource hints such as `gpu`."""

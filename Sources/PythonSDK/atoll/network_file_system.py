@@ -1,0 +1,162 @@
+"""Network file systems: one primary region, locks, and close-to-open consistency."""
+
+import contextlib
+import os
+import posixpath
+from collections.abc import Generator
+from pathlib import Path
+from typing import IO, ClassVar
+
+from . import _glob, _names, _threads, _unsupported
+from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
+from ._api import decode, source
+from ._binding import Binding, creation_fields
+from ._handle import Handle
+from ._objects import Objects
+from ._output import Progress, ProgressCallback
+from .client import Client
+from .exception import InvalidError
+from .records import FileEntry
+
+_TRANSFERS = 20
+
+
+class NetworkFileSystem(Handle):
+    """A file system that lives in one region. A closed file is visible to every other mount, and locks hold between hosts.
+
+    Every operation from another region pays the round trip.
+    """
+
+    _kind = "nfs"
+    objects: ClassVar["Objects[NetworkFileSystem]"]
+
+    @staticmethod
+    def from_name(
+        name: str,
+        *,
+        environment_name: str | None = None,
+        create_if_missing: bool = False,
+        primary_region: str | None = None,
+        client: Client | None = None,
+    ) -> "NetworkFileSystem":
+        """A lazy handle. A missing file system raises `NotFoundError` at first use, unless `create_if_missing` is set.
+
+        A new one lives in `primary_region`, by default the client's region.
+        """
+        return NetworkFileSystem._named(name, environment_name, create_if_missing, client, creation_fields(None, region=primary_region))
+
+    @Immediate
+    @staticmethod
+    def ephemeral(
+        client: Client | None = None, environment_name: str | None = None, *, primary_region: str | None = None
+    ) -> "Context[NetworkFileSystem]":
+        """An empty file system that is deleted when the `with` block or the process ends."""
+        return Context(NetworkFileSystem._ephemeral(client, environment_name, creation_fields(None, region=primary_region)))
+
+    @Blocking
+    @staticmethod
+    def create_deployed(deployment_name: str, client: Client | None = None, environment_name: str | None = None) -> str:
+        """Create a file system and return its id. Raises `AlreadyExistsError` if the name is taken."""
+        return NetworkFileSystem.objects._create(deployment_name, {}, environment_name, client).id
+
+    @Blocking
+    @staticmethod
+    def delete(name: str, client: Client | None = None, environment_name: str | None = None) -> None:
+        """Delete a file system and all its data. This cannot be undone."""
+        NetworkFileSystem.objects.delete(name, client=client, environment_name=environment_name)
+
+    @blocking
+    def hydrate(self, client: Client | None = None) -> "NetworkFileSystem":
+        """Find or create the file system now."""
+        self._record(client)
+        return self
+
+    @property
+    def primary_region(self) -> str:
+        return self._record().region
+
+    @immediate
+    def iterdir(self, path: _names.PathLike) -> Stream[FileEntry]:
+        """For a directory, its entries by name. For a file, that file. For a glob with `*` or `**`, the matches by absolute path."""
+        remote = _names.normal_path(path)
+
+        def entries() -> Generator[FileEntry, None, None]:
+            files = self._files()
+            if "*" not in remote:
+                for found, attributes in files.walk(remote, 1):
+                    yield decode.entry(attributes, found[1:] if found == remote else posixpath.basename(found))
+                return
+            pattern = _glob.Pattern(remote)
+            with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+                for found, attributes in files.walk(pattern.root, pattern.depth):
+                    if pattern.matches(found):
+                        yield decode.entry(attributes, found)
+
+        return Stream(entries())
+
+    @blocking
+    def listdir(self, path: _names.PathLike) -> list[FileEntry]:
+        """As `iterdir`, sorted by path."""
+        return sorted(self.iterdir(path), key=lambda entry: entry.path)
+
+    @blocking
+    def write_file(self, remote_path: _names.PathLike, fp: IO[bytes], progress_cb: ProgressCallback | None = None) -> int:
+        """Store a binary file object from its start and return its size. Readers see the old file or the new one, never a part.
+
+        Missing directories are created. If `remote_path` ends with a slash, the file keeps the name of `fp`.
+        """
+        if isinstance(fp, (str, os.PathLike)):
+            raise InvalidError("write_file takes a file opened in binary mode; use add_local_file for a path")
+        return self._upload({_target(remote_path, getattr(fp, "name", None)): source.Source.of(fp)}, progress_cb)
+
+    @blocking
+    def add_local_file(
+        self, local_path: _names.PathLike, remote_path: _names.PathLike | None = None, progress_cb: ProgressCallback | None = None
+    ) -> int:
+        """As `write_file`, for a local file. It goes to the root directory by default."""
+        return self._upload({_target(remote_path or "/", local_path): source.Source.of(local_path)}, progress_cb)
+
+    @blocking
+    def add_local_dir(
+        self, local_path: _names.PathLike, remote_path: _names.PathLike | None = None, progress_cb: ProgressCallback | None = None
+    ) -> None:
+        """Upload the regular files below a local directory, by default to `/<its name>`. Each file appears whole, one after another."""
+        remote = Path(os.path.abspath(local_path)).name if remote_path is None else remote_path
+        self._upload(source.directory(local_path, remote), progress_cb)
+
+    @blocking
+    def remove_file(self, path: _names.PathLike, recursive: bool = False) -> None:
+        remote = _names.normal_path(path)
+        self._files().remove(remote, recursive=recursive)
+
+    def _upload(self, sources: dict[str, source.Source], progress_cb: ProgressCallback | None) -> int:
+        files = self._files()
+        sizes: list[int] = []
+        with Progress(files.record.label, source.total_size(sources), progress_cb) as progress:
+
+            def send(path: str) -> None:
+                with progress.file(path, sources[path].size) as reach:
+                    sizes.append(files.write(path, sources[path], force=True, reach=reach))
+
+            _threads.run_parallel(send, sources, min(_TRANSFERS, len(sources)))
+        return sum(sizes)
+
+
+NetworkFileSystem.objects = Objects(NetworkFileSystem)
+
+
+class SharedVolume(NetworkFileSystem):
+    """Deprecated: the earliest name of `NetworkFileSystem`."""
+
+    def __init__(self) -> None:
+        _unsupported.deprecated("SharedVolume", "NetworkFileSystem.from_name()")
+        self._binding = Binding("nfs")
+
+
+def _target(remote_path: _names.PathLike, local_name: object) -> str:
+    path = _names.normal_path(remote_path)
+    if not _names.path_text(remote_path).endswith("/") and path != "/":
+        return path
+    if not isinstance(local_name, (str, os.PathLike)):
+        raise InvalidError(f"cannot write to the directory {path!r}: the source has no name; add a file name to remote_path")
+    return _names.normal_path(f"{path}/{Path(local_name).name}")
