@@ -1,0 +1,125 @@
+"""Runs the programs in docs/examples as their guide says to."""
+
+import ast
+import functools
+import http.server
+import json
+import re
+import sqlite3
+import subprocess
+import threading
+from contextlib import closing
+from pathlib import Path
+
+import av
+import pytest
+
+import atoll
+from clusters import REGIONS
+
+EXAMPLES = Path(__file__).parents[2] / "docs/examples"
+
+
+@pytest.fixture
+def run(cluster):
+    def run(example, *options):
+        result = cluster.python("-B", "-m", "atoll", "run", EXAMPLES / f"{example}.py", *options)
+        assert result.returncode == 0, result.stdout + result.stderr
+        return result.stdout
+
+    return run
+
+
+@pytest.fixture
+def site(tmp_path):
+    """The URL of a web server for `tmp_path`."""
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path)
+    with http.server.HTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+def test_shelve_cache_loses_no_update_and_persists(run):
+    def lookups(output):
+        return re.findall(r"lookup (\d+) from (\S+): (\d+) primes below \d+ \((\w+)\)", output)
+
+    output = run("shelve_cache")
+    first = lookups(output)
+    assert sorted(int(number) for number, *_ in first) == [1, 2, 3, 4, 5, 6]
+    assert sorted(region for _, region, _, _ in first) == sorted(REGIONS * 2)
+    assert [primes for _, _, primes, _ in first] == ["1229"] * 3 + ["2262"] * 3
+    assert [primes for _, _, primes, how in first if how == "computed"] == ["1229", "2262"]
+    assert "6 lookups made, 6 counted" in output
+
+    second = lookups(run("shelve_cache", "--keys", 1))
+    assert sorted((number, how) for number, _, _, how in second) == [("7", "cached"), ("8", "cached"), ("9", "cached")]
+
+
+def test_killed_training_resumes_in_another_region(run):
+    output = run("checkpoints")
+    assert "killed by signal 9" in output
+    (first, start), (second, resumed_at) = re.findall(r"(\S+): starting at step (\d+)", output)
+    assert first != second and {first, second} <= set(REGIONS)
+    assert (start, resumed_at) == ("0", "200")
+    resumed, uninterrupted = map(ast.literal_eval, re.findall(r"(?:resumed|uninterrupted): +(.*)", output))
+    assert resumed == uninterrupted == pytest.approx([3, 2], abs=0.05)
+
+
+def test_podcast_is_transcribed_once(run, cluster):
+    store = atoll.NetworkFileSystem.from_name("example-podcasts", client=cluster.client())
+    output = run("podcast_transcriber")
+    transcript = re.findall(r"\[ *[\d.]+ s\] .*", output)
+    assert "transcribing 3 segments" in output
+    for line, word in zip(transcript, ["welcome", "computers", "listening"], strict=True):
+        assert word in line
+
+    again = run("podcast_transcriber")
+    episode = re.search(r"episode (\w+) is already transcribed", again)[1]
+    assert again.splitlines()[1:] == transcript
+    assert [entry.path for entry in store.listdir(episode)] == ["audio.pcm", "metadata.json", "raw_audio", "transcript.txt"]
+    assert len(json.loads(b"".join(store.read_file(f"{episode}/metadata.json")))["segments"]) == 3
+
+
+def test_podcast_from_a_url_or_a_file_in_another_format(run, site, tmp_path):
+    subprocess.run(["flite", "-voice", "awb", "-t", "Good morning everyone.", "-o", tmp_path / "speech.wav"], check=True)
+    with av.open(tmp_path / "speech.wav") as speech, av.open(tmp_path / "episode.mp3", "w") as episode:
+        stream = episode.add_stream("mp3", rate=44_100, layout="stereo")
+        for frame in [*speech.decode(audio=0), None]:
+            episode.mux(stream.encode(frame))
+
+    assert "good morning" in run("podcast_transcriber", "--audio", f"{site}/episode.mp3")
+    assert "already transcribed" in run("podcast_transcriber", "--audio", tmp_path / "episode.mp3")
+
+
+def test_datasette_serves_only_complete_editions(run, cluster, tmp_path):
+    start, *rebuilds = run("datasette_rebuild").split("rebuilding in ")
+    assert "serves edition 1 with 1000 rows" in start
+    assert len(rebuilds) == 2
+    for new, output in enumerate(rebuilds, start=2):
+        answers = re.findall(r"\d+ x (.*)", output)
+        old_answer, new_answer = (f"edition {edition} with {edition}000 rows" for edition in (new - 1, new))
+        # On a busy machine, the first query may come after the commit.
+        assert answers in ([old_answer, new_answer], [new_answer])
+    assert any(output.count(" x ") == 2 for output in rebuilds), "no query ran during a rebuild"
+
+    store = atoll.NetworkFileSystem.from_name("example-datasette", client=cluster.client())
+    (tmp_path / "report.db").write_bytes(b"".join(store.read_file("report.db")))
+    with closing(sqlite3.connect(tmp_path / "report.db")) as database:
+        assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
+        assert database.execute("SELECT count(*), sum(square = n * n) FROM squares").fetchall() == [(3000, 3000)]
+
+
+def test_both_kinds_are_timed_from_every_region(run, cluster):
+    output = run("compare_kinds", "--files", 3, "--samples", 2)
+    cell = r" +(\d+) \((\d+)-(\d+)\)"
+    rows = re.findall(rf"(\S+) +(write|read){cell}{cell}", output)
+    assert sorted(row[:2] for row in rows) == sorted((region, action) for region in REGIONS for action in ("write", "read"))
+    for row in rows:
+        for median, least, most in (map(int, row[2:5]), map(int, row[5:])):
+            assert least <= median <= most
+
+    volume = atoll.Volume.from_name("example-timing-volume", client=cluster.client())
+    assert volume.listdir("/") == []
+    written = {entry.path for version in volume.history() for entry in volume.at(version).listdir("/", recursive=True) if "/" in entry.path}
+    assert len(written) == 3 * 2 * len(REGIONS)
