@@ -1,6 +1,7 @@
 """Gives each blocking method its asynchronous twin, `method.aio`."""
 
 import functools
+import threading
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager
 from types import MethodType, TracebackType
@@ -76,15 +77,19 @@ class Stream(Generic[R]):
 
     def __init__(self, items: Generator[R, None, None]) -> None:
         self._items = items
+        # A cancelled `async for` leaves a thread inside the generator, which cannot be closed until that thread is out.
+        self._lock = threading.RLock()
 
     def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> R:
-        return next(self._items)
+        with self._lock:
+            return next(self._items)
 
     def close(self) -> None:
-        self._items.close()
+        with self._lock:
+            self._items.close()
 
     def __aiter__(self) -> Self:
         return self
@@ -97,7 +102,7 @@ class Stream(Generic[R]):
 
     def _advance(self) -> R:
         try:
-            return next(self._items)
+            return next(self)
         except StopIteration:
             raise StopAsyncIteration from None
 

@@ -32,8 +32,8 @@ class BatchUpload:
     def put_file(self, local_file: _names.PathLike | IO[bytes], remote_path: _names.PathLike, mode: int | None = None) -> None:
         """Add a local file or a binary file object, which is read from its start when the block ends."""
         path = _names.normal_path(remote_path)
-        if _names.path_text(remote_path).endswith("/") or path == "/":
-            raise ValueError(f"remote_path ({remote_path}) must refer to a file; it cannot end with /")
+        if _names.path_text(remote_path).endswith(("/", "/.")) or path == "/":
+            raise ValueError(f"remote_path ({remote_path}) must refer to a file and cannot end with /; add the file's name")
         self._pending()[path] = source.Source.of(local_file, mode)
 
     def put_directory(self, local_path: _names.PathLike, remote_path: _names.PathLike, recursive: bool = True) -> None:
@@ -53,7 +53,9 @@ class BatchUpload:
         return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        await _threads.in_thread(lambda: self.__exit__(kind, error, traceback))
+        sources, self._sources = self._pending(), None
+        if kind is None:
+            await _threads.in_thread(lambda: self._upload(sources))
 
     def _pending(self) -> dict[str, source.Source]:
         if self._sources is None:
@@ -61,6 +63,8 @@ class BatchUpload:
         return self._sources
 
     def _upload(self, sources: dict[str, source.Source]) -> None:
+        # A file may have grown or been closed since it was added.
+        sources = {path: item.measured_again() for path, item in sources.items()}
         files = self._volume._files()
         size = source.total_size(sources)
         # A file object that was added twice cannot be read by two threads.

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ._api import catalog
+from ._api import catalog, errors
 from ._runtime import context
 from .client import Client
 from .exception import InvalidError, NotFoundError
@@ -21,7 +21,7 @@ def active_client(client: Client | None) -> Client:
 
 
 def creation_fields(options: Mapping[str, object] | None, *, version: int | None = None, region: str | None = None) -> dict[str, object]:
-    if version not in (None, 1, 2):
+    if version is not None and (type(version) is not int or version not in (1, 2)):
         raise InvalidError(f"invalid version {version!r}: expected 1 or 2")
     if unknown := sorted(set(options or {}) - _OPTIONS):
         raise InvalidError(f"unknown option {unknown[0]!r}; the options are {', '.join(sorted(_OPTIONS))}")
@@ -74,9 +74,9 @@ class Binding:
             return catalog.by_id(client._transport, str(self.id))
         try:
             return catalog.by_name(client._transport, self.kind, self.name, environment)
+        except errors.MissingEnvironmentError:
+            raise
         except NotFoundError as error:
-            if str(error).startswith("environment "):
-                raise
             if not self.create_if_missing:
                 raise NotFoundError(f"{error}; create it, or pass create_if_missing=True") from None
         fields = {**self.fields, "name": self.name, "environment": environment, "mode": "create_if_missing"}

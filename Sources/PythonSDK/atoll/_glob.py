@@ -13,6 +13,9 @@ class Pattern:
         # Every match is at most `depth` levels below `root`.
         self.root = "/" + "/".join(literal)
         self.depth = None if "**" in self._parts else len(self._parts) - len(literal)
+        # A final `**` means everything below, not the path before it.
+        if self._parts[-1] == "**":
+            self._parts.append("*")
 
     def matches(self, path: str) -> bool:
         names = path.strip("/").split("/")
@@ -26,4 +29,4 @@ class Pattern:
                 reached = {count + 1 for count in reached if count < len(names) and fnmatch.fnmatchcase(names[count], escaped)}
             if not reached:
                 return False
-        return len(names) in reached and path != self.root
+        return len(names) in reached

@@ -62,22 +62,6 @@ class Handle:
         _unsupported.deprecated("persist()", f"{catalog.CLASS_NAMES[self._kind]}.from_name(name, create_if_missing=True)")
         return self._named(label, environment_name, True, None, {})
 
-    @classmethod
-    def lookup(
-        cls,
-        label: str,
-        namespace: object = None,
-        client: Client | None = None,
-        environment_name: str | None = None,
-        create_if_missing: bool = False,
-    ) -> Self:
-        """Deprecated: `from_name(label).hydrate()`."""
-        name = catalog.CLASS_NAMES[cls._kind]
-        _unsupported.deprecated(f"{name}.lookup()", f"{name}.from_name(name).hydrate()")
-        handle = cls._named(label, environment_name, create_if_missing, client, {})
-        handle._binding.resolve()
-        return handle
-
     @property
     def name(self) -> str | None:
         record = self._binding.record
@@ -137,7 +121,7 @@ class Handle:
     def mount(self, path: _names.PathLike, *, region: str | None = None) -> Context[str]:
         """Mount the file system on an empty or missing directory for the length of a `with` block, which gets its absolute path.
 
-        Every process on the machine sees the mount. When the block ends, a volume's changes are committed.
+        Every process on the machine sees the mount. When the block ends, even with an exception, a volume's changes are committed.
         """
 
         @contextlib.contextmanager
@@ -171,6 +155,14 @@ class Handle:
     def _named(cls, name: str, environment: str | None, create: bool, client: Client | None, fields: dict[str, object]) -> Self:
         _names.check_name(name, catalog.CLASS_NAMES[cls._kind])
         return cls._of(Binding(cls._kind, name, None, _names.check_environment(environment), create, fields, client))
+
+    @classmethod
+    def _lookup(cls, label: str, client: Client | None, environment: str | None, create: bool) -> Self:
+        name = catalog.CLASS_NAMES[cls._kind]
+        _unsupported.deprecated(f"{name}.lookup()", f"{name}.from_name(name).hydrate()", stacklevel=5)
+        handle = cls._named(label, environment, create, client, {})
+        handle._record()
+        return handle
 
     @classmethod
     @contextlib.contextmanager

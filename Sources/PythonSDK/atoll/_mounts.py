@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -40,9 +41,8 @@ class Source:
     options: MountOptions
 
     def create_directory(self, files: Files) -> None:
+        """Also raises `NotFoundError` if the file system was deleted or the version is not kept."""
         path = self.options.sub_path
-        if path == "/":
-            return
         found = files.stat(path)
         if found is None and files.version is None:
             files.make_directories(path)
@@ -64,13 +64,17 @@ class Source:
 
 # By mount point.
 active: dict[str, Source] = {}
-_commands = threading.Lock()
+# One command at a time for each mount. The process id is in the key because a fork may copy a held lock.
+_commands: dict[tuple[int, str], threading.Lock] = {}
 
 
 def check_directory(path: _names.PathLike) -> str:
-    directory = os.path.realpath(_names.path_text(path))
+    text = _names.path_text(path)
+    if not text or "\0" in text:
+        raise InvalidError(f"invalid mount path {text!r:.100}: expected the path of an empty or missing directory")
+    directory = os.path.realpath(text)
     if os.path.lexists(directory) and (os.path.ismount(directory) or not os.path.isdir(directory) or os.listdir(directory)):
-        raise InvalidError(f"cannot mount on {directory}: it is not an empty directory, or something is mounted there")
+        raise InvalidError(f"cannot mount on {directory}: it is in use; choose an empty or missing directory that is not a mount point")
     return directory
 
 
@@ -89,7 +93,7 @@ def mounted(client: Client, source: Source, directory: str, region: str | None) 
         if not os.path.exists(directory):
             os.makedirs(directory, exist_ok=True)
             stack.callback(_remove_if_empty, directory)
-        log = stack.enter_context(tempfile.TemporaryFile("a+", errors="replace"))
+        log = stack.enter_context(tempfile.TemporaryFile())
         lifeline = Lifeline()
         # A session of its own keeps Ctrl-C from unmounting before the `with` block has ended.
         process = subprocess.Popen(command, stdin=lifeline.reader, stdout=log, stderr=log, env=variables, start_new_session=True, cwd="/")
@@ -98,20 +102,28 @@ def mounted(client: Client, source: Source, directory: str, region: str | None) 
         _wait_until_mounted(process, directory, subject, log)
         shown = _text(log)
         sys.stderr.write(shown)
-        active[directory] = source
+        active[directory], owner = source, os.getpid()
         try:
             yield
         finally:
             del active[directory]
-            _unmount(process, directory, log, shown)
+            _commands.pop((os.getpid(), directory), None)
+            # A forked child that leaves the block must not take the mount from its parent.
+            if os.getpid() == owner:
+                _unmount(process, directory, log, shown)
 
 
 def command(record: catalog.Record, options: MountOptions, client: Client, verb: str, arguments: list[str]) -> JSON:
     """Run `atoll volume VERB` on the volume's mount."""
     subject = f"{verb} {record.label}"
     directory = mount_point(record, options, subject)
+    mounted_with = active.get(directory, Source(record, options)).options
+    if mounted_with.version is not None:
+        raise VolumeMountError(f"cannot {subject}: {directory} shows the fixed version {mounted_with.version}; mount it without at()")
+    if mounted_with.read_only and verb == "commit":
+        raise VolumeMountError(f"cannot {subject}: it is mounted read-only on {directory}")
     variables = client._child_variables(None)
-    with _commands:
+    with _commands.setdefault((os.getpid(), directory), threading.Lock()):
         result = _program.run(subject, ["volume", verb, directory, "--json", *arguments], timeout=180, env=variables)
     try:
         report: JSON = json.loads(result.stdout)
@@ -125,7 +137,9 @@ def command(record: catalog.Record, options: MountOptions, client: Client, verb:
     if error.get("code") == "conflict":
         advice = "call commit() first, or reload(discard=True)" if verb == "reload" else "reload(discard=True) and make the change again"
         raise VolumeConflictError(f"cannot {subject}: {error['cause']}; {advice}")
-    raise VolumeMountError(f"cannot {subject}: {_program.complaint(result.stderr)}")
+    # The program's message starts with its own command line.
+    reason = re.sub(rf"^volume {verb} .*?: ", "", _program.complaint(result.stderr), count=1)
+    raise VolumeMountError(f"cannot {subject}: {reason}")
 
 
 def mount_point(record: catalog.Record, options: MountOptions, subject: str) -> str:
@@ -139,7 +153,7 @@ def mount_point(record: catalog.Record, options: MountOptions, subject: str) -> 
     return paths[0]
 
 
-def _wait_until_mounted(process: "subprocess.Popen[bytes]", directory: str, subject: str, log: IO[str]) -> None:
+def _wait_until_mounted(process: "subprocess.Popen[bytes]", directory: str, subject: str, log: IO[bytes]) -> None:
     deadline = time.monotonic() + _MOUNT_TIMEOUT_S
     while not os.path.ismount(directory):
         if process.poll() is not None:
@@ -149,7 +163,7 @@ def _wait_until_mounted(process: "subprocess.Popen[bytes]", directory: str, subj
         _threads.sleep(0.01)
 
 
-def _unmount(process: "subprocess.Popen[bytes]", directory: str, log: IO[str], shown: str) -> None:
+def _unmount(process: "subprocess.Popen[bytes]", directory: str, log: IO[bytes], shown: str) -> None:
     # `atoll unmount` waits for the mount's process to disappear, so that process must be reaped meanwhile.
     reaper = threading.Thread(target=process.wait, daemon=True)
     reaper.start()
@@ -174,9 +188,9 @@ def _remove_if_empty(directory: str) -> None:
         os.rmdir(directory)
 
 
-def _text(log: IO[str]) -> str:
-    log.seek(0)
-    return log.read()
+def _text(log: IO[bytes]) -> str:
+    # The program writes at the offset that it shares with `log`, so reading must not move it.
+    return os.pread(log.fileno(), os.fstat(log.fileno()).st_size, 0).decode(errors="replace")
 
 
 def _open_files(directory: str) -> str:

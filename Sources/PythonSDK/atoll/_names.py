@@ -42,6 +42,13 @@ def check_environment(text: str | None) -> str | None:
     return text
 
 
+def check_number(value: int, what: str, least: int, most: int | None = None) -> int:
+    if type(value) is not int or value < least or (most is not None and value > most):
+        bounds = f"of at least {least}" if most is None else f"from {least} to {most:,}"
+        raise InvalidError(f"invalid {what} {value!r:.100}: expected an integer {bounds}")
+    return value
+
+
 def path_text(path: PathLike) -> str:
     text = os.fspath(path) if isinstance(path, os.PathLike) else path
     if not isinstance(text, str):

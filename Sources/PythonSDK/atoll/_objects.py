@@ -34,6 +34,8 @@ class Objects(Generic[H]):
         experimental_options: Mapping[str, object] | None = None,
     ) -> None:
         """Create a file system. `experimental_options` sets creation fields of the HTTP API, such as `region` or `quota_bytes`."""
+        if version is not None and self._kind == "nfs":
+            raise InvalidError("a NetworkFileSystem has no version; remove the argument")
         fields = creation_fields(experimental_options, version=version)
         if allow_existing:
             self._type._named(name, environment_name, True, client, fields)._record()
@@ -50,8 +52,8 @@ class Objects(Generic[H]):
         client: Client | None = None,
     ) -> builtins.list[H]:
         """Named file systems, newest first. `created_before` is a datetime or ISO 8601 text, in local time unless it has a zone."""
-        if max_objects is not None and max_objects < 0:
-            raise InvalidError(f"invalid max_objects {max_objects}: it cannot be negative")
+        if max_objects is not None:
+            _names.check_number(max_objects, "max_objects", 0)
         before = None if created_before is None else _nanoseconds(created_before)
         client = active_client(client)
         records = catalog.listing(client._transport, self._kind, client._resolve_environment(environment_name), before)
@@ -90,6 +92,9 @@ def _nanoseconds(moment: datetime | str) -> int:
         try:
             # Python 3.10 does not read the suffix Z.
             moment = datetime.fromisoformat(moment.replace("Z", "+00:00"))
-        except (ValueError, AttributeError):
+        except (ValueError, AttributeError, TypeError):
             raise InvalidError(f"invalid created_before {moment!r}: expected a datetime or a date such as '2025-01-31'") from None
+    # The API's times span 1970 to 2262, and the extreme years cannot be converted from local time.
+    if not 1969 <= moment.year <= 2261:
+        return 0 if moment.year < 1969 else 2**63 - 1
     return max(0, (moment.astimezone() - decode.EPOCH) // timedelta(microseconds=1) * 1000)

@@ -65,6 +65,18 @@ class NetworkFileSystem(Handle):
         """Delete a file system and all its data. This cannot be undone."""
         NetworkFileSystem.objects.delete(name, client=client, environment_name=environment_name)
 
+    @Blocking
+    @staticmethod
+    def lookup(
+        label: str,
+        namespace: object = None,
+        client: Client | None = None,
+        environment_name: str | None = None,
+        create_if_missing: bool = False,
+    ) -> "NetworkFileSystem":
+        """Deprecated: `from_name(label).hydrate()`."""
+        return NetworkFileSystem._lookup(label, client, environment_name, create_if_missing)
+
     @blocking
     def hydrate(self, client: Client | None = None) -> "NetworkFileSystem":
         """Find or create the file system now."""
@@ -155,7 +167,7 @@ class SharedVolume(NetworkFileSystem):
 
 def _target(remote_path: _names.PathLike, local_name: object) -> str:
     path = _names.normal_path(remote_path)
-    if not _names.path_text(remote_path).endswith("/") and path != "/":
+    if not _names.path_text(remote_path).endswith(("/", "/.")) and path != "/":
         return path
     if not isinstance(local_name, (str, os.PathLike)):
         raise InvalidError(f"cannot write to the directory {path!r}: the source has no name; add a file name to remote_path")

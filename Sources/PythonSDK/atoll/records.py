@@ -35,12 +35,15 @@ class VolumeInfo:
 
 @dataclass(frozen=True)
 class Conflict:
-    """A file that two commits changed. The later commit won; the other content is in `losing_version`."""
+    """A path that two commits changed. The later commit won; the other content is in `losing_version`.
 
-    index: int
+    If no content was lost, as when a removed file was written again, `index` and `losing_version` are None and only the receipt has it.
+    """
+
+    index: int | None
     path: str
     reason: str
-    losing_version: int
+    losing_version: int | None
     size: int
 
 

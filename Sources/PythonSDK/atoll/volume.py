@@ -1,18 +1,18 @@
 """Volumes: replicated to every region, with changes published by commits."""
 
 import dataclasses
-import posixpath
 from collections.abc import Generator, Mapping, Sequence
 from typing import ClassVar, Literal
 
-from . import _mounts, _names
+from . import _mounts, _names, _unsupported
 from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
-from ._api import decode, errors
+from ._api import decode
 from ._api.files import Files
-from ._api.session import CommitOptions, Session
+from ._api.session import CommitOptions
 from ._api.transport import JSON
 from ._batch import BatchUpload
 from ._binding import creation_fields
+from ._copy import Copy
 from ._handle import Handle
 from ._objects import Objects
 from ._output import ProgressCallback
@@ -62,6 +62,25 @@ class Volume(Handle):
         """The id stays, so mounts and hydrated handles keep working."""
         Volume.objects._rename(old_name, new_name, environment_name, client)
 
+    @Blocking
+    @staticmethod
+    def delete(name: str, client: Client | None = None, environment_name: str | None = None) -> None:
+        """Deprecated: `Volume.objects.delete(name)`."""
+        _unsupported.deprecated("Volume.delete()", "Volume.objects.delete()", stacklevel=4)
+        Volume.objects.delete(name, client=client, environment_name=environment_name)
+
+    @Blocking
+    @staticmethod
+    def lookup(
+        label: str,
+        namespace: object = None,
+        client: Client | None = None,
+        environment_name: str | None = None,
+        create_if_missing: bool = False,
+    ) -> "Volume":
+        """Deprecated: `from_name(label).hydrate()`."""
+        return Volume._lookup(label, client, environment_name, create_if_missing)
+
     @blocking
     def hydrate(self, client: Client | None = None) -> "Volume":
         """Find or create the volume now."""
@@ -70,9 +89,9 @@ class Volume(Handle):
 
     def read_only(self) -> "Volume":
         """A handle that mounts read-only and also refuses uploads, copies and removals."""
-        if self._options != _mounts.MountOptions() and not self._refuses_writes:
-            raise InvalidError("read_only() cannot be combined with with_mount_options() or at(); pass read_only=True there instead")
-        volume = self._with(_mounts.MountOptions(read_only=True))
+        if self._options != _mounts.MountOptions(version=self._options.version) and not self._refuses_writes:
+            raise InvalidError("read_only() cannot be combined with with_mount_options(); pass read_only=True there instead")
+        volume = self._with(dataclasses.replace(self._options, read_only=True))
         volume._refuses_writes = True
         return volume
 
@@ -84,7 +103,7 @@ class Volume(Handle):
     def iterdir(self, path: _names.PathLike, *, recursive: bool = True) -> Stream[FileEntry]:
         """The entries below a directory, or the entry of a file, from one version. Paths are relative to the volume's root."""
         remote = _names.normal_path(path)
-        if remote.endswith(("/*", "/**")):
+        if _names.path_text(path).endswith("*"):
             raise InvalidError(f"invalid path {remote!r}: a Volume takes no glob; list the directory with recursive=True instead")
 
         def entries() -> Generator[FileEntry, None, None]:
@@ -113,28 +132,16 @@ class Volume(Handle):
 
     @blocking
     def copy_files(self, src_paths: Sequence[_names.PathLike], dst_path: _names.PathLike, recursive: bool = False) -> None:
-        """Copy within the volume by the rules of `cp`, as one commit. No content is transferred."""
-        if isinstance(src_paths, str) or not src_paths:
-            raise InvalidError("invalid src_paths: expected a list of one or more paths")
-        sources, target = [_names.normal_path(path) for path in src_paths], _names.normal_path(dst_path)
-        needs_directory = len(sources) > 1 or _names.path_text(dst_path).endswith("/")
+        """Copy within the volume by the rules of `cp`, as one commit. Missing directories are created. No content is transferred."""
+        copy = Copy(src_paths, dst_path, recursive)
         files = self._writable_files()
         if recursive and files.record.version == 1:
-            raise ValueError("recursive copies need a version 2 volume")
-
-        def copy(session: Session) -> None:
-            session.perform("make_directory", path=target if needs_directory else posixpath.dirname(target), parents=True)
-            for source in sources:
-                found = session.stat(source)
-                if found is None or (found["type"] == "dir" and not recursive):
-                    raise errors.about_path("not_found" if found is None else "is_a_directory", source)
-                session.perform("copy", source=source, target=target, recursive=recursive, timeout=120)
-
-        files.change(copy)
+            raise ValueError(f"cannot copy recursively in {files.record.label}: it has version 1; copy files, or use a version 2 volume")
+        files.change(lambda session: copy.stage(files, session))
 
     @blocking
     def commit(self, *, message: str = "", wait: decode.Wait = None, if_unchanged: bool = False) -> Receipt:
-        """Publish the changes made in this process's mount. The mount's view stays as it is.
+        """Publish the changes made in this process's mount, including those to files that are still open. The mount's view stays.
 
         `wait` is "local", "majority", "all" or a list of regions. With `if_unchanged`, a concurrent commit to the same files raises
         `VolumeConflictError` instead of losing.
@@ -158,6 +165,8 @@ class Volume(Handle):
         """
         if mode not in ("latest", "local", "strict"):
             raise InvalidError(f"invalid mode {mode!r}: expected 'latest', 'local' or 'strict'")
+        if max_staleness is not None and not (isinstance(max_staleness, (int, float)) and 0 <= max_staleness <= 86_400):
+            raise InvalidError(f"invalid max_staleness {max_staleness!r}: expected 0 to 86,400 seconds")
         arguments = [] if mode == "latest" else [f"--{mode}"]
         arguments += [] if max_staleness is None else [f"--max-staleness={max_staleness}"]
         arguments += [] if min_version is None else [f"--min-commit={_number(min_version)}"]
@@ -168,7 +177,7 @@ class Volume(Handle):
     @blocking
     def history(self, limit: int = 100) -> list[Version]:
         """The newest versions first; `limit` is at most 10,000."""
-        return [decode.version(value) for value in self._query("history", limit=limit)["versions"]]
+        return [decode.version(value) for value in self._query("history", limit=_limit(limit))["versions"]]
 
     @blocking
     def diff(self, old: int | Receipt | Version, new: int | Receipt | Version) -> list[Change]:
@@ -180,13 +189,15 @@ class Volume(Handle):
     @blocking
     def conflicts(self, limit: int = 100) -> list[Conflict]:
         """Unresolved conflicts, oldest first. `at(conflict.losing_version)` reads the content that lost."""
-        return [decode.conflict(value) for value in self._query("conflicts", limit=limit)["conflicts"]]
+        return [decode.conflict(value) for value in self._query("conflicts", limit=_limit(limit))["conflicts"]]
 
     @blocking
     def resolve_conflict(self, conflict: Conflict | int) -> None:
         """Accept the winning content and remove the conflict from the list."""
-        index = conflict.index if isinstance(conflict, Conflict) else conflict
-        self._writable_files().in_session(lambda session: session.perform("resolve_conflict", index=index), is_safe=False)
+        index = conflict.index if isinstance(conflict, Conflict) else _names.check_number(conflict, "conflict index", 1)
+        files = self._writable_files()
+        if index is not None:
+            files.in_session(lambda session: session.perform("resolve_conflict", index=index), is_safe=False)
 
     @blocking
     def rollback(self, version: int | Receipt | Version) -> Receipt:
@@ -196,7 +207,8 @@ class Volume(Handle):
 
     def _check_writable(self) -> None:
         if self._refuses_writes or self._options.version is not None:
-            raise InvalidError("Read-only Volume can not be written to")
+            method = "read_only()" if self._refuses_writes else "at()"
+            raise InvalidError(f"Read-only Volume can not be written to; use the handle on which {method} was called")
 
     def _writable_files(self) -> Files:
         self._check_writable()
@@ -220,8 +232,12 @@ def _fields(version: int | None, create_options: Mapping[str, Mapping[str, objec
     return fields
 
 
+def _limit(limit: int) -> int:
+    return _names.check_number(limit, "limit", 1, 10_000)
+
+
 def _number(version: int | Receipt | Version) -> int:
     number = version.version if isinstance(version, (Receipt, Version)) else version
-    if not isinstance(number, int) or not 0 <= number < 2**63:
+    if type(number) is not int or not 0 <= number < 2**63:
         raise InvalidError(f"invalid version {version!r}: expected a version number, a Receipt or a Version")
     return number

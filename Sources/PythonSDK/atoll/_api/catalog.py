@@ -50,9 +50,9 @@ def by_name(transport: Transport, kind: Kind | None, name: str, environment: str
     request = Request("GET", "/filesystems", f"find {what} {name!r}", query={"name": name, "environment": environment, "fresh": True})
     try:
         record = Record.decode(transport.call(request)["filesystems"][0])
-    except NotFoundError as error:
-        if f"environment {environment} does not exist" in str(error):
-            raise NotFoundError(f"environment {environment!r} does not exist; run `atoll environment create {environment}`") from None
+    except errors.MissingEnvironmentError:
+        raise
+    except NotFoundError:
         raise NotFoundError(f"{what} {name!r} not found in environment {environment!r}") from None
     if kind is not None and record.kind != kind:
         raise InvalidError(f"{name!r} already exists as a {CLASS_NAMES[record.kind]}, so it cannot be used as a {what}")
@@ -60,7 +60,13 @@ def by_name(transport: Transport, kind: Kind | None, name: str, environment: str
 
 
 def by_id(transport: Transport, id: str) -> Record:
-    return Record.decode(transport.call(Request("GET", f"/filesystems/{id}", f"find {id}")))
+    try:
+        return Record.decode(transport.call(Request("GET", f"/filesystems/{id}", f"find {id}")))
+    except InvalidError as error:
+        # Not every text of the right shape encodes an id.
+        if "it is no id of a file system" in str(error):
+            raise NotFoundError(f"cannot find {id}: no file system has this id") from None
+        raise
 
 
 def create(transport: Transport, kind: Kind, fields: JSON) -> Record:

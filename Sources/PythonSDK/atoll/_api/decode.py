@@ -1,6 +1,7 @@
 """Converts between the API's JSON and the SDK's records."""
 
 import base64
+import re
 from collections.abc import Sequence
 from datetime import datetime, timedelta, timezone
 from typing import TypeAlias
@@ -12,6 +13,8 @@ from .transport import JSON
 Wait: TypeAlias = str | Sequence[str] | None
 
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+# A node appends this to the message of a commit that has an idempotency key.
+_REQUEST_MARKER = re.compile(r"(?:\A| )\(request [0-9a-f]{16}\)\Z")
 _TYPES = {
     "file": FileEntryType.FILE,
     "dir": FileEntryType.DIRECTORY,
@@ -37,10 +40,12 @@ def path_field(name: str, text: str) -> JSON:
 
 
 def wait_text(wait: Wait) -> str | None:
-    text = wait if wait is None or isinstance(wait, str) else ",".join(wait)
-    if text == "":
-        raise InvalidError("invalid wait: expected 'local', 'majority', 'all', or one or more regions")
-    return text
+    if wait is None:
+        return None
+    words = [wait] if isinstance(wait, str) else wait
+    if not isinstance(words, Sequence) or not words or not all(isinstance(word, str) and word and word.isprintable() for word in words):
+        raise InvalidError(f"invalid wait {wait!r:.100}: expected 'local', 'majority', 'all', or a list of regions")
+    return ",".join(words)
 
 
 def moment(nanoseconds: int) -> datetime:
@@ -52,7 +57,8 @@ def entry(value: JSON, shown_path: str) -> FileEntry:
 
 
 def conflict(value: JSON) -> Conflict:
-    return Conflict(value["index"], path(value), value["reason"], value["losing_version"], value["size"])
+    # The API reports 0 where no content was lost.
+    return Conflict(value["index"] or None, path(value), value["reason"], value["losing_version"] or None, value["size"])
 
 
 def receipt(value: JSON) -> Receipt:
@@ -61,7 +67,8 @@ def receipt(value: JSON) -> Receipt:
 
 
 def version(value: JSON) -> Version:
-    return Version(value["version"], moment(value["time_ns"]), value["region"], value["message"], value["digest"], value["changes"])
+    message = _REQUEST_MARKER.sub("", value["message"])
+    return Version(value["version"], moment(value["time_ns"]), value["region"], message, value["digest"], value["changes"])
 
 
 def change(value: JSON) -> Change:

@@ -33,16 +33,21 @@ _ABOUT_PATH: dict[str, tuple[type[exception.Error], int]] = {
     "not_a_directory": (exception.PathNotDirectoryError, errno.ENOTDIR),
     "not_empty": (exception.DirectoryNotEmptyError, errno.ENOTEMPTY),
 }
-_STRERROR = {errno.EEXIST: "File exists; pass force=True to replace it", errno.ENOTEMPTY: "Directory not empty; pass recursive=True"}
+_ADVICE = {errno.EEXIST: "pass force=True to replace it", errno.ENOTEMPTY: "pass recursive=True"}
 
 
 class NotSentError(exception.ServiceError):
     """No connection was made, so the request had no effect."""
 
 
-def about_path(code: str, path: str) -> exception.Error:
+class MissingEnvironmentError(exception.NotFoundError):
+    """The environment does not exist, so nothing can be found or created in it."""
+
+
+def about_path(code: str, path: str, advice: str | None = None) -> exception.Error:
     kind, number = _ABOUT_PATH[code]
-    return kind(number, _STRERROR.get(number) or os.strerror(number), path)
+    advice = advice or _ADVICE.get(number)
+    return kind(number, os.strerror(number) + (f"; {advice}" if advice else ""), path)
 
 
 def from_response(response: httpx.Response, subject: str, path: str | None) -> exception.Error:
@@ -63,7 +68,12 @@ def from_response(response: httpx.Response, subject: str, path: str | None) -> e
     if cause.startswith("Invalid "):
         return exception.InvalidError(f"{cause}; {hint}")
     if target.startswith("environment ") and code == "not_found":
-        cause = f"{target} does not exist"
+        return MissingEnvironmentError(f"cannot {subject}: {target} does not exist; create it with `atoll environment create`")
+    if error.get("operation") == "decode":
+        # The target is a field of the request.
+        return exception.InvalidError(f"cannot {subject}: invalid {target}: {cause}")
+    if cause.startswith("unknown region "):
+        code = "invalid"
     return _BY_CODE.get(code, exception.InvalidError)(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))
 
 

@@ -1,7 +1,8 @@
 """Listings, downloads, uploads and changes in one file system. Paths are absolute and already validated."""
 
+import contextlib
 import os
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator
 from dataclasses import dataclass
 from typing import TypeVar
 from urllib.parse import quote
@@ -18,6 +19,7 @@ T = TypeVar("T")
 
 # The HTTP client sends a whole body before it reads a refusal, so a larger upload first checks that it may proceed.
 _CHECK_FIRST_BYTES = 8 << 20
+_PAGE = 1_000
 
 
 @dataclass
@@ -36,12 +38,16 @@ class Files:
     record: catalog.Record
     version: int | None = None
 
-    def walk(self, path: str, depth: int | None = None) -> Generator[tuple[str, JSON], None, None]:
-        """The paths and attributes below a directory, `depth` levels deep. A file, or depth 0, yields the path itself."""
+    def walk(self, path: str, depth: int | None = None, *, session: Session | None = None) -> Generator[tuple[str, JSON], None, None]:
+        """The paths and attributes below a directory, `depth` levels deep. A file, or depth 0, yields the path itself.
+
+        With `session`, the listing includes the changes staged in it.
+        """
         cursor = None
         while True:
-            query: JSON = {"depth": depth, "version": self.version, "cursor": cursor}
-            page = self.transport.call(Request("GET", self._url("tree", path), self._subject("list", path), path, query))
+            query: JSON = {"depth": depth, "version": self.version, "cursor": cursor, "limit": _PAGE, "session": session and session.id}
+            request = Request("GET", self._url("tree", path), self._subject("list", path), path, query, session.headers if session else {})
+            page = self.transport.send(session.address, request) if session else self.transport.call(request)
             yield from ((decode.path(entry), entry) for entry in page["entries"])
             if not (cursor := page["next_cursor"]):
                 return
@@ -89,7 +95,8 @@ class Files:
         query: JSON = {"user_id": os.geteuid(), "group_id": os.getegid()}
         request = self._put(path, source, force, query, catalog.idempotency_key() if is_volume else {})
         # Replacing a whole file twice gives the same result. Exclusive creation does not.
-        stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force or is_volume)
+        with _reporting_directory(path, self.stat):
+            stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force or is_volume)
         return int(stored["bytes"])
 
     def stage(self, session: Session, path: str, source: Source, *, force: bool, reach: Callable[[int], None]) -> None:
@@ -97,7 +104,8 @@ class Files:
         if (source.size or 0) > _CHECK_FIRST_BYTES:
             _check_target(path, session.stat(path), force)
         request = self._put(path, source, force, {"session": session.id}, session.headers)
-        self.transport.send(session.address, request, source.blocks(path, reach))
+        with _reporting_directory(path, session.stat):
+            self.transport.send(session.address, request, source.blocks(path, reach))
 
     def remove(self, path: str, *, recursive: bool) -> Receipt | None:
         if path == "/":
@@ -187,6 +195,18 @@ def _once(action: Callable[[], T], *, has_begun: bool) -> T:
         if isinstance(error, errors.NotSentError) and not has_begun:
             raise
         raise _OutcomeUnknown(type(error)(f"{error}; the outcome is unknown, so check before retrying")) from None
+
+
+@contextlib.contextmanager
+def _reporting_directory(path: str, stat: Callable[[str], JSON | None]) -> Iterator[None]:
+    """A node refuses to create a file over a directory with "exists", whose advice to pass `force` would not help."""
+    try:
+        yield
+    except FileExistsError:
+        found = stat(path)
+        if found is not None and found["type"] == "dir":
+            raise errors.about_path("is_a_directory", path) from None
+        raise
 
 
 def _check_target(path: str, found: JSON | None, force: bool) -> None:

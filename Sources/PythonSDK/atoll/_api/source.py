@@ -26,21 +26,27 @@ class Source:
 
     @staticmethod
     def of(content: _names.PathLike | IO[bytes], mode: int | None = None) -> "Source":
-        if mode is not None and not 0 <= mode <= 0o7777:
-            raise InvalidError(f"invalid mode {mode:#o}: expected permission bits, at most 0o7777")
+        if mode is not None and (not isinstance(mode, int) or not 0 <= mode <= 0o7777):
+            raise InvalidError(f"invalid mode {mode!r}: expected permission bits such as 0o644")
         if isinstance(content, (str, os.PathLike)):
             status = os.stat(content)
             if not stat.S_ISREG(status.st_mode):
                 raise InvalidError(f"cannot upload {os.fspath(content)}: it is not a regular file")
             return Source(Path(content).absolute(), status.st_size, stat.S_IMODE(status.st_mode) if mode is None else mode)
-        if not hasattr(content, "read") or isinstance(content, io.TextIOBase):
-            raise InvalidError(f"cannot upload a {type(content).__name__}: expected a file opened in binary mode, or io.BytesIO")
+        if getattr(content, "closed", False):
+            raise InvalidError("cannot upload a closed file; keep it open until the upload ends, or pass its path")
+        if not _reads_bytes(content):
+            raise InvalidError(f"cannot upload this {type(content).__name__} object: expected a file opened with mode 'rb', or io.BytesIO")
         size = None
         if getattr(content, "seekable", bool)():
+            position = content.tell()
             content.seek(0, os.SEEK_END)
             size = content.tell()
-            content.seek(0)
+            content.seek(position)
         return Source(content, size, 0o644 if mode is None else mode)
+
+    def measured_again(self) -> "Source":
+        return Source.of(self.content, self.mode)
 
     def blocks(self, name: str, reach: Callable[[int], None]) -> Iterator[bytes]:
         if self.size is None and self._is_consumed:
@@ -57,6 +63,15 @@ class Source:
                 yield block
         if self.size is not None and sent < self.size:
             raise ExecutionError(f"cannot upload {name}: its source shrank from {self.size} to {sent} bytes; nothing was stored")
+
+
+def _reads_bytes(file: IO[bytes]) -> bool:
+    """Also detects text mode behind a wrapper such as `tempfile.NamedTemporaryFile`."""
+    is_text = isinstance(file, io.TextIOBase) or isinstance(getattr(file, "buffer", None), io.IOBase)
+    if is_text or not hasattr(file, "read"):
+        return False
+    # A subclass of IOBase that defines only `read` inherits a `readable` that returns False.
+    return not isinstance(file, (io.BufferedWriter, io.FileIO)) or file.readable()
 
 
 def directory(local: _names.PathLike, remote: _names.PathLike, *, recursive: bool = True) -> dict[str, Source]:
