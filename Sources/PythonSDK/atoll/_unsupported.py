@@ -4,6 +4,7 @@ import warnings
 from collections.abc import Mapping
 from typing import NoReturn
 
+from ._runtime import context
 from .exception import DeprecationError, ResourceHintWarning, UnsupportedError
 
 _RESOURCE_HINTS = ("gpu", "cpu", "memory", "ephemeral_disk")
@@ -23,7 +24,9 @@ _warned_hints: set[str] = set()
 
 
 def deprecated(old: str, new: str, stacklevel: int = 3) -> None:
-    warnings.warn(f"{old} is deprecated; use {new}", DeprecationError, stacklevel=stacklevel)
+    # Every worker that imports the module would repeat the warning.
+    if context.is_local():
+        warnings.warn(f"{old} is deprecated; use {new}", DeprecationError, stacklevel=stacklevel)
 
 
 def refuse(what: str, name: str) -> NoReturn:
@@ -37,7 +40,7 @@ def check_arguments(caller: str, arguments: Mapping[str, object]) -> None:
         if name not in _RESOURCE_HINTS:
             refuse(f"argument {name!r} of {caller}", name)
     new = [name for name, value in arguments.items() if value is not None and name not in _warned_hints]
-    if new:
+    if new and context.is_local():
         _warned_hints.update(new)
         message = f"ignoring {', '.join(new)}: workers are processes on this machine and share its resources"
         warnings.warn(message, ResourceHintWarning, stacklevel=3)

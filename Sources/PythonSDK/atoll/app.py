@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, ParamSpec, TypeVar, overload
 
 from . import _names, _output, _unsupported
 from ._aio import Context, immediate
+from ._binding import Binding
 from ._runtime import context
 from ._runtime.options import Mounts, Options
 from ._runtime.run import AppRun
@@ -47,6 +48,8 @@ class _Decorator:
         tag = stem + str(sum(function._tag.startswith(stem) for function in self._app._functions))
         function: Function[P, Any] = Function(raw, name, tag, self._options, self._app)
         self._app._functions.append(function)
+        if context.parent is not None:
+            context.parent.bind(function)
         return function
 
 
@@ -60,6 +63,9 @@ class App:
         self._functions: list[Function[..., Any]] = []
         self._entrypoints: dict[str, Callable[..., Any]] = {}
         self._run: AppRun | None = None
+        # The handles that follow the app's cluster and environment, and those of its last run.
+        self._following: list[Binding] = []
+        self._scope: tuple[str, str] | None = None
 
     @property
     def app_id(self) -> str | None:
@@ -125,7 +131,7 @@ class App:
 
     def __getstate__(self) -> dict[str, Any]:
         """A function may refer to its app, but needs only the attributes."""
-        return {**self.__dict__, "_functions": [], "_entrypoints": {}, "_run": None}
+        return {**self.__dict__, "_functions": [], "_entrypoints": {}, "_run": None, "_following": [], "_scope": None}
 
     if not TYPE_CHECKING:
 
@@ -140,7 +146,9 @@ class App:
             raise InvalidError('cannot run an app in a worker, which imports its module; put app.run() under `if __name__ == "__main__":`')
         if self._run is not None:
             raise InvalidError("the app is already running; `python -m atoll run` starts it before it calls the entrypoint")
-        run = AppRun(self.name or _script_name(), self._functions, (client or Client.from_env())._in_environment(environment))
+        client = (client or Client.from_env())._in_environment(environment)
+        self._enter_scope(client)
+        run = AppRun(self.name or _script_name(), self._functions, client)
         self._run = run
         context.runs.append(run)
         try:
@@ -152,6 +160,17 @@ class App:
             raise
         if failures := self._close(run):
             raise ExecutionError("; ".join(failures))
+
+    def _enter_scope(self, client: Client) -> None:
+        """Names that an earlier run resolved are looked up again if this run has another cluster or environment."""
+        scope = (client._cluster.token, client._resolve_environment(None))
+        if scope != self._scope:
+            for binding in self._following:
+                binding.record = binding.client = None
+        self._scope = scope
+        bindings = [handle._binding for function in self._functions for handle in function._options.mounts.values()]
+        unresolved = [each for each in bindings if each.name and each.record is None and each.client is None]
+        self._following = list({id(each): each for each in self._following + unresolved}.values())
 
     def _close(self, run: AppRun) -> list[str]:
         try:

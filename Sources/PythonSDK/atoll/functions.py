@@ -3,9 +3,10 @@
 import asyncio
 import builtins
 import concurrent.futures
+import contextlib
 import inspect
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
 
 from . import _mounts, _unsupported
@@ -13,7 +14,8 @@ from ._aio import Blocking, Stream, blocking, immediate
 from ._api.catalog import Record
 from ._runtime import context, importing, mapping
 from ._runtime.options import Mounts, Options, check_distinct
-from ._runtime.protocol import Outcome, Settings, dumps
+from ._runtime.pickling import dumps
+from ._runtime.protocol import Outcome, Settings
 from .client import Client
 from .exception import ExecutionError, InvalidError
 from .network_file_system import NetworkFileSystem
@@ -42,7 +44,16 @@ class _Get(Generic[R]):
         return result
 
     async def aio(self, timeout: float | None = None) -> R:
-        await asyncio.wait([asyncio.wrap_future(self._future)], timeout=timeout)
+        loop, finished = asyncio.get_running_loop(), asyncio.Event()
+
+        def wake(future: object) -> None:
+            # The call may outlive the loop.
+            with contextlib.suppress(RuntimeError):
+                loop.call_soon_threadsafe(finished.set)
+
+        self._future.add_done_callback(wake)
+        with contextlib.suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(finished.wait(), timeout)
         if not self._future.done():
             raise builtins.TimeoutError(f"the call has not finished after {timeout} s")
         return self()
@@ -124,15 +135,20 @@ class Function(Generic[P, R]):
 
     @immediate
     def map(
-        self, *inputs: Iterable[Any], kwargs: Mapping[str, Any] | None = None, order_outputs: bool = True, return_exceptions: bool = False
+        self,
+        *inputs: Iterable[Any] | AsyncIterable[Any],
+        kwargs: Mapping[str, Any] | None = None,
+        order_outputs: bool = True,
+        return_exceptions: bool = False,
     ) -> Stream[Any]:
         """Call the function in parallel, as the built-in `map` would. Calls start when the results are first iterated."""
-        return self.starmap(zip(*inputs, strict=False), kwargs=kwargs, order_outputs=order_outputs, return_exceptions=return_exceptions)
+        arguments = zip(*map(mapping.blocking_iterable, inputs), strict=False)
+        return self.starmap(arguments, kwargs=kwargs, order_outputs=order_outputs, return_exceptions=return_exceptions)
 
     @immediate
     def starmap(
         self,
-        inputs: Iterable[Iterable[Any]],
+        inputs: Iterable[Iterable[Any]] | AsyncIterable[Iterable[Any]],
         *,
         kwargs: Mapping[str, Any] | None = None,
         order_outputs: bool = True,
@@ -143,7 +159,9 @@ class Function(Generic[P, R]):
         def submit(args: Iterable[Any]) -> concurrent.futures.Future[Outcome]:
             return self._submit(tuple(args), kwargs or {})
 
-        return Stream(mapping.results(submit, inputs, in_order=order_outputs, return_exceptions=return_exceptions))
+        return Stream(
+            mapping.results(submit, mapping.blocking_iterable(inputs), in_order=order_outputs, return_exceptions=return_exceptions)
+        )
 
     @blocking
     def for_each(self, *inputs: Iterable[Any], kwargs: Mapping[str, Any] | None = None, ignore_exceptions: bool = False) -> None:
@@ -196,6 +214,9 @@ class Function(Generic[P, R]):
         if not runner:
             raise InvalidError(f"cannot call {self.name} remotely: its app is not running; use `with app.run():` or `python -m atoll run`")
         return runner.submit(self, dumps((args, dict(kwargs)), f"the arguments of {self.name}"))
+
+    def _is_resolved(self) -> bool:
+        return all(handle.is_hydrated for handle in self._options.mounts.values())
 
     def _check_mounts(self, client: Client) -> None:
         """Look up every file system without creating any."""

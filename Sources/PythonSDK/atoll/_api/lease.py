@@ -36,23 +36,24 @@ class Lease:
         self.environment = environment
         self._pid = os.getpid()
         self._is_closing = False
+        keeper_client = pickle.dumps(client._for_child(None, environment))
         body = {"name": name, "description": description, "environment": environment, "lease_s": LEASE_S, "tasks": 0}
         request = Request("POST", "/apps", f"start app {name!r}", json=body, headers=catalog.idempotency_key())
         self.app_id: str = client._transport.call(request)["id"]
         self._lifeline = Lifeline()
         # A session of its own keeps Ctrl-C from reaching it.
-        self._keeper = subprocess.Popen(
-            _python.command("atoll._api.keeper", self.app_id, str(self._lifeline.reader)),
-            stdin=subprocess.PIPE,
-            stdout=subprocess.DEVNULL,
-            pass_fds=[self._lifeline.reader],
-            start_new_session=True,
-            cwd="/",
-        )
-        self._lifeline.handed_over()
+        with self._lifeline.handing_over():
+            self._keeper = subprocess.Popen(
+                _python.command("atoll._api.keeper", self.app_id, str(self._lifeline.reader)),
+                stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL,
+                pass_fds=[self._lifeline.reader],
+                start_new_session=True,
+                cwd="/",
+            )
         assert self._keeper.stdin is not None
         with self._keeper.stdin as pipe:
-            pipe.write(pickle.dumps(client._for_child(None, environment)))
+            pipe.write(keeper_client)
         threading.Thread(target=self._watch, args=(on_lost,), name="atoll-lease", daemon=True).start()
 
     def create(self, kind: catalog.Kind, fields: dict[str, object]) -> catalog.Record:

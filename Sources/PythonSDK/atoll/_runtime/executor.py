@@ -27,13 +27,15 @@ def serve(descriptor: int) -> None:
     setup = link.inbox.get()
     if not isinstance(setup, Setup):
         return
+    link.setup = setup
+    sys.argv = setup.argv
     Client._default = setup.client
     _mounts.active.update(setup.settings.mounts)
-    function = None
+    function: Function[..., Any] | None = None
     while isinstance(call := link.inbox.get(), Call):
         try:
             # Loaded here so that an import error is the outcome of a call.
-            function = function or _load(setup)
+            function = function or pickle.loads(setup.function)
             args, kwargs = pickle.loads(call.arguments)
             result = function.local(*args, **kwargs)
             outcome = Outcome.of_result(_event_loop().run_until_complete(result) if inspect.isawaitable(result) else result)
@@ -44,16 +46,7 @@ def serve(descriptor: int) -> None:
                 stream.flush()
         link.channel.send(outcome)
         call = args = kwargs = result = None
-
-
-def _load(setup: Setup) -> Function[..., Any]:
-    function: Function[..., Any] = pickle.loads(setup.function)
-    # Importing a module creates new handles. They must mean the file systems that the app resolved, anonymous ones above all.
-    for sibling in [] if function._app is None else function._app._functions:
-        for path, record in setup.records.get(sibling._tag, {}).items():
-            if (handle := sibling._options.mounts.get(path)) is not None and not handle.is_hydrated:
-                handle._binding.adopt(record, setup.client)
-    return function
+        del outcome
 
 
 @functools.cache

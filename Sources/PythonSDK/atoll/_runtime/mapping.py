@@ -1,12 +1,14 @@
 """Runs many calls with a bounded number in flight."""
 
+import asyncio
 import collections
 import queue
-from collections.abc import Callable, Generator, Iterable
-from concurrent.futures import Future
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Generator, Iterable, Iterator
+from concurrent.futures import Future, wait
 from typing import Any
 
 from .. import _threads
+from ..exception import InvalidError
 from .protocol import Outcome
 
 # More than the largest pool, so that every worker has a call.
@@ -55,3 +57,37 @@ def results(
         # The last first, so that no worker moves on to a call that is about to be cancelled.
         for future in reversed(pending):
             future.cancel()
+
+
+def blocking_iterable(items: Iterable[Any] | AsyncIterable[Any]) -> Iterable[Any]:
+    """An asynchronous iterable is advanced on the caller's event loop, for a consumer on another thread."""
+    if isinstance(items, Iterable) or not isinstance(items, AsyncIterable):
+        return items
+    return _from_loop(aiter(items), _running_loop())
+
+
+def _from_loop(items: AsyncIterator[Any], loop: asyncio.AbstractEventLoop | None) -> Iterator[Any]:
+    if loop is None or loop is _running_loop():
+        raise InvalidError("an asynchronous input needs `async for result in function.map.aio(...)`")
+    end = object()
+
+    async def advance() -> Any:
+        return await anext(items, end)
+
+    while True:
+        future = asyncio.run_coroutine_threadsafe(advance(), loop)
+        try:
+            while not wait([future], 0.2).done:
+                _threads.checkpoint()
+        finally:
+            future.cancel()
+        if (item := future.result()) is end:
+            return
+        yield item
+
+
+def _running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None

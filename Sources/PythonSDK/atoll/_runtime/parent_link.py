@@ -7,7 +7,8 @@ import threading
 from concurrent.futures import Future, InvalidStateError
 from typing import TYPE_CHECKING, Any
 
-from .protocol import Cancel, Channel, Outcome, Reply, Settings, Stop, Submit, dumps
+from .pickling import dumps
+from .protocol import Cancel, Channel, Outcome, Reply, Settings, Setup, Stop, Submit
 
 if TYPE_CHECKING:
     from ..functions import Function
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
 class ParentLink:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
+        self.setup: Setup | None = None
         # Holds one message at most: the parent waits for each call's outcome.
         self.inbox: queue.SimpleQueue[object] = queue.SimpleQueue()
         self._numbers = itertools.count()
@@ -23,6 +25,14 @@ class ParentLink:
         self._announced: set[Settings] = set()
         self._lock = threading.Lock()
         threading.Thread(target=self._receive, name="atoll-parent", daemon=True).start()
+
+    def bind(self, function: "Function[..., Any]") -> None:
+        """Importing a module creates new handles. They must mean the file systems that the app resolved, anonymous ones above all."""
+        if self.setup is None:
+            return
+        for path, record in self.setup.records.get(function._tag, {}).items():
+            if (handle := function._options.mounts.get(path)) is not None and not handle.is_hydrated:
+                handle._binding.adopt(record, handle._binding.client or self.setup.client)
 
     def submit(self, function: "Function[..., Any]", arguments: bytes) -> Future[Outcome]:
         settings = function._settings()

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass, field
 
-from ..exception import ResourceExhaustedError
-from .protocol import Outcome, Settings
+from ..exception import FunctionTimeoutError, ResourceExhaustedError
+from .protocol import Callers, Outcome, Settings
 from .worker import Worker
 
 _WAITING_CALLS = 100_000
@@ -17,6 +17,7 @@ _WAITING_CALLS = 100_000
 @dataclass(eq=False)
 class _Job:
     arguments: bytes
+    callers: Callers
     future: Future[Outcome] = field(default_factory=Future)
     is_over: threading.Event = field(default_factory=threading.Event)
     # Set while a worker runs it.
@@ -27,6 +28,7 @@ class Pool:
     """Each worker has a thread, which runs calls until it has been idle for `settings.idle_timeout`.
 
     A call goes to an idle worker, else to a new one, else into the queue. Cancelling a running call's future kills its worker.
+    `stop` is also given whether to report a failed final commit, which a caller may have seen already.
     """
 
     def __init__(self, settings: Settings, size: int, start: Callable[[], Worker], stop: Callable[[Worker, bool], None]) -> None:
@@ -42,8 +44,8 @@ class Pool:
         self._idle = 0
         self._ending: Outcome | None = None
 
-    def submit(self, arguments: bytes) -> Future[Outcome]:
-        job = _Job(arguments)
+    def submit(self, arguments: bytes, callers: Callers) -> Future[Outcome]:
+        job = _Job(arguments, callers)
         with self._changed:
             if self._ending is not None:
                 job.future.set_result(self._ending)
@@ -91,14 +93,18 @@ class Pool:
         worker: Worker | None = None
         job: _Job | None = first
         while job is not None:
-            worker = self._run(job, worker)
+            worker, outcome = self._run(job, worker)
+            # Idle before the caller has the outcome, or its next call would start another worker.
+            with self._changed:
+                self._idle += 1
+            if outcome is not None:
+                _resolve(job, outcome)
             job = self._next()
         if worker is not None:
             self._stop(worker, True)
 
     def _next(self) -> _Job | None:
         with self._changed:
-            self._idle += 1
             self._changed.wait_for(lambda: self._waiting or self._ending, self._settings.idle_timeout)
             self._idle -= 1
             if self._waiting:
@@ -106,13 +112,13 @@ class Pool:
             self._serving -= 1
             return None
 
-    def _run(self, job: _Job, worker: Worker | None) -> Worker | None:
-        """Run a call with its retries. Returns the worker that is left for the next call."""
+    def _run(self, job: _Job, worker: Worker | None) -> tuple[Worker | None, Outcome | None]:
+        """Run a call with its retries. Returns the worker that is left for the next call, and no outcome if the call was cancelled."""
         retries = self._settings.retries
         for attempt in range(retries.max_retries + 1):
             if job.is_over.wait(retries.delay(attempt - 1) if attempt else 0):
-                return worker
-            if worker is not None and not worker.is_running:
+                return worker, None
+            if worker is not None and not worker.is_usable:
                 self._stop(worker, True)
                 worker = None
             try:
@@ -120,16 +126,12 @@ class Pool:
                 outcome = self._attempt(job, worker)
             except Exception as error:
                 outcome = Outcome.of_error(error.with_traceback(None))
-                is_usable = False
-            else:
-                is_usable = not worker.was_killed
-            if worker is not None and not is_usable:
-                self._stop(worker, False)
-                worker = None
+                if worker is not None:
+                    self._stop(worker, job.is_over.is_set() or isinstance(error, FunctionTimeoutError))
+                    worker = None
             if outcome.traceback is None:
                 break
-        _resolve(job, outcome)
-        return worker
+        return worker, outcome
 
     def _attempt(self, job: _Job, worker: Worker) -> Outcome:
         with self._changed:
@@ -137,7 +139,7 @@ class Pool:
             if job.is_over.is_set():
                 worker.kill()
         try:
-            return worker.call(job.arguments)
+            return worker.call(job.arguments, job.callers)
         finally:
             with self._changed:
                 job.worker = None

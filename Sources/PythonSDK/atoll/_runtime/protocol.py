@@ -5,16 +5,14 @@ import threading
 import traceback
 from dataclasses import dataclass
 from multiprocessing.connection import Connection
-from typing import Any
-
-import cloudpickle
-import tblib.pickling_support
+from typing import Any, TypeAlias
 
 from .._api.catalog import Record
 from .._mounts import Source
 from ..client import Client
-from ..exception import ExecutionError, InvalidError, RemoteError
+from ..exception import ExecutionError, RemoteError
 from ..retries import Retries
+from .pickling import dumps, dumps_error
 
 
 @dataclass(frozen=True)
@@ -29,6 +27,10 @@ class Settings:
     retries: Retries
     max_workers: int | None
     idle_timeout: float
+
+
+# The functions whose calls led to a call, outermost first.
+Callers: TypeAlias = tuple[Settings, ...]
 
 
 @dataclass(frozen=True)
@@ -46,9 +48,7 @@ class Outcome:
     def of_error(error: BaseException) -> "Outcome":
         text = "".join(traceback.format_exception(error))
         try:
-            if error.__traceback__ is not None:
-                tblib.pickling_support.install(error)
-            return Outcome(cloudpickle.dumps(error), text)
+            return Outcome(dumps_error(error), text)
         except Exception:
             return Outcome(pickle.dumps(RemoteError(text)), text)
 
@@ -77,6 +77,7 @@ class Setup:
     settings: Settings
     function: bytes
     records: dict[str, dict[str, Record]]
+    argv: list[str]
 
 
 @dataclass(frozen=True)
@@ -140,10 +141,3 @@ class Channel:
     def close(self) -> None:
         with self._lock:
             self._connection.close()
-
-
-def dumps(value: object, what: str) -> bytes:
-    try:
-        return bytes(cloudpickle.dumps(value))
-    except Exception as error:
-        raise InvalidError(f"cannot pickle {what}: {error}") from error

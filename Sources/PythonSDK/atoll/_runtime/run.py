@@ -7,13 +7,15 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any
 
 from .. import _output
-from .._api.catalog import Record
+from .._api import catalog
 from .._api.lease import Lease
 from .._binding import Binding
 from ..client import Client
-from ..exception import Error, ExecutionError, InvalidError, ResourceExhaustedError
+from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError
+from . import mount_points
+from .pickling import dumps
 from .pool import Pool
-from .protocol import Outcome, Settings, Setup, Submit, dumps
+from .protocol import Callers, Outcome, Settings, Setup, Submit
 from .regions import Regions
 from .worker import Worker
 
@@ -32,6 +34,7 @@ class AppRun:
         self._pid = os.getpid()
         self._environment = client._resolve_environment(None)
         self._regions = Regions(client)
+        self._mount_points = mount_points.MountPoints()
         self._lock = threading.RLock()
         self._pickles: dict[Settings, bytes] = {}
         self._pools: dict[tuple[Settings, int], Pool] = {}
@@ -42,8 +45,7 @@ class AppRun:
         self._ending: Outcome | None = None
         # Everything that can be wrong is checked before anything is created.
         for function in functions:
-            self._regions.matching(function._options.regions)
-            function._check_mounts(client)
+            self._check(function)
         self.lease = Lease(client, name, f"python {os.path.basename(sys.argv[0])}"[:60], self._environment, self._lost)
 
     def start(self) -> None:
@@ -51,7 +53,7 @@ class AppRun:
             function._settings()
         _output.status(f"app {self._name} is running as {self.lease.app_id}")
 
-    def own(self, binding: Binding) -> Record:
+    def own(self, binding: Binding) -> catalog.Record:
         """Create an anonymous file system that ends with this run."""
         with self._lock:
             if binding.record is None:
@@ -63,9 +65,11 @@ class AppRun:
     def submit(self, function: "Function[..., Any]", arguments: bytes) -> Future[Outcome]:
         if os.getpid() != self._pid:
             raise InvalidError(f"cannot call {function.name} from a forked process; use threads, map() or spawn()")
+        if not function._is_resolved():
+            self._check(function)
         settings = function._settings()
         if settings not in self._pickles:
-            self._regions.matching(settings.regions)
+            self._check(function)
             function._prepare_mounts()
             self._pickles[settings] = dumps(function, f"function {settings.name} or a global variable that it uses")
         return self._submit(settings, arguments, ())
@@ -79,12 +83,19 @@ class AppRun:
                 _output.notice(f"cancelled {cancelled} unfinished call{'s' * (cancelled > 1)} at the end of app {self._name}")
             for pool in list(self._pools.values()):
                 pool.join()
+            self._mount_points.close()
         finally:
             self.lease.close()
             for binding in self._anonymous:
                 binding.record = binding.client = None
         _output.status(f"app {self._name} has ended")
         return self._failures
+
+    def _check(self, function: "Function[..., Any]") -> None:
+        self._regions.matching(function._options.regions)
+        for path in function._options.mounts:
+            mount_points.check(path)
+        function._check_mounts(self.client)
 
     def _lost(self, reason: str) -> None:
         self._end(f"app {self._name} ({self.lease.app_id}) is no longer running: {reason}")
@@ -95,7 +106,7 @@ class AppRun:
             pools = list(self._pools.values())
         return sum(pool.end(outcome) for pool in pools)
 
-    def _submit(self, settings: Settings, arguments: bytes, callers: tuple[Settings, ...]) -> Future[Outcome]:
+    def _submit(self, settings: Settings, arguments: bytes, callers: Callers) -> Future[Outcome]:
         if len(callers) > _NESTING_LIMIT:
             raise ResourceExhaustedError(f"calls of {settings.name} are nested more than {_NESTING_LIMIT} deep")
         # Each level of a recursion has its own pool, so that a call never waits for its own caller's worker.
@@ -106,10 +117,10 @@ class AppRun:
             if key not in self._pools:
                 spread = len(self._regions.matching(settings.regions))
                 size = settings.max_workers or max(spread, min(os.cpu_count() or 1, _DEFAULT_WORKERS_MAX))
-                self._pools[key] = Pool(settings, size, lambda: self._start_worker(settings, (*callers, settings)), self._stop_worker)
-            return self._pools[key].submit(arguments)
+                self._pools[key] = Pool(settings, size, lambda: self._start_worker(settings), self._stop_worker)
+            return self._pools[key].submit(arguments, callers)
 
-    def _submit_nested(self, call: Submit, callers: tuple[Settings, ...]) -> Future[Outcome]:
+    def _submit_nested(self, call: Submit, callers: Callers) -> Future[Outcome]:
         if call.function is not None:
             self._pickles.setdefault(call.settings, call.function)
         try:
@@ -119,24 +130,34 @@ class AppRun:
             failed.set_result(Outcome.of_error(error.with_traceback(None)))
             return failed
 
-    def _start_worker(self, settings: Settings, callers: tuple[Settings, ...]) -> Worker:
+    def _start_worker(self, settings: Settings) -> Worker:
         region = self._regions.choose(settings.regions)
         records = {function._tag: function._records() for function in list(self._functions)}
-        setup = Setup(self.client._for_child(region, self._environment), settings, self._pickles[settings], records)
+        setup = Setup(self.client._for_child(region, self._environment), settings, self._pickles[settings], records, sys.argv)
         variables = self.client._child_variables(region)
         variables.update(ATOLL_REGION=region, ATOLL_ENVIRONMENT=self._environment, ATOLL_APP=self.lease.app_id)
         situation = (region, *(source.record.id for _, source in settings.mounts if source.record.kind == "nfs"))
         _output.status(f"starting a worker for {settings.name} in {region}")
-        worker = Worker(setup, region, variables, lambda call: self._submit_nested(call, callers), lambda text: self._warn(situation, text))
+        held = self._mount_points.create(path for path, _ in settings.mounts)
+        worker = Worker(setup, region, variables, held, self._submit_nested, lambda text: self._warn(situation, text))
         self._count_workers(1)
         return worker
 
-    def _stop_worker(self, worker: Worker, was_healthy: bool) -> None:
-        """The failure of a worker that was not healthy has been reported to its caller."""
+    def _stop_worker(self, worker: Worker, reports_failure: bool) -> None:
         failure = worker.stop()
         self._count_workers(-1)
-        if failure is not None and was_healthy:
+        if failure is not None and reports_failure and not self._has_lost_ephemeral_volume(worker.settings):
             self._failures.append(f"a worker in {worker.region} may not have committed its last changes: {failure}")
+
+    def _has_lost_ephemeral_volume(self, settings: Settings) -> bool:
+        """The final commit then fails, but its data was meant to be deleted."""
+        try:
+            for _, source in settings.mounts:
+                if source.record.kind == "volume" and source.record.name is None:
+                    catalog.by_id(self.client._transport, source.record.id)
+        except Error as error:
+            return isinstance(error, NotFoundError)
+        return False
 
     def _count_workers(self, change: int) -> None:
         with self._lock:

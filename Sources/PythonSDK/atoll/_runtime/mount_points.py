@@ -1,0 +1,65 @@
+"""The local directories on which an app's workers mount.
+
+`atoll run` leaves a directory behind if another run still uses it, as the other workers do. So the app creates and removes them.
+"""
+
+import contextlib
+import os
+import subprocess
+import sys
+import threading
+from collections.abc import Iterable
+from pathlib import Path
+
+from .._lifeline import Lifeline
+from ..exception import InvalidError
+from . import sweeper
+
+_SWEEP_TIMEOUT_S = 10
+
+
+def check(path: str) -> None:
+    existing = next(each for each in (path, *map(str, Path(path).parents)) if os.path.lexists(each))
+    if not os.path.isdir(existing):
+        raise InvalidError(f"cannot mount on {path}: {existing} is not a directory; choose another mount path")
+    if existing != path and not os.access(existing, os.W_OK | os.X_OK):
+        raise InvalidError(f"cannot mount on {path}: this user may not create it in {existing}; create it, or choose another mount path")
+
+
+class MountPoints:
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._known: set[Path] = set()
+        self._sweeper: tuple[subprocess.Popen[bytes], Lifeline] | None = None
+
+    def create(self, paths: Iterable[str]) -> list[int]:
+        """Returns the descriptors that the worker must inherit. The directories stay for as long as it holds them."""
+        directories = [each for path in paths for each in (*reversed(Path(path).parents), Path(path))]
+        if not directories:
+            return []
+        with self._lock:
+            _, lifeline = self._sweeper = self._sweeper or _start_sweeper()
+            for directory in directories:
+                if directory not in self._known:
+                    self._known.add(directory)
+                    lifeline.send(bytes(directory) + b"\0")
+                # If it is still missing, `atoll run` tries again and reports the reason.
+                with contextlib.suppress(OSError):
+                    directory.mkdir(sweeper.MARKED_MODE)
+            return [lifeline.writer]
+
+    def close(self) -> None:
+        """Call after the workers have stopped."""
+        if self._sweeper is not None:
+            process, lifeline = self._sweeper
+            lifeline.cut()
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(_SWEEP_TIMEOUT_S)
+
+
+def _start_sweeper() -> "tuple[subprocess.Popen[bytes], Lifeline]":
+    lifeline = Lifeline()
+    command = [sys.executable, "-I", "-S", sweeper.__file__]
+    with lifeline.handing_over():
+        # A session of its own keeps Ctrl-C from reaching it.
+        return subprocess.Popen(command, stdin=lifeline.reader, stdout=subprocess.DEVNULL, start_new_session=True, cwd="/"), lifeline

@@ -1,0 +1,91 @@
+"""Pickles the user's functions, values and exceptions for another process of the same interpreter."""
+
+import functools
+import io
+import marshal
+import sys
+import weakref
+from collections.abc import Callable
+from types import CodeType, FunctionType
+from typing import Any
+
+import cloudpickle
+import tblib.pickling_support
+
+from .._binding import Binding
+from ..exception import Error, InvalidError
+from . import context
+
+# Classes that this process has pickled by value.
+_sent: "weakref.WeakSet[type]" = weakref.WeakSet()
+
+
+def dumps(value: object, what: str) -> bytes:
+    try:
+        return _dumps(value)
+    except Error:
+        raise
+    except Exception as error:
+        raise InvalidError(f"cannot pickle {what}: {error}") from error
+
+
+def dumps_error(error: BaseException) -> bytes:
+    """With its traceback and causes. Arguments and attributes that cannot be pickled become their `repr`."""
+    if error.__traceback__ is not None:
+        tblib.pickling_support.install(error)
+    try:
+        return _dumps(error)
+    except Exception:
+        _replace_unpicklable(error, set())
+        return _dumps(error)
+
+
+class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    def reducer_override(self, value: object) -> Any:
+        # cloudpickle may drop the file name, which tracebacks need.
+        if isinstance(value, CodeType):
+            return marshal.loads, (marshal.dumps(value),)
+        # Only the app's process can create an anonymous file system.
+        if isinstance(value, Binding) and value.is_anonymous and context.runs:
+            value.resolve()
+        reduced = super().reducer_override(value)
+        # A class or function that is pickled by value has a sixth item, which sets its state.
+        if isinstance(reduced, tuple) and len(reduced) == 6:
+            if isinstance(value, type):
+                _sent.add(value)
+            return *reduced[:5], functools.partial(_set_state, reduced[5])
+        return reduced
+
+
+def _dumps(value: object) -> bytes:
+    buffer = io.BytesIO()
+    _Pickler(buffer).dump(value)
+    return buffer.getvalue()
+
+
+def _set_state(setter: Callable[[Any, Any], object], value: type | FunctionType, state: object) -> None:
+    # A class that comes back with a result must keep its own methods. Their copies see only a snapshot of the globals.
+    if context.is_local() and value in _sent:
+        return
+    setter(value, state)
+    # Plain pickle, and so shelve and multiprocessing, look up the script's classes and functions by name.
+    if not context.is_local() and value.__module__ == "__main__" and value.__qualname__.isidentifier():
+        setattr(sys.modules["__main__"], value.__qualname__, value)
+
+
+def _replace_unpicklable(error: BaseException | None, seen: set[int]) -> None:
+    if error is None or id(error) in seen:
+        return
+    seen.add(id(error))
+    for other in (error.__cause__, error.__context__, *(each for each in error.args if isinstance(each, BaseException))):
+        _replace_unpicklable(other, seen)
+    error.args = tuple(map(_picklable, error.args))
+    vars(error).update({name: _picklable(value) for name, value in vars(error).items()})
+
+
+def _picklable(value: object) -> object:
+    try:
+        _dumps(value)
+    except Exception:
+        return repr(value)
+    return value
