@@ -4,7 +4,6 @@ import fcntl
 import json
 import os
 import re
-import shlex
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -52,7 +51,8 @@ def remote(endpoint: str, token: str | None) -> Cluster:
 
 def local(directory: Path) -> Cluster:
     directory = directory.absolute()
-    up = f"`atoll up --detach --data-dir {shlex.quote(str(directory))}`"
+    _program.find(f"use the local cluster in {directory}")
+    up = f"`{_program.command_line('up', '--detach', '--data-dir', str(directory))}`"
     if not (directory / "cluster.json").exists():
         raise ServiceError(f"there is no cluster in {directory}; create one with {up}")
     cluster = _running(directory)
@@ -78,15 +78,20 @@ def _user_cluster() -> Cluster:
     directory = home / "cluster"
     purpose = "start a local cluster, and neither ATOLL_ENDPOINT nor ATOLL_CLUSTER names another"
     _program.find(purpose)
-    home.mkdir(parents=True, exist_ok=True)
-    with open(home / "start.lock", "w") as lock:
+    try:
+        home.mkdir(parents=True, exist_ok=True)
+        lock = open(home / "start.lock", "w")  # noqa: SIM115
+    except OSError as error:
+        raise ServiceError(f"cannot start a local cluster in {home}: {error.strerror}; set XDG_DATA_HOME to a writable directory") from None
+    with lock:
         _acquire(lock)
         if (directory / "cluster.json").exists() and (cluster := _running(directory)):
             return cluster
         result = _program.run(purpose, ["up", "--detach", f"--data-dir={directory}"], timeout=_START_TIMEOUT_S)
         if result.returncode != 0:
             raise ServiceError(f"cannot start a local cluster in {directory}: {_program.complaint(result.stderr)}")
-    _output.notice(f"started a local cluster, which keeps running; stop it with `atoll down --data-dir {shlex.quote(str(directory))}`")
+    down = _program.command_line("down", "--data-dir", str(directory))
+    _output.notice(f"started a local cluster, which keeps running; stop it with `{down}`")
     return local(directory)
 
 

@@ -1,6 +1,7 @@
 """Finds and runs the `atoll` program, which provides local clusters and mounts."""
 
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -20,15 +21,24 @@ def find(purpose: str) -> str:
     raise ExecutionError(f"cannot {purpose}: the atoll program is not on PATH; add it, or set ATOLL_BINARY to its path")
 
 
+def command_line(*arguments: str) -> str:
+    """A command for the user to paste. It names the program by its path if `atoll` on PATH is not the one in use."""
+    program, on_path = find("name the program"), shutil.which("atoll")
+    return shlex.join(["atoll" if on_path and os.path.samefile(on_path, program) else program, *arguments])
+
+
 def run(
     purpose: str, arguments: Sequence[str], *, timeout: float, env: Mapping[str, str] | None = None
 ) -> subprocess.CompletedProcess[str]:
+    program = find(purpose)
     try:
         return subprocess.run(
-            [find(purpose), *arguments], stdin=subprocess.DEVNULL, capture_output=True, errors="replace", timeout=timeout, env=env, cwd="/"
+            [program, *arguments], stdin=subprocess.DEVNULL, capture_output=True, errors="replace", timeout=timeout, env=env, cwd="/"
         )
     except subprocess.TimeoutExpired:
         raise TimeoutError(f"cannot {purpose}: `atoll {arguments[0]}` did not finish within {timeout:g} s") from None
+    except OSError as error:
+        raise ExecutionError(f"cannot {purpose}: cannot execute {program}: {error.strerror}") from None
 
 
 def complaint(stderr: str) -> str:

@@ -9,7 +9,7 @@ import functools
 import os
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
@@ -34,6 +34,16 @@ def checkpoint() -> None:
 def sleep(seconds: float) -> None:
     time.sleep(seconds)
     checkpoint()
+
+
+@contextlib.contextmanager
+def shielded() -> Iterator[None]:
+    """Clean-up inside the block runs even if the work has been cancelled."""
+    tokens, _local.tokens = _tokens(), ()
+    try:
+        yield
+    finally:
+        _local.tokens = tokens
 
 
 def _run(tokens: tuple[threading.Event, ...], work: Callable[[], T]) -> T:

@@ -1,6 +1,8 @@
 """The connection to a cluster."""
 
 import copy
+import dataclasses
+import math
 import os
 import threading
 from pathlib import Path
@@ -38,6 +40,8 @@ class Client:
             raise InvalidError("endpoint and data_dir name two clusters; pass one of them")
         if token is not None and endpoint is None:
             raise InvalidError("token needs an endpoint")
+        if not isinstance(retry_for, (int, float)) or not 0 <= retry_for < math.inf:
+            raise InvalidError(f"invalid retry_for {retry_for!r}: expected a finite number of seconds, 0 or more")
         self._found = None if endpoint is None else _discovery.remote(endpoint, token)
         self._directory = None if data_dir is None else Path(data_dir).absolute()
         self._region = region or os.environ.get("ATOLL_REGION") or None
@@ -61,7 +65,7 @@ class Client:
         return list(dict.fromkeys(member.region for member in self._transport.members()))
 
     def __getstate__(self) -> dict[str, Any]:
-        return {**self.__dict__, "_lock": None, "_connection": None}
+        return {**self.__dict__, "_found": self._learned(), "_lock": None, "_connection": None}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         self.__dict__.update(state, _lock=threading.Lock())
@@ -69,6 +73,12 @@ class Client:
         default = Client._default
         if self._region is None and default and default._found and self._found and default._found.token == self._found.token:
             self._region = default._region
+
+    def _learned(self) -> _discovery.Cluster | None:
+        """The cluster with every node known by now, so that a copy of this client can fail over from its first request."""
+        if self._found is None or self._connection is None:
+            return self._found
+        return dataclasses.replace(self._found, nodes=self._connection[1].nodes.known())
 
     @property
     def _cluster(self) -> _discovery.Cluster:
@@ -83,6 +93,7 @@ class Client:
         with self._lock:
             # A forked process must not share its parent's connections.
             if self._connection is None or self._connection[0] != os.getpid():
+                cluster = self._learned() or cluster
                 self._connection = (os.getpid(), Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for))
             return self._connection[1]
 
@@ -96,7 +107,7 @@ class Client:
         if environment is None:
             return self
         other = copy.copy(self)
-        other._environment = self._resolve_environment(environment)
+        other._environment, other._connection = self._resolve_environment(environment), self._connection
         return other
 
     def _for_child(self, region: str | None, environment: str) -> "Client":

@@ -54,6 +54,13 @@ class Nodes:
         with self._lock:
             self._failed_at[address] = time.monotonic()
 
+    def unreachable(self, address: str) -> None:
+        """Behind a load balancer, no node's own address may be reachable. The balancer is tried again before the next of them."""
+        with self._lock:
+            for node in self._nodes.values():
+                if node.region is None and node.address != address:
+                    self._failed_at.pop(node.address, None)
+
     def succeeded(self, address: str) -> None:
         with self._lock:
             self._failed_at.pop(address, None)

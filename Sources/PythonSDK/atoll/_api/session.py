@@ -2,9 +2,11 @@
 
 import contextlib
 import os
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
+from .. import _threads
 from ..exception import AlreadyExistsError, Error, InvalidError, NotFoundError
 from ..records import Receipt
 from . import catalog, decode
@@ -23,7 +25,7 @@ class CommitOptions:
 
     def __post_init__(self) -> None:
         decode.wait_text(self.wait)
-        if not isinstance(self.message, str) or "\0" in self.message or len(self.message.encode()) > _MESSAGE_BYTES:
+        if not isinstance(self.message, str) or re.search("[\0\ud800-\udfff]", self.message) or len(self.message.encode()) > _MESSAGE_BYTES:
             raise InvalidError(f"invalid commit message: expected text of at most {_MESSAGE_BYTES:,} bytes")
 
     def fields(self) -> JSON:
@@ -83,7 +85,7 @@ def open_session(transport: Transport, record: catalog.Record, address: str, *, 
         yield Session(transport, record, address, opened["session"], headers)
     finally:
         # If this fails, the node ends the session once it has been idle.
-        with contextlib.suppress(Error):
+        with contextlib.suppress(Error), _threads.shielded():
             transport.send(address, Request("DELETE", f"/sessions/{opened['session']}", "close a session", headers=headers, timeout=1))
 
 

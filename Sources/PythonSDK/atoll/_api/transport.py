@@ -1,6 +1,7 @@
 """HTTP requests, with retries and failover between nodes."""
 
 import contextlib
+import ssl
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -9,7 +10,7 @@ from typing import Any, TypeAlias, TypeVar
 import httpx
 
 from .. import _threads
-from ..exception import InvalidError, ServiceError, TimeoutError
+from ..exception import ExecutionError, InvalidError, ServiceError, TimeoutError
 from . import errors
 from .nodes import Member, Nodes
 
@@ -46,7 +47,9 @@ class Transport:
         self._learned_at: float | None = None
         # Like the command line, the SDK ignores proxy variables: a proxy would see the token.
         limits = httpx.Limits(max_connections=256, max_keepalive_connections=64, keepalive_expiry=30)
-        self._http = httpx.Client(headers={"authorization": f"Bearer {token}"}, limits=limits, trust_env=False)
+        # The API has no TLS, and the default context would load every root certificate.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self._http = httpx.Client(headers={"authorization": f"Bearer {token}"}, limits=limits, trust_env=False, verify=context)
 
     def call(self, request: Request) -> JSON:
         """Send a request that is safe to repeat."""
@@ -109,6 +112,8 @@ class Transport:
 
     def _learn(self, node: str) -> list[Member]:
         view = self.send(node, Request("GET", "/members", "reach the cluster", timeout=2))
+        if "members" not in view:
+            raise ExecutionError(f"cannot reach the cluster: {node} is not Atoll's HTTP API; check the endpoint")
         entries = sorted(
             (entry for entry in view["members"] if "http" in entry["endpoints"] and entry["status"] != "left"),
             key=lambda entry: entry["id"],
@@ -144,6 +149,8 @@ class Retry:
     def failed(self, node: str, error: Exception) -> None:
         """Wait before the next attempt, or raise if time is up."""
         self._transport.nodes.failed(node)
+        if isinstance(error, errors.NotSentError):
+            self._transport.nodes.unreachable(node)
         # A node's own explanation is more useful than a refused connection, which also hides that the outcome is unknown.
         if self._best_error is None or not isinstance(error, errors.NotSentError):
             self._best_error = error
