@@ -44,7 +44,7 @@ def train(run: str, kill_at: int | None = None) -> list[float]:
     while state.step < STEPS:
         learn(state)
         if state.step % 100 == 0:
-            # Background commits may publish a partly written file, so only a complete one gets the checkpoint's name.
+            # The mount commits even a killed worker's files, so only a complete file gets the checkpoint's name.
             with partial.open("wb") as file:
                 if state.step == kill_at:
                     os.kill(os.getpid(), signal.SIGKILL)

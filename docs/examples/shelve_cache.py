@@ -17,8 +17,8 @@ cache = modal.NetworkFileSystem.from_name("example-cache", create_if_missing=Tru
 @contextlib.contextmanager
 def open_cache() -> Iterator[shelve.Shelf[Any]]:
     # Readers lock too, and the shelf closes before the unlock: no dbm back end can be open on two hosts at once.
-    # Waiters break a lock that outlives its lifetime, so it must cover the farthest region's round trips.
-    with Lock("/root/cache/lock", lifetime=60, default_timeout=180), shelve.open("/root/cache/shelve") as shelf:
+    # Waiters break an expired lock, so the lifetime must cover the longest wait and the farthest region's round trips.
+    with Lock("/root/cache/lock", lifetime=120, default_timeout=120), shelve.open("/root/cache/shelve") as shelf:
         yield shelf
 
 
