@@ -1,0 +1,1 @@
+"""The parts of `atoll.fsspec.AtollFileSystem`."""

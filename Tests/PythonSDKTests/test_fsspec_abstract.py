@@ -1,0 +1,69 @@
+"""fsspec's own conformance suite, on both kinds of file system."""
+
+import os
+
+import pytest
+from fsspec.tests import abstract
+
+import atoll
+from atoll.fsspec import AtollFileSystem
+
+# These tables take most of the suite's time and test fsspec's glob rules, so each runs on one kind. The value is the other's id prefix.
+GLOB_TABLES = {"test_copy_glob_edge_cases": "vo-", "test_put_glob_edge_cases": "vo-", "test_get_glob_edge_cases": "sv-"}
+from clusters import running_cluster
+
+
+@pytest.fixture(scope="module")
+def single_node(isolated_environment, tmp_path_factory):
+    """The suite makes thousands of changes and does not depend on replication."""
+    with running_cluster(tmp_path_factory.mktemp("fsspec") / "cluster", regions=["us-east-1"]) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module", params=[atoll.Volume, atoll.NetworkFileSystem], ids=["volume", "nfs"])
+def root(request, single_node):
+    with request.param.ephemeral(client=single_node.client()) as handle:
+        yield handle.object_id
+
+
+class Fixtures(abstract.AbstractFixtures):
+    @pytest.fixture
+    def fs(self, single_node):
+        return AtollFileSystem(data_dir=single_node.directory)
+
+    @pytest.fixture
+    def fs_path(self, request, root, name):
+        skipped_on = GLOB_TABLES.get(request.node.originalname)
+        if skipped_on and root.startswith(skipped_on) and not os.environ.get("FSSPEC_FULL_SUITE"):
+            pytest.skip("this table runs on the other kind; set FSSPEC_FULL_SUITE=1 to run it on both")
+        return f"{root}/{name}"
+
+    def _glob_edge_cases_files(self, some_fs, some_join, some_path):
+        """Most of the suite uses this tree, so it is built once and then copied."""
+        if not isinstance(some_fs, AtollFileSystem):
+            return super()._glob_edge_cases_files(some_fs, some_join, some_path)
+        template = f"{some_path.partition('/')[0]}/template"
+        if not some_fs.exists(template):
+            super()._glob_edge_cases_files(some_fs, some_join, template)
+        some_fs.copy(f"{template}/source", f"{some_path}/source", recursive=True)
+        return f"{some_path}/source"
+
+
+class TestCopy(abstract.AbstractCopyTests, Fixtures):
+    pass
+
+
+class TestGet(abstract.AbstractGetTests, Fixtures):
+    pass
+
+
+class TestPut(abstract.AbstractPutTests, Fixtures):
+    pass
+
+
+class TestPipe(abstract.AbstractPipeTests, Fixtures):
+    pass
+
+
+class TestOpen(abstract.AbstractOpenTests, Fixtures):
+    pass
