@@ -7,10 +7,10 @@ from fsspec.tests import abstract
 
 import atoll
 from atoll.fsspec import AtollFileSystem
+from clusters import running_cluster
 
 # These tables take most of the suite's time and test fsspec's glob rules, so each runs on one kind. The value is the other's id prefix.
 GLOB_TABLES = {"test_copy_glob_edge_cases": "vo-", "test_put_glob_edge_cases": "vo-", "test_get_glob_edge_cases": "sv-"}
-from clusters import running_cluster
 
 
 @pytest.fixture(scope="module")
