@@ -213,7 +213,8 @@ def test_a_script_keeps_its_classes_and_source_lines(cluster, tmp_path):
     script.write_text(textwrap.dedent(source))
     result = cluster.python(script)
     assert result.stdout == "True 9 km\ncaught\n", result.stderr
-    assert f'File "{script}", line 24, in measure\n    raise TooLong(number, 9)\n' in result.stderr
+    _, found, rest = result.stderr.partition(f'File "{script}", line 24, in measure\n    raise TooLong(number, 9)\n')
+    assert found and "^" not in rest, result.stderr
     assert result.stderr.endswith("TooLong: 10 exceeds 9\n")
 
 

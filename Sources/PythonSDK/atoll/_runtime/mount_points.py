@@ -23,7 +23,7 @@ def check(path: str) -> None:
     if not os.path.isdir(existing):
         raise InvalidError(f"cannot mount on {path}: {existing} is not a directory; choose another mount path")
     if existing != path and not os.access(existing, os.W_OK | os.X_OK):
-        raise InvalidError(f"cannot mount on {path}: this user may not create it in {existing}; create it, or choose another mount path")
+        raise InvalidError(f"cannot mount on {path}: this user may not write in {existing}; choose a mount path in a writable directory")
 
 
 class MountPoints:

@@ -4,9 +4,10 @@ import functools
 import io
 import marshal
 import sys
+import traceback
 import weakref
 from collections.abc import Callable
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, TracebackType
 from typing import Any
 
 import cloudpickle
@@ -38,6 +39,19 @@ def dumps_error(error: BaseException) -> bytes:
     except Exception:
         _replace_unpicklable(error, set())
         return _dumps(error)
+
+
+def drop_columns(error: BaseException | None, seen: set[int]) -> None:
+    """The frames of an unpickled traceback have stand-in code, for which Python would underline the wrong part of each line."""
+    if error is None or id(error) in seen:
+        return
+    seen.add(id(error))
+    frames = list(traceback.walk_tb(error.__traceback__))
+    error.__traceback__ = None
+    for frame, line in reversed(frames):
+        error.__traceback__ = TracebackType(error.__traceback__, frame, -1, line)
+    for other in (error.__cause__, error.__context__):
+        drop_columns(other, seen)
 
 
 class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]

@@ -12,7 +12,7 @@ from .._mounts import Source
 from ..client import Client
 from ..exception import ExecutionError, RemoteError
 from ..retries import Retries
-from .pickling import dumps, dumps_error
+from .pickling import drop_columns, dumps, dumps_error
 
 
 @dataclass(frozen=True)
@@ -60,6 +60,7 @@ class Outcome:
                 raise RemoteError(self.traceback) from None
             raise ExecutionError(f"cannot unpickle the function's result: {error!r}") from error
         if self.traceback is not None:
+            drop_columns(value, set())
             raise value
         return value
 
