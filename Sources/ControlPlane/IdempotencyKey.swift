@@ -16,11 +16,11 @@ struct IdempotencyKey: Sendable {
     /// Of the token and the key, so that the keys of different tokens never meet.
     private let hex: String
 
-    /// Nil without the header.
-    init?(_ request: APIRequest) throws(FileFailure) {
+    /// Nil without the header. Keys with different `scope`s never meet either.
+    init?(_ request: APIRequest, scope: [UInt8] = []) throws(FileFailure) {
         guard let key = request.request.headers[.idempotencyKey] else { return nil }
         guard (1...255).contains(key.utf8.count) else { throw JSON.invalid(APIHeader.idempotencyKey, "must have 1 to 255 bytes") }
-        hex = SHA256.hash(Array("\(request.principal.label)\n\(key)".utf8)).hex
+        hex = SHA256.hash(Array("\(request.principal.label)\n\(key)\n".utf8) + scope).hex
     }
 
     /// The two halves of a new object's id: derived from `key`, or random without one.
@@ -49,9 +49,14 @@ struct IdempotencyKey: Sendable {
 
     /// Commits, unless another attempt with this key does so first.
     ///
-    /// Two attempts change the same files, so with `ifUnchanged` only one of them can succeed, whichever nodes they run on. A refusal
-    /// that no such attempt explains is an ordinary conflict, and is handled as the caller asked.
+    /// Two attempts that write a file conflict under `ifUnchanged`, so only one succeeds, whichever nodes they run on. Simultaneous attempts
+    /// that only remove, rename or make directories merge instead: the later one adds a version with the same content. A refusal that no
+    /// other attempt explains is an ordinary conflict, and is handled as the caller asked.
     func commit(_ options: CommitOptions, in session: FileSession) async throws(FileFailure) -> (outcome: FileOutcome, isReplay: Bool) {
+        let longest = APILimits.messageBytes - marker.utf8.count - 1
+        guard options.message.utf8.count <= longest else {
+            throw JSON.invalid("message", "must be at most \(longest) bytes with an idempotency key")
+        }
         var marked = options
         marked.message = options.message.isEmpty ? marker : "\(options.message) \(marker)"
         var guarded = marked

@@ -21,6 +21,8 @@ struct RequestForwarder: Sendable {
     /// An upload takes as long as its client needs; the write timeout ends one that stalls.
     private static let uploadTimeout = Duration.seconds(7 * 86_400)
 
+    private typealias Destination = (address: String, url: String)
+
     private let sessions = ForwardedSessions()
     private let router: RequestRouter
     private let client: APIClient
@@ -37,7 +39,8 @@ struct RequestForwarder: Sendable {
     /// Nil if this node serves the request itself.
     func response(to request: APIRequest, _ route: APIRoute) async throws -> Response? {
         guard let addresses = try await router.destinations(of: request, route) else { return nil }
-        let (address, reply) = try await send(request, toFirstOf: addresses)
+        let target = try Self.target(of: request, route)
+        let (address, reply) = try await send(request, to: addresses.map { ($0, "http://\($0)\(target)") })
         var headers = HTTPFields()
         for (name, value) in reply.headers where !Self.hopHeaders.contains(name.lowercased()) {
             if let field = HTTPField.Name(name) { headers.append(HTTPField(name: field, value: value)) }
@@ -75,29 +78,45 @@ struct RequestForwarder: Sendable {
         return { task.cancel() }
     }
 
-    private func send(_ request: APIRequest, toFirstOf addresses: [String]) async throws -> (String, HTTPClientResponse) {
+    /// The request's path and query in a form that the HTTP client does not alter. It would drop a path that is not UTF-8.
+    private static func target(of request: APIRequest, _ route: APIRoute) throws(FileFailure) -> String {
+        func canonical(_ text: Substring) -> String { PercentCoding.encode(PercentCoding.decode(text) ?? Array(text.utf8)) }
+        var path = route.path.replacing("{path*}", with: "")
+        for (name, value) in request.parameters { path = path.replacing("{\(name)}", with: canonical(value)) }
+        var query = request.query.filter { !$0.name.isEmpty }.map { "\(canonical($0.name))=\(canonical($0.value))" }
+        if route.path.hasSuffix("{path*}") {
+            query.insert("path_b64=" + PercentCoding.encode(Base64.encode(try request.filePath().bytes)), at: 0)
+        }
+        return query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))"
+    }
+
+    /// Uses the first destination that accepts a connection.
+    private func send(_ request: APIRequest, to destinations: [Destination]) async throws -> (String, HTTPClientResponse) {
         guard request.request.method == .put else {
             let body = try await request.body(limit: Int(APILimits.windowBytes))
-            return try await send(request, body.readableBytes > 0 ? .bytes(body) : nil, addresses, within: request.within + Self.slack)
+            return try await send(request, body.readableBytes > 0 ? .bytes(body) : nil, destinations, within: request.within + Self.slack)
         }
         let body = SharedBody(request.request.body)
         let length: HTTPClientRequest.Body.Length = request.declaredLength.map { .known(Int64($0)) } ?? .unknown
         do {
-            let reply = try await send(request, .stream(body, length: length), addresses, within: Self.uploadTimeout)
+            let (address, head) = try await send(request, .stream(body, length: length), destinations, within: Self.uploadTimeout)
+            // Closing the request's body would fail a response that is still unread.
+            var reply = head
+            reply.body = .bytes(try await head.body.collect(upTo: APILimits.replyBytes))
             await body.close()
-            return reply
+            return (address, reply)
         } catch {
             await body.close()
             throw error
         }
     }
 
-    private func send(_ request: APIRequest, _ body: HTTPClientRequest.Body?, _ addresses: [String], within: Duration) async throws
+    private func send(_ request: APIRequest, _ body: HTTPClientRequest.Body?, _ destinations: [Destination], within: Duration) async throws
         -> (String, HTTPClientResponse)
     {
         let method = request.request.method.rawValue
-        for address in addresses {
-            var copy = HTTPClientRequest(url: "http://\(address)\(request.request.head.path ?? "/")")
+        for (address, url) in destinations {
+            var copy = HTTPClientRequest(url: url)
             copy.method = HTTPMethod(rawValue: method)
             copy.body = body
             for field in request.request.headers where !Self.hopHeaders.contains(field.name.canonicalName) {

@@ -5,15 +5,23 @@ internal import Hummingbird
 internal import NodeRuntime
 internal import Primitives
 internal import Replication
+internal import Synchronization
 
 /// Decides which node serves a request: the one that the client names, the one that holds its session, or one with a replica of its
 /// volume.
-struct RequestRouter: Sendable {
+final class RequestRouter: Sendable {
     /// One hop to the node that the client names, and one from there to a replica.
     private static let hopLimit = 2
 
-    let service: any NodeService
-    let sessions: ForwardedSessions
+    private let service: any NodeService
+    private let sessions: ForwardedSessions
+    /// Cached, because collecting the node's status takes longer with every file system.
+    private let knownID = Mutex<NodeID?>(nil)
+
+    init(service: any NodeService, sessions: ForwardedSessions) {
+        self.service = service
+        self.sessions = sessions
+    }
 
     /// The HTTP addresses to try, best first. Nil if this node serves the request.
     func destinations(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) -> [String]? {
@@ -21,15 +29,20 @@ struct RequestRouter: Sendable {
         guard isOfFilesystem || request.parameters["session"] != nil, request.hops < Self.hopLimit else { return nil }
         if let text = request.request.headers[.atollNode] {
             guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
-            let status = await service.status()
-            if NodeID(number) != status.node { return Self.addresses(of: [NodeID(number)], status) }
+            if await ownID() != NodeID(number) { return Self.addresses(of: [NodeID(number)], await service.status()) }
         }
         if let session = try request.namedSession() { return sessions.holder(of: session).map { [$0.address] } }
         guard isOfFilesystem, let id = try? request.filesystemID(), id.kind == .volume, service.catalogFailure == nil else { return nil }
         let record = try await service.filesystem(id, request.request.method.rawValue)
-        let status = await service.status()
-        guard !record.plan.contains(status.node) else { return nil }
-        return Self.addresses(of: record.plan.replicas.map(\.node), status)
+        guard !record.plan.contains(await ownID()) else { return nil }
+        return Self.addresses(of: record.plan.replicas.map(\.node), await service.status())
+    }
+
+    private func ownID() async -> NodeID {
+        if let known = knownID.withLock({ $0 }) { return known }
+        let id = await service.status().node
+        knownID.withLock { $0 = id }
+        return id
     }
 
     /// Nearest first. Nodes that gossip has declared dead are left out, and suspects come last.

@@ -41,7 +41,7 @@ extension APIRoutes {
         }
         let before = try request.number("created_before_ns").map { WallTime(nanoseconds: Int64(clamping: $0)) }
         let (limit, cursor) = (try request.pageLimit() ?? .max, try Self.cursor(request))
-        let catalog = await service.catalog { _ in !isFresh }
+        let catalog = await service.catalog { known in !isFresh && (environment.map { known.environments[$0] != nil } ?? true) }
         if let environment { try Self.require(environment, in: catalog) }
         let records = catalog.filesystems(of: kind, in: environment, createdBefore: before).filter { record in
             request.principal.allows(record, write: false) && cursor.map { (record.created, record.group) < $0 } ?? true

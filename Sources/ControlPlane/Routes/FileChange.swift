@@ -2,6 +2,7 @@ internal import APISchema
 internal import Filesystem
 internal import HTTPTypes
 internal import Hummingbird
+internal import NIOCore
 internal import Primitives
 
 /// A `PUT` or `DELETE` whose preconditions hold.
@@ -55,13 +56,15 @@ extension FileSession {
 extension APIRoutes {
     /// Runs `body` if the request's preconditions hold, and answers 412 if they do not or if the file changes in between.
     func changeFile(_ request: APIRequest, _ path: FilePath, _ body: (FileChange) async throws -> Response) async throws -> Response {
-        let (conditions, key) = (Preconditions(request), try IdempotencyKey(request))
+        let conditions = Preconditions(request)
+        let key = try IdempotencyKey(request, scope: Array("\(request.request.method.rawValue) ".utf8) + path.bytes)
         return try await inSession(request, readOnly: false) { (session: FileSession, isOwn: Bool) async throws -> Response in
             if isOwn, session.filesystem.kind == .volume,
                 let receipt = try await key?.earlierCommit(in: session, wait: CommitOptions(request).wait)
             {
-                let report = StoredReport(bytes: UInt64(clamping: request.declaredLength ?? 0), receipt: receipt, cost: OperationCost())
-                return Response.json(report).replayed(true)
+                var bytes: UInt64 = 0
+                for try await piece in request.request.body { bytes += UInt64(piece.readableBytes) }
+                return Response.json(StoredReport(bytes: bytes, receipt: receipt, cost: OperationCost())).replayed(true)
             }
             if conditions.ifMatch == nil, conditions.ifNoneMatch == nil {
                 return try await body(FileChange(session: session, isOwn: isOwn, checked: nil, key: key))
