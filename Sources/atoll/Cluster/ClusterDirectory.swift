@@ -44,6 +44,9 @@ struct ClusterDirectory: Sendable {
         return nil
     }
 
+    /// The command that starts this cluster. A bare `atoll up` would create another beside the user's cluster.
+    var upCommand: String { path == Self.userCluster ? "atoll up --data-dir \(path)" : "atoll up" }
+
     var clusterFile: String { "\(path)/cluster.json" }
     var lockFile: String { "\(path)/lock" }
     var tokenFile: String { givenToken ?? "\(path)/admin-token" }

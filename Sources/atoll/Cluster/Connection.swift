@@ -63,7 +63,8 @@ struct Connection: Sendable {
     ) -> CommandFailure {
         guard let paused = candidates.first(where: { ReadyFile.read(directory.ready($0.name))?.process.state == .paused }) else {
             return CommandFailure(
-                operation, "", "no node of \(place) is running", hint: "see `atoll status`; `atoll up` starts what is missing")
+                operation, "", "no node of \(place) is running", hint: "see `atoll status`; `\(directory.upCommand)` starts what is missing"
+            )
         }
         return CommandFailure(
             operation, "", "no node of \(place) goes on: \(paused.name) is paused",

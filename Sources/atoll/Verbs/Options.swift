@@ -4,7 +4,9 @@ import Filesystem
 
 /// Which cluster.
 struct ClusterOptions: ParsableArguments {
-    @Option(name: .customLong("data-dir"), help: "Local cluster directory (default: ATOLL_CLUSTER, else ./atoll-data).")
+    @Option(
+        name: .customLong("data-dir"),
+        help: "Local cluster directory (default: ATOLL_CLUSTER, else ./atoll-data, else the cluster that the Python SDK started).")
     var dataDirectory: String?
 }
 
