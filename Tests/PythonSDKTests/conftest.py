@@ -4,6 +4,7 @@ import os
 import uuid
 
 import pytest
+
 from clusters import running_cluster
 
 

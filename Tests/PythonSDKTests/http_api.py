@@ -45,7 +45,7 @@ class API:
             query["cursor"] = page["next_cursor"]
 
     def paths(self, url, **query):
-        return [entry["path"] for page in self.pages(url, **query) for entry in page["entries"]]
+        return [entry.get("path") or entry["path_b64"] for page in self.pages(url, **query) for entry in page["entries"]]
 
     @contextlib.contextmanager
     def raw(self, method, target, *headers):

@@ -37,11 +37,13 @@ def test_options_and_variables_choose_the_same_environment_as_in_the_sdk(cluster
     check("in-dev")
 
 
-def test_run_passes_its_environment_to_the_program(cluster, name):
-    cluster.cli("environment", "create", f"{name}/dev")
-    program = "import atoll; atoll.Volume.objects.create('made-inside')"
-    cluster.cli("run", "--app", name, "--workspace", name, "-e", "dev", "--", sys.executable, "-c", program)
-    assert names(cluster, "-e", f"{name}/dev") == ["made-inside"]
+def test_the_environment_of_run_does_not_become_the_programs(cluster, name):
+    """Existing scripts under `atoll run -e NAME` rely on their own commands defaulting to main."""
+    cluster.cli("environment", "create", name)
+    program = f"import atoll; atoll.Volume.objects.create({name!r})"
+    cluster.cli("run", "--app", name, "-e", name, "--", sys.executable, "-c", program)
+    assert name in names(cluster)
+    assert names(cluster, "-e", name) == []
 
 
 def test_a_network_file_system_is_an_app_that_can_be_stopped(cluster, name):

@@ -1,16 +1,11 @@
 """fsspec's own conformance suite, on both kinds of file system."""
 
-import os
-
 import pytest
 from fsspec.tests import abstract
 
 import atoll
 from atoll.fsspec import AtollFileSystem
 from clusters import running_cluster
-
-# These tables take most of the suite's time and test fsspec's glob rules, so each runs on one kind. The value is the other's id prefix.
-GLOB_TABLES = {"test_copy_glob_edge_cases": "vo-", "test_put_glob_edge_cases": "vo-", "test_get_glob_edge_cases": "sv-"}
 
 
 @pytest.fixture(scope="module")
@@ -32,10 +27,7 @@ class Fixtures(abstract.AbstractFixtures):
         return AtollFileSystem(data_dir=single_node.directory)
 
     @pytest.fixture
-    def fs_path(self, request, root, name):
-        skipped_on = GLOB_TABLES.get(request.node.originalname)
-        if skipped_on and root.startswith(skipped_on) and not os.environ.get("FSSPEC_FULL_SUITE"):
-            pytest.skip("this table runs on the other kind; set FSSPEC_FULL_SUITE=1 to run it on both")
+    def fs_path(self, root, name):
         return f"{root}/{name}"
 
     def _glob_edge_cases_files(self, some_fs, some_join, some_path):

@@ -173,3 +173,28 @@ def test_read_only_handles(volume):
             call()
     put(volume.with_mount_options(read_only=True, sub_path="d"), {"b": b"2"})
     assert contents(guarded) == {"a": b"1", "b": b"2"}
+
+
+def test_a_batch_without_force_does_not_replace_a_file_created_meanwhile(volume):
+    class Overtaken(io.BytesIO):
+        def read(self, size=-1):
+            if self.tell() == 0:
+                put(volume, {"file": b"first"})
+            return super().read(size)
+
+    with pytest.raises(FileExistsError, match="/file"), volume.batch_upload() as batch:
+        batch.put_file(Overtaken(b"second"), "file")
+        batch.put_file(io.BytesIO(b"other"), "other")
+    assert contents(volume) == {"file": b"first"}
+
+
+def test_concurrent_batches_may_create_the_same_directory(volume):
+    class Overtaken(io.BytesIO):
+        def read(self, size=-1):
+            if self.tell() == 0:
+                put(volume, {"new/a": b"a"})
+            return super().read(size)
+
+    with volume.batch_upload() as batch:
+        batch.put_file(Overtaken(b"b"), "new/b")
+    assert contents(volume) == {"new/a": b"a", "new/b": b"b"}

@@ -7,7 +7,7 @@ from typing_extensions import Self
 
 from . import _names, _threads
 from ._api import source
-from ._api.session import CommitOptions, Session, transact
+from ._api.session import CommitOptions, Session
 from ._output import Progress, ProgressCallback
 from .exception import InvalidError, TimeoutError, VolumeUploadTimeoutError
 from .records import Receipt
@@ -79,6 +79,6 @@ class BatchUpload:
                 _threads.run_parallel(send, sources, 1 if is_shared else min(_TRANSFERS, len(sources)))
 
             try:
-                self.receipt = transact(files.transport, files.record, stage, self._options, size)
+                self.receipt = files.upload(sources, stage, force=self._force, size=size, options=self._options)
             except TimeoutError as error:
                 raise VolumeUploadTimeoutError(f"{error}; the batch was committed whole or not at all: see history()") from None

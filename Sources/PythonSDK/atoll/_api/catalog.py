@@ -72,6 +72,9 @@ def by_id(transport: Transport, id: str) -> Record:
 def create(transport: Transport, kind: Kind, fields: JSON) -> Record:
     """The root directory belongs to this user, who could not write in a mount otherwise."""
     body = {"kind": kind, "root_owner": os.geteuid(), "root_group": os.getegid(), **fields}
+    if transport.nodes.region is not None:
+        # Otherwise it would live wherever the request has failed over to.
+        body.setdefault("region", transport.nodes.region)
     subject = f"create {CLASS_NAMES[kind]} {fields['name']!r}" if "name" in fields else f"create an ephemeral {CLASS_NAMES[kind]}"
     return Record.decode(transport.call(Request("POST", "/filesystems", subject, json=body, headers=idempotency_key())))
 

@@ -2,8 +2,8 @@
 
 import contextlib
 import os
-from collections.abc import Callable, Generator, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Generator, Iterable, Iterator
+from dataclasses import dataclass, replace
 from typing import TypeVar
 from urllib.parse import quote
 
@@ -90,14 +90,34 @@ class Files:
         """Store a whole file atomically, and on a volume commit it. Returns its size."""
         self._check_writable()
         is_volume = self.record.kind == "volume"
+        if is_volume and not force:
+            self.upload([path], lambda session: self.stage(session, path, source, force=False, reach=reach), force=False, size=source.size)
+            return int((self.stat(path) or {}).get("size", 0)) if source.size is None else source.size
         if (source.size or 0) > _CHECK_FIRST_BYTES:
             _check_target(path, self.stat(path), force)
         query: JSON = {"user_id": os.geteuid(), "group_id": os.getegid()}
         request = self._put(path, source, force, query, catalog.idempotency_key() if is_volume else {})
         # Replacing a whole file twice gives the same result. Exclusive creation does not.
         with _reporting_directory(path, self.stat):
-            stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force or is_volume)
+            stored = self._retrying(lambda node: self.transport.send(node, request, source.blocks(path, reach)), is_safe=force)
         return int(stored["bytes"])
+
+    def upload(
+        self,
+        paths: Iterable[str],
+        stage: Callable[[Session], object],
+        *,
+        force: bool,
+        size: int | None,
+        options: CommitOptions | None = None,
+    ) -> Receipt:
+        """Commit the files that `stage` writes to a volume. Without `force`, only one of several concurrent creations succeeds."""
+        try:
+            return transact(self.transport, self.record, stage, replace(options or CommitOptions(), if_unchanged=not force), size)
+        except ConflictError:
+            if taken := next((path for path in paths if self.stat(path) is not None), None):
+                raise errors.about_path("already_exists", taken) from None
+            raise
 
     def stage(self, session: Session, path: str, source: Source, *, force: bool, reach: Callable[[int], None]) -> None:
         """Write a whole file in a volume's session."""

@@ -15,6 +15,21 @@ from .transport import JSON, Request, Transport
 # How long a node keeps the staged changes of a client that was killed.
 _IDLE_LIMIT_MS = 120_000
 _MESSAGE_BYTES = 4_000
+# Completes "cannot … Volume 'name'".
+_VERBS = {
+    "commit": "commit to",
+    "conflicts": "list the conflicts of",
+    "copy": "copy within",
+    "diff": "compare versions of",
+    "history": "list the versions of",
+    "make_directory": "create a directory in",
+    "remove": "remove a path in",
+    "rename": "rename a path in",
+    "resolve_conflict": "resolve a conflict of",
+    "rollback": "roll back",
+    "set_attributes": "change a file's attributes in",
+    "stat": "look up a path in",
+}
 
 
 @dataclass(frozen=True)
@@ -59,7 +74,7 @@ class Session:
         request = Request(
             "POST",
             f"/sessions/{self.id}/operations",
-            f"run {operation} on {self.record.label}",
+            f"{_VERBS.get(operation, operation)} {self.record.label}",
             path=path if isinstance(path, str) else None,
             json=body,
             headers={**self.headers, **(headers or {})},

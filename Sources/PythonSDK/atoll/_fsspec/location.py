@@ -10,7 +10,7 @@ from typing import Any
 
 from .. import exception
 from .._api.files import Files, ReadState
-from .._api.session import CommitOptions, Session, transact
+from .._api.session import Session
 from .._api.source import Source
 from .._api.transport import JSON
 
@@ -124,20 +124,7 @@ class Location:
         with self._changing():
             if self.path == "/":
                 raise os_error(errno.EISDIR, self.name)
-            if not exclusive or self.files.record.kind == "nfs":
-                self.files.write(self.path, source, force=not exclusive, reach=reach)
-                return
-
-            def stage(session: Session) -> None:
-                self.files.stage(session, self.path, source, force=False, reach=reach)
-
-            # Without `if_unchanged`, two concurrent creations would both commit, and the later one would win.
-            try:
-                transact(self.files.transport, self.files.record, stage, CommitOptions(if_unchanged=True), source.size)
-            except exception.ConflictError:
-                if self.info() is None:
-                    raise
-                raise os_error(errno.EEXIST, self.name) from None
+            self.files.write(self.path, source, force=not exclusive, reach=reach)
 
     def make_directories(self) -> None:
         found = self.info()
