@@ -11,13 +11,13 @@ PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
-    python3-setuptools-whl rsync sqlite3
+    python3-setuptools-whl rsync sqlite3 flite
 INPUT ?=
 REPORT ?= atoll-report
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint
+    docs docs-check lint python-environment test-python bench-python
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -29,31 +29,44 @@ release: packages
 build: packages
 	$(BUILD_ENV) swift build $(DEBUG) --build-tests
 
-test: build test-packages docs-check
+test: build test-packages docs-check test-python
 	./deploy/test.sh $(SCRATCH)/debug
 
-# The documentation tools use the debug build, or the program that ATOLL_BINARY names.
+# The documentation tools and the Python tests use the debug build, or the program that ATOLL_BINARY names.
 ifdef ATOLL_BINARY
-DOCS_ATOLL := $(ATOLL_BINARY)
+TESTED_ATOLL := $(ATOLL_BINARY)
 else
-DOCS_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
-docs docs-check: build test-packages
+TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
+docs docs-check test-python: build test-packages
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
 docs:
-	./deploy/docs/cli_reference.py "$(DOCS_ATOLL)"
+	./deploy/docs/cli_reference.py "$(TESTED_ATOLL)"
 
 # Tests the checkers, then checks the links and the command reference, and runs docs/start.md against a real cluster.
 docs-check:
 	python3 -m unittest discover --quiet --start-directory deploy/docs
 	./deploy/docs/check_links.py
-	./deploy/docs/cli_reference.py --check "$(DOCS_ATOLL)"
-	./deploy/docs/run_start.py "$(DOCS_ATOLL)"
+	./deploy/docs/cli_reference.py --check "$(TESTED_ATOLL)"
+	./deploy/docs/run_start.py "$(TESTED_ATOLL)"
 
-# ruff, mypy --strict and shellcheck on deploy/docs. Installs them if they are missing.
-lint:
+# The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
+PYTEST_ARGS ?=
+test-python: python-environment
+	ATOLL_BINARY="$(TESTED_ATOLL)" $(SCRATCH)/sdk/venv/bin/pytest --quiet --durations 10 Tests/PythonSDKTests $(PYTEST_ARGS)
+
+python-environment:
+	./deploy/python/environment.sh $(SCRATCH)/sdk
+
+# ruff, mypy --strict and shellcheck on the Python code and its scripts. Installs them if they are missing.
+lint: python-environment
 	./deploy/docs/lint.sh $(SCRATCH)/lint
+	./deploy/python/lint.sh $(SCRATCH)/sdk
+
+# The SDK's transfers beside the command line's, and the cost of a function call.
+bench-python: release python-environment
+	$(SCRATCH)/sdk/venv/bin/python deploy/python/bench.py $$(./deploy/binary-path.sh $(SCRATCH)/release release)
 
 # Every figure of docs/benchmarks.md that is measured on this machine, beside its aim. BENCH_PARTS chooses.
 bench: release
@@ -105,4 +118,4 @@ format-check:
 	swift format lint -s -r --configuration .swift-format Package.swift Sources Tests
 
 clean:
-	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(DEMO_DIR)
+	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(DEMO_DIR)
