@@ -88,7 +88,9 @@ final class LocalCluster: @unchecked Sendable {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: program)
         process.arguments = arguments
-        process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+        // Without this, a command that finds no cluster would use the one that the developer's Python SDK started.
+        let isolated = ProcessInfo.processInfo.environment.merging(["XDG_DATA_HOME": "/nonexistent"]) { $1 }
+        process.environment = isolated.merging(environment) { $1 }
         process.currentDirectoryURL = folder
         let unique = "\(UInt64.random(in: 0 ... .max))"
         let base = FileManager.default.temporaryDirectory

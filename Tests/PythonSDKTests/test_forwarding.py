@@ -190,7 +190,15 @@ def test_loss_of_the_replica_behind_the_node(four, route):
     api("PUT", file, content=b"x", wait="all")
     opened = api("POST", f"{route.url}/sessions", json={}).json()
     four.cli("fault", "kill", opened["node"])
-    api.perform(opened["session"], "stat", path="/f", expect=503)
+    # The session is unavailable until gossip declares its node dead, and then it has ended.
+    operations = f"/sessions/{opened['session']}/operations"
+
+    def has_ended():
+        code = api.http.post(operations, json={"op": "stat", "path": "/f"}).json()["error"]["code"]
+        assert code in ("unavailable", "bad_handle")
+        return code == "bad_handle"
+
+    wait_for(has_ended)
     assert api("GET", file).content == b"x"
     api("PUT", file, content=b"y", force=True)
     assert api("GET", file).content == b"y"

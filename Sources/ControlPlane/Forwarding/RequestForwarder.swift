@@ -40,7 +40,15 @@ struct RequestForwarder: Sendable {
     func response(to request: APIRequest, _ route: APIRoute) async throws -> Response? {
         guard let addresses = try await router.destinations(of: request, route) else { return nil }
         let target = try Self.target(of: request, route)
-        let (address, reply) = try await send(request, to: addresses.map { ($0, "http://\($0)\(target)") })
+        let (address, reply): (String, HTTPClientResponse)
+        do {
+            (address, reply) = try await send(request, to: addresses.map { ($0, "http://\($0)\(target)") })
+        } catch let failure as FileFailure {
+            guard await router.hasLostSession(of: request) else { throw failure }
+            throw FileFailure(
+                .badHandle, operation: request.request.method.rawValue, object: "session \(try request.namedSession()?.rawValue ?? 0)",
+                cause: "the node that held it is down", hint: "open a new session")
+        }
         var headers = HTTPFields()
         for (name, value) in reply.headers where !Self.hopHeaders.contains(name.lowercased()) {
             if let field = HTTPField.Name(name) { headers.append(HTTPField(name: field, value: value)) }

@@ -38,6 +38,14 @@ final class RequestRouter: Sendable {
         return Self.addresses(of: record.plan.replicas.map(\.node), await service.status())
     }
 
+    /// Whether the request's session was opened through this node, on a node that gossip has since declared dead. A client that sees only
+    /// this node would otherwise wait for the session for ever.
+    func hasLostSession(of request: APIRequest) async -> Bool {
+        guard let session = try? request.namedSession(), let holder = sessions.holder(of: session) else { return false }
+        let status = await service.status()
+        return !Self.addresses(of: status.members.map(\.id), status).contains(holder.address)
+    }
+
     private func ownID() async -> NodeID {
         if let known = knownID.withLock({ $0 }) { return known }
         let id = await service.status().node

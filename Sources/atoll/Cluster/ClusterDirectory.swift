@@ -5,6 +5,7 @@ struct ClusterDirectory: Sendable {
     let path: String
     /// The file of `--token-file`, which goes before the cluster's own.
     private var givenToken: String?
+    private var isFallback = false
 
     init(_ options: EndpointOptions) {
         self.init(options.dataDirectory)
@@ -17,7 +18,14 @@ struct ClusterDirectory: Sendable {
         let named = option ?? ProcessInfo.processInfo.environment["ATOLL_CLUSTER"]
         let fallback = named != nil || isCreating || LocalFiles.exists("atoll-data") ? nil : Self.userCluster
         path = LocalFiles.absolute(named ?? fallback ?? "atoll-data")
+        isFallback = fallback != nil
     }
+
+    /// Says once which cluster is used, so that a command in the wrong directory does not change it unnoticed.
+    func noteFallback() { if isFallback { _ = Self.fallbackNotice } }
+
+    private static let fallbackNotice: Void = Terminal.error(
+        "note: no ./atoll-data here; using the cluster in \(Terminal.escaped(userCluster ?? ""))")
 
     /// The cluster that the Python SDK starts when it finds none. Nil if it has not done so.
     private static var userCluster: String? {

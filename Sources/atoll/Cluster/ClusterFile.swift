@@ -130,6 +130,7 @@ struct ClusterFile: Sendable {
             throw CommandFailure(
                 operation, directory.path, "there is no cluster here", hint: "start one with `atoll up`, or name its --data-dir")
         }
+        directory.noteFallback()
         return cluster
     }
 
