@@ -127,7 +127,8 @@ def test_nested_and_recursive_calls_do_not_wait_for_their_own_callers():
         return count and ping.remote(count - 1) + 1
 
     assert pong.remote(0) == 0
-    assert ping.spawn(2).get(timeout=60) == 2
+    calls = [ping.spawn(2), pong.spawn(2)]
+    assert [call.get(timeout=60) for call in calls] == [2, 2]
 
 
 def test_an_exception_keeps_its_type_cause_and_traceback():

@@ -24,7 +24,7 @@ def content(handle, path):
 
 
 def test_the_guides_cache_runs_as_a_script_without_a_main_guard(cluster, tmp_path, name):
-    path = "/root/cache" if os.geteuid() == 0 else tmp_path / "cache"
+    path = "/root/cache"
     existed = os.path.exists(path)
     source = f"""
         import shelve

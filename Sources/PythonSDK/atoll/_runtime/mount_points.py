@@ -13,17 +13,23 @@ from pathlib import Path
 
 from .._lifeline import Lifeline
 from ..exception import InvalidError
-from . import sweeper
+from . import shadow, sweeper
 
 _SWEEP_TIMEOUT_S = 10
 
 
 def check(path: str) -> None:
-    existing = next(each for each in (path, *map(str, Path(path).parents)) if os.path.lexists(each))
-    if not os.path.isdir(existing):
+    if not os.path.isdir(existing := shadow.nearest_existing(path)):
         raise InvalidError(f"cannot mount on {path}: {existing} is not a directory; choose another mount path")
-    if existing != path and not os.access(existing, os.W_OK | os.X_OK):
-        raise InvalidError(f"cannot mount on {path}: this user may not write in {existing}; choose a mount path in a writable directory")
+
+
+def command_prefix(paths: Iterable[str]) -> list[str]:
+    """Runs a command with those mount points that this user cannot create on the real disk."""
+    missing = [path for path in paths if shadow.is_needed(path)]
+    if not missing:
+        return []
+    user = [] if os.geteuid() == 0 else ["--user", "--map-current-user", "--keep-caps"]
+    return ["unshare", *user, "--mount", "--propagation=slave", "--", sys.executable, "-I", "-S", shadow.__file__, *missing, "--"]
 
 
 class MountPoints:
@@ -43,7 +49,7 @@ class MountPoints:
                 if directory not in self._known:
                     self._known.add(directory)
                     lifeline.send(bytes(directory) + b"\0")
-                # If it is still missing, `atoll run` tries again and reports the reason.
+                # If this user may not create it, `command_prefix` does.
                 with contextlib.suppress(OSError):
                     directory.mkdir(sweeper.MARKED_MODE)
             return [lifeline.writer]

@@ -127,7 +127,9 @@ class Pool:
             except Exception as error:
                 outcome = Outcome.of_error(error.with_traceback(None))
                 if worker is not None:
-                    self._stop(worker, job.is_over.is_set() or isinstance(error, FunctionTimeoutError))
+                    # Unless the caller gets this error, a failed final commit must be reported when the app ends.
+                    is_hidden = job.is_over.is_set() or attempt < retries.max_retries or isinstance(error, FunctionTimeoutError)
+                    self._stop(worker, is_hidden)
                     worker = None
             if outcome.traceback is None:
                 break

@@ -109,8 +109,8 @@ class AppRun:
     def _submit(self, settings: Settings, arguments: bytes, callers: Callers) -> Future[Outcome]:
         if len(callers) > _NESTING_LIMIT:
             raise ResourceExhaustedError(f"calls of {settings.name} are nested more than {_NESTING_LIMIT} deep")
-        # Each level of a recursion has its own pool, so that a call never waits for its own caller's worker.
-        key = (settings, callers.count(settings))
+        # Each level of nesting has its own pools. A call then waits only for deeper ones, so no cycle of waits can form.
+        key = (settings, len(callers))
         with self._lock:
             if self._ending is not None:
                 self._ending.unwrap()

@@ -14,6 +14,7 @@ from .. import _program, _python
 from .._lifeline import Lifeline
 from .._mounts import UNMOUNT_TIMEOUT_S
 from ..exception import ExecutionError, FunctionTimeoutError
+from . import mount_points
 from .output import OutputPipe
 from .protocol import Call, Callers, Cancel, Channel, Outcome, Reply, Setup, Started, Stop, Submit
 
@@ -52,10 +53,11 @@ class Worker:
         self._nested: dict[int, Future[Outcome]] = {}
         self._stderr = ""
         self._has_started = False
-        prefix = []
+        prefix: list[str] = []
         if setup.settings.mounts:
             mounts = [f"--mount={source.run_argument(path)}" for path, source in setup.settings.mounts]
-            prefix = [_program.find("mount file systems for a function"), "run", f"--region={region}", *mounts, "--"]
+            prefix = mount_points.command_prefix(path for path, _ in setup.settings.mounts)
+            prefix += [_program.find("mount file systems for a function"), "run", f"--region={region}", *mounts, "--"]
         ours, theirs = socket.socketpair()
         self._lifeline = Lifeline()
         with ours, theirs, self._lifeline.handing_over():

@@ -1,0 +1,97 @@
+"""Creates mount points, such as /data or /root/cache, in directories that this user may not write.
+
+Usage: shadow.py MOUNT_POINT... -- COMMAND..., in new user and mount namespaces. Each such directory is covered by a read-only tmpfs that
+has the mount points, and a bind mount of every entry that the directory had. Only the command sees this.
+
+This is a script that imports only the standard library, so that it starts quickly.
+"""
+
+import contextlib
+import ctypes
+import os
+import sys
+import tempfile
+from pathlib import Path
+
+# From <sys/mount.h>.
+_RDONLY, _REMOUNT, _BIND, _MOVE, _REC, _UNBINDABLE = 1, 32, 4096, 8192, 16384, 1 << 17
+_DETACH = 2
+
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+def nearest_existing(path: str) -> str:
+    return next(each for each in (path, *map(str, Path(path).parents)) if os.path.lexists(each))
+
+
+def is_needed(path: str) -> bool:
+    existing = nearest_existing(path)
+    return existing != path and not os.access(existing, os.W_OK | os.X_OK)
+
+
+def _check(result: int, target: str) -> None:
+    if result != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), target)
+
+
+def _mount(source: str, target: str, flags: int, kind: bytes | None = None, options: bytes | None = None) -> None:
+    _check(_libc.mount(os.fsencode(source), os.fsencode(target), kind, ctypes.c_ulong(flags), options), target)
+
+
+def _mirror(directory: str, copy: str) -> None:
+    # A directory that this user may not even list, such as /root, stays empty.
+    names = os.listdir(directory) if os.access(directory, os.R_OK | os.X_OK) else []
+    for name in names:
+        source, target = Path(directory, name), Path(copy, name)
+        if source.is_symlink():
+            target.symlink_to(source.readlink())
+            continue
+        if source.is_dir():
+            target.mkdir()
+        else:
+            target.touch()
+        # The entry may have been removed since the listing.
+        with contextlib.suppress(FileNotFoundError):
+            _mount(str(source), str(target), _BIND | _REC)
+
+
+def _cover(directory: str, mount_points: list[str]) -> None:
+    copy = tempfile.mkdtemp(prefix="atoll-")
+    try:
+        _mount("tmpfs", copy, 0, b"tmpfs", b"mode=755")
+        # Keeps the copy out of the recursive bind mount of its own parent.
+        _mount("none", copy, _UNBINDABLE)
+        _mirror(directory, copy)
+        for path in mount_points:
+            os.makedirs(Path(copy, os.path.relpath(path, directory)), exist_ok=True)
+        _mount("none", copy, _REMOUNT | _RDONLY)
+        if directory == "/":
+            # A mount over the root would be invisible. This is the sequence that pivot_root(2) describes.
+            os.chdir(copy)
+            _check(_libc.pivot_root(b".", b"."), "/")
+            _check(_libc.umount2(b".", _DETACH), "/")
+        else:
+            _mount(copy, directory, _MOVE)
+    finally:
+        _libc.umount2(os.fsencode(copy), _DETACH)
+        os.rmdir(copy)
+
+
+def main() -> None:
+    split = sys.argv.index("--")
+    mount_points, command = sys.argv[1:split], sys.argv[split + 1 :]
+    by_directory: dict[str, list[str]] = {}
+    for path in map(os.path.realpath, mount_points):
+        by_directory.setdefault(nearest_existing(path), []).append(path)
+    working_directory = os.getcwd()
+    try:
+        for directory, paths in sorted(by_directory.items()):
+            _cover(directory, paths)
+        os.chdir(working_directory)
+    except OSError as error:
+        sys.exit(f"atoll: cannot create {' and '.join(mount_points)} for this user ({error}); choose a path in a writable directory")
+    os.execv(command[0], command)
+
+
+if __name__ == "__main__":
+    main()
