@@ -35,6 +35,8 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
     package var sweep: Sweep?
     /// Where to put a volume; null where nobody asked.
     package var advice: Advice?
+    /// The user's own command on real mounts; null if none was given.
+    package var program: ProgramRuns?
 
     package struct Software: Codable, Sendable, Equatable {
         package var name: String
