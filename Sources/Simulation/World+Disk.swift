@@ -11,7 +11,8 @@ extension World {
         let range = options.disk.syncMicroseconds
         let latency = Int64(range.lowerBound + chance.below(range.count)) * 1_000 * Int64(hosts[node].disk.slowness)
         let start = max(now, hosts[node].disk.stalledUntil)
-        return start - now + latency + bytes * 1_000_000_000 / Int64(options.disk.bytesPerSecond)
+        // The product exceeds 64 bits for a write of 8.6 GiB or more.
+        return start - now + latency + Int64(Int128(bytes) * 1_000_000_000 / Int128(options.disk.bytesPerSecond))
     }
 
     // MARK: The log
