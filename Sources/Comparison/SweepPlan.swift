@@ -112,17 +112,26 @@ package struct SweepRun: Sendable {
     package init(_ base: SimulatedComparison, map: RegionMap, plan: SweepPlan) throws(SweepPlan.Mistake) {
         self.map = map
         self.plan = plan
-        guard case .fileSize = plan else {
+        if case .fileSize = plan {
+            self.base = try Self.withLargeFiles(base)
+        } else {
             self.base = base
-            return
         }
+        for (index, point) in plan.points.enumerated() {
+            if let excess = DataLimits.excess(in: comparison(index)) {
+                throw SweepPlan.Mistake("\(plan.parameter)=\(point.label): \(excess)")
+            }
+        }
+    }
+
+    private static func withLargeFiles(_ base: SimulatedComparison) throws(SweepPlan.Mistake) -> SimulatedComparison {
         var options = base.options
         options.workloads.removeAll { $0.inputs.largeFiles == 0 }
         guard !options.workloads.isEmpty else {
             throw SweepPlan.Mistake("file-size: no workload of these has large files; dataset, podcast, checkpoint and revision have")
         }
         options.inputs = nil
-        self.base = SimulatedComparison(options: options, world: base.world)
+        return SimulatedComparison(options: options, world: base.world)
     }
 
     /// The report of the first point, with the sweep; interrupted, what is known of it.

@@ -12,16 +12,22 @@ package struct ScenarioHeader: Sendable {
 
     package init(settings root: SettingsNode) throws(SettingsError) {
         let table = try root.table(Scenario.keys)
-        let version = try table.required("schema")
+        let version: SettingsNode
+        do {
+            version = try table.required("schema")
+        } catch {
+            throw MissingKeys(scenario: root).completing(error)
+        }
         guard try version.integer(in: 1...1_000) == Scenario.schema else {
-            throw version.error("this version is not known", hint: "this program reads version \(Scenario.schema)")
+            throw version.error("unsupported version", hint: "this program reads version \(Scenario.schema)")
         }
         mapPlace = table["map"]
         map = try mapPlace?.text(limit: 256) ?? "aws"
         isSwarm = try table["swarm"]?.flag() ?? false
         let taken = ["schema", "name", "title", "swarm", "map"]
         for entry in try root.entries() where isSwarm && !taken.contains(entry.key) {
-            throw entry.value.error("a swarm draws it from the seed", hint: "it takes \(taken.joined(separator: ", "))")
+            throw entry.value.error(
+                "not allowed with swarm, which generates it from the seed", hint: "allowed keys: \(taken.joined(separator: ", "))")
         }
     }
 }
@@ -37,6 +43,14 @@ extension Scenario {
     package static let gossipNodesMax = 4_000
 
     package init(settings root: SettingsNode, map: RegionMap) throws(SettingsError) {
+        do {
+            self = try Scenario(reading: root, map: map)
+        } catch {
+            throw MissingKeys(scenario: root).completing(error)
+        }
+    }
+
+    private init(reading root: SettingsNode, map: RegionMap) throws(SettingsError) {
         let table = try root.table(Self.keys)
         let gossipOnly = try table["gossip_only"]?.flag() ?? false
         let machines = try Self.machines(try table.required("nodes"), map, limit: gossipOnly ? Self.gossipNodesMax : Self.nodesMax)
@@ -69,7 +83,7 @@ extension Scenario {
             name: try Self.name(try table.required("name")), title: try table.required("title").text(limit: 200), options: options)
         self.gossipOnly = gossipOnly
         if let node = table["calm_s"] {
-            guard gossipOnly else { throw node.error("only a scenario of gossip only begins with a calm", hint: "leave calm_s out") }
+            guard gossipOnly else { throw node.error("requires gossip_only", hint: "remove calm_s") }
             calm = .seconds(try node.integer(in: 10...1_000_000))
         }
         duration = .nanoseconds(Int64(try table.required("duration_s").number(from: 1, to: 1_000_000) * 1e9))
@@ -88,7 +102,7 @@ extension Scenario {
     static func name(_ node: SettingsNode) throws(SettingsError) -> String {
         let text = try node.text(limit: 64)
         guard !text.isEmpty, text.utf8.allSatisfy({ $0 == UInt8(ascii: "-") || (97...122).contains($0) || (48...57).contains($0) }) else {
-            throw node.error("\(text) is no name", hint: "use 1 to 64 of a–z, 0–9 and -")
+            throw node.error("invalid name '\(text)'", hint: "use 1 to 64 of a–z, 0–9 and -")
         }
         return text
     }
@@ -102,13 +116,13 @@ extension Scenario {
                     "the map \(map.name) has no region \(entry.key)",
                     hint: Suggestion.sentence(for: entry.key, among: map.regions.map(\.id.name)))
             }
-            guard !out.contains(where: { $0.region.name == entry.key }) else { throw entry.value.error("given twice") }
+            guard !out.contains(where: { $0.region.name == entry.key }) else { throw entry.value.error("duplicate key") }
             let count = try entry.value.integer(in: 1...limit)
             total += count
             guard total <= limit else { throw entry.value.error("\(total) nodes; at most \(limit)") }
             out.append(WorldOptions.Machines(region: RegionID(entry.key), count: count))
         }
-        guard !out.isEmpty else { throw node.error("has no region") }
+        guard !out.isEmpty else { throw node.error("expected at least one region") }
         return out
     }
 
@@ -123,7 +137,7 @@ extension Scenario {
                     "no node is in \(entry.key)", hint: Suggestion.sentence(for: entry.key, among: machines.map(\.region.name)))
             }
             let count = try entry.value.integer(in: 1...max(1, machines[place].count))
-            guard count < machines[place].count else { throw entry.value.error("a region begins with one machine at least") }
+            guard count < machines[place].count else { throw entry.value.error("a region must start with at least one machine") }
             options.machines[place].count -= count
             late.append(WorldOptions.Machines(region: machines[place].region, count: count))
         }
@@ -143,7 +157,7 @@ extension Scenario {
     private static func storage(_ node: SettingsNode) throws(SettingsError) -> WorldOptions.StorageKind {
         let text = try node.text(limit: 32)
         guard let kind = WorldOptions.StorageKind(rawValue: text) else {
-            throw node.error("\(text) is neither real nor stand-in")
+            throw node.error("expected real or stand-in, found '\(text)'")
         }
         return kind
     }
@@ -156,7 +170,7 @@ extension Scenario {
             guard !out.contains(where: { $0.name == name }) else { throw item.error("\(name) is given twice") }
             let word = try table.required("kind")
             guard let kind = FilesystemKind.allCases.first(where: { $0.word == (try? word.text(limit: 16)) }) else {
-                throw word.error("is neither nfs nor volume")
+                throw word.error("expected nfs or volume")
             }
             out.append(Filesystem(name: name, kind: kind, home: try region(try table.required("home"), machines)))
         }
@@ -175,7 +189,7 @@ extension Scenario {
         guard let node = table["regions"] else { return (place, machines.map(\.region)) }
         var regions: [RegionID] = []
         for item in try node.list(limit: 200) { regions.append(try region(item, machines)) }
-        guard !regions.isEmpty else { throw node.error("has no region") }
+        guard !regions.isEmpty else { throw node.error("expected at least one region") }
         return (place, regions)
     }
 
@@ -187,7 +201,7 @@ extension Scenario {
             let table = try item.table(["filesystem", "regions", "per_region"])
             let (place, regions) = try usage(table, filesystems, machines)
             guard filesystems[place].kind == .nfs else {
-                throw item.error("\(filesystems[place].name) is a volume, of which simulated clients of NFS have no model")
+                throw item.error("\(filesystems[place].name) is a volume; nfs_clients require a network file system")
             }
             out.append(
                 NFSClientPlan(filesystem: place, regions: regions, count: try table["per_region"]?.integer(in: 1...250) ?? 1))
@@ -209,7 +223,7 @@ extension Scenario {
             if let node = table["files"] { plan.files = try node.integer(in: 1...1_000) }
             if let node = table["think_ms"] { plan.thinkMilliseconds = try span(node, 0...3_600_000) }
             if let node = table["large_one_in"] { plan.largeOneIn = try node.integer(in: 0...1_000) }
-            if let node = table["large_bytes"] { plan.largeBytes = try span(node, 4_097...4_000_000) }
+            if let node = table["large_bytes"] { plan.largeBytes = try span(node, 4_097...4_000_000, isSize: true) }
             if let node = table["staged_max"] { plan.stagedMax = try node.integer(in: 1...1_000) }
             if let node = table["if_unchanged_percent"] { plan.ifUnchangedPercent = try node.integer(in: 0...100) }
             if let node = table["lock_percent"] { plan.lockPercent = try node.integer(in: 0...100) }
@@ -225,15 +239,19 @@ extension Scenario {
     }
 
     /// One figure, or two: at least, at most.
-    static func span(_ node: SettingsNode, _ range: ClosedRange<Int>) throws(SettingsError) -> ClosedRange<Int> {
+    static func span(_ node: SettingsNode, _ range: ClosedRange<Int>, isSize: Bool = false) throws(SettingsError) -> ClosedRange<Int> {
+        func value(_ node: SettingsNode) throws(SettingsError) -> Int {
+            guard isSize else { return try node.integer(in: range) }
+            return Int(try node.bytes(in: UInt64(range.lowerBound)...UInt64(range.upperBound)))
+        }
         if case .scalar = node.value {
-            let figure = try node.integer(in: range)
+            let figure = try value(node)
             return figure...figure
         }
         let items = try node.list(limit: 2)
-        guard items.count == 2 else { throw node.error("needs one figure, or two: at least, at most") }
-        let low = try items[0].integer(in: range)
-        let high = try items[1].integer(in: range)
+        guard items.count == 2 else { throw node.error("expected a value or [minimum, maximum]") }
+        let low = try value(items[0])
+        let high = try value(items[1])
         guard low <= high else { throw node.error("\(low) is more than \(high)") }
         return low...high
     }
@@ -266,7 +284,7 @@ extension Scenario.Expectations {
             let table = try item.table(["work", "regions", "max_s"])
             let word = try table.required("work")
             guard let work = RunTimeline.Kind(rawValue: try word.text(limit: 16)) else {
-                throw word.error("is none of \(RunTimeline.Kind.allCases.map(\.rawValue).joined(separator: ", "))")
+                throw word.error("expected one of \(RunTimeline.Kind.allCases.map(\.rawValue).joined(separator: ", "))")
             }
             var regions: [RegionID] = []
             for item in try table.required("regions").list(limit: 200) { regions.append(try Scenario.region(item, machines)) }

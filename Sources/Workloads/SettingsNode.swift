@@ -35,6 +35,21 @@ package struct SettingsNode: Hashable, Sendable {
         SettingsError(file: file, line: line, key: path, reason: reason, hint: hint)
     }
 
+    /// The value of a key; nil if the key is absent or this is not a table.
+    package func child(_ key: String) -> SettingsNode? {
+        guard case .table(let entries) = value else { return nil }
+        return entries.first { $0.key == key }?.value
+    }
+
+    /// The items of the list, or the values of the table, under a key.
+    package func children(of key: String) -> [SettingsNode] {
+        switch child(key)?.value {
+        case .list(let items): items
+        case .table(let entries): entries.map(\.value)
+        case .scalar, nil: []
+        }
+    }
+
     private var shape: String {
         switch value {
         case .scalar: "a single value"
@@ -58,22 +73,36 @@ package struct SettingsError: Error, Hashable, Sendable, CustomStringConvertible
         self.reason = reason
         self.hint = hint
     }
+    package var isMissingKey: Bool { reason == MissingKeys.reason }
+
+    /// Always one line: control characters from the file are escaped as `\xNN`.
     package var description: String {
-        "\(file):\(line): " + (key.isEmpty ? "" : "\(key): ") + reason + (hint.isEmpty ? "" : "; \(hint)")
+        let text = "\(file):\(line): " + (key.isEmpty ? "" : "\(key): ") + reason + (hint.isEmpty ? "" : "; \(hint)")
+        var out = ""
+        for scalar in text.unicodeScalars {
+            if scalar.value < 0x20 || (0x7F..<0xA0).contains(scalar.value) {
+                out += (scalar.value < 0x10 ? "\\x0" : "\\x") + String(scalar.value, radix: 16)
+            } else {
+                out.unicodeScalars.append(scalar)
+            }
+        }
+        return out
     }
 }
 
 // Reading single values.
 extension SettingsNode {
     package func text(limit: Int = 4_096) throws(SettingsError) -> String {
-        guard case .scalar(let text) = value else { throw error("is \(shape), not text") }
-        guard text.utf8.count <= limit else { throw error("is \(text.utf8.count) bytes long; at most \(limit)") }
+        guard case .scalar(let text) = value else { throw error("expected text, found \(shape)") }
+        guard text.utf8.count <= limit else { throw error("is \(text.utf8.count) bytes long; the limit is \(limit)") }
         return text
     }
 
     package func integer(in range: ClosedRange<Int>) throws(SettingsError) -> Int {
         let text = try text(limit: 64)
-        guard let number = Int(text) else { throw error("\(text) is no whole number", hint: "\(range.lowerBound) to \(range.upperBound)") }
+        guard let number = Int(text) else {
+            throw error("expected an integer, found '\(text)'", hint: "\(range.lowerBound) to \(range.upperBound)")
+        }
         guard range.contains(number) else {
             throw error("\(number) is out of range", hint: "\(range.lowerBound) to \(range.upperBound)")
         }
@@ -82,14 +111,14 @@ extension SettingsNode {
 
     package func unsigned() throws(SettingsError) -> UInt64 {
         let text = try text(limit: 64)
-        guard let number = UInt64(text) else { throw error("\(text) is no whole number of 0 or more") }
+        guard let number = UInt64(text) else { throw error("expected a non-negative integer, found '\(text)'") }
         return number
     }
 
     /// A finite number of at least `minimum` and at most `maximum` (whole, for the message's sake).
     package func number(from minimum: Int, to maximum: Int) throws(SettingsError) -> Double {
         let text = try text(limit: 64)
-        guard let number = Double(text), number.isFinite else { throw error("\(text) is no number") }
+        guard let number = Double(text), number.isFinite else { throw error("expected a number, found '\(text)'") }
         guard number >= Double(minimum), number <= Double(maximum) else {
             throw error("\(text) is out of range", hint: "\(minimum) to \(maximum)")
         }
@@ -104,20 +133,16 @@ extension SettingsNode {
         switch try text(limit: 16) {
         case "true", "yes", "on": return true
         case "false", "no", "off": return false
-        case let other: throw error("\(other) is neither true nor false")
+        case let other: throw error("expected true or false, found '\(other)'")
         }
     }
 
-    /// A number of bytes: `4096`, `64KiB`, `16 MiB`, `1GiB`.
+    /// A number of bytes: a size as `ByteSize` parses it.
     package func bytes(in range: ClosedRange<UInt64>) throws(SettingsError) -> UInt64 {
         let text = try text(limit: 64)
-        let digits = text.prefix { $0.isNumber }
-        let unit = text.dropFirst(digits.count).drop { $0 == " " }
-        let shifts = ["": 0, "B": 0, "KiB": 10, "MiB": 20, "GiB": 30]
-        guard let number = UInt64(digits), let shift = shifts[String(unit)], number <= UInt64.max >> UInt64(shift) else {
-            throw error("\(text) is no size", hint: "write 4096, 64KiB, 16MiB or 1GiB")
+        guard let bytes = ByteSize.parse(text) else {
+            throw error("expected a size, found '\(text)'", hint: "use a form such as \(ByteSize.examples)")
         }
-        let bytes = number << UInt64(shift)
         guard range.contains(bytes) else {
             throw error("\(text) is out of range", hint: "\(range.lowerBound) to \(range.upperBound) bytes")
         }
@@ -125,14 +150,14 @@ extension SettingsNode {
     }
 
     package func list(limit: Int = 100_000) throws(SettingsError) -> [SettingsNode] {
-        guard case .list(let nodes) = value else { throw error("is \(shape), not a list") }
-        guard nodes.count <= limit else { throw error("has \(nodes.count) items; at most \(limit)") }
+        guard case .list(let nodes) = value else { throw error("expected a list, found \(shape)") }
+        guard nodes.count <= limit else { throw error("has \(nodes.count) items; the limit is \(limit)") }
         return nodes
     }
 
     package func entries(limit: Int = 10_000) throws(SettingsError) -> [Entry] {
-        guard case .table(let entries) = value else { throw error("is \(shape), not a table of keys") }
-        guard entries.count <= limit else { throw error("has \(entries.count) keys; at most \(limit)") }
+        guard case .table(let entries) = value else { throw error("expected a table of keys, found \(shape)") }
+        guard entries.count <= limit else { throw error("has \(entries.count) keys; the limit is \(limit)") }
         return entries
     }
 
@@ -143,7 +168,7 @@ extension SettingsNode {
             guard known.contains(entry.key) else {
                 throw entry.value.error("unknown key", hint: Suggestion.sentence(for: entry.key, among: known))
             }
-            guard !entries[..<index].contains(where: { $0.key == entry.key }) else { throw entry.value.error("given twice") }
+            guard !entries[..<index].contains(where: { $0.key == entry.key }) else { throw entry.value.error("duplicate key") }
         }
         return SettingsTable(node: self, entries: entries)
     }
@@ -159,7 +184,7 @@ package struct SettingsTable: Sendable {
     package func required(_ key: String) throws(SettingsError) -> SettingsNode {
         guard let found = self[key] else {
             let path = node.path.isEmpty ? key : "\(node.path).\(key)"
-            throw SettingsError(file: node.file, line: node.line, key: path, reason: "is missing")
+            throw SettingsError(file: node.file, line: node.line, key: path, reason: MissingKeys.reason)
         }
         return found
     }

@@ -5,23 +5,35 @@ extension Workload {
     package static let schema = 1
 
     package init(settings root: SettingsNode) throws(SettingsError) {
+        do {
+            self = try Workload(reading: root)
+        } catch {
+            var missing = MissingKeys()
+            missing.require(["schema", "name", "mix"], in: root)
+            for counts in root.children(of: "mix") { missing.require(["cold"], in: counts) }
+            throw missing.completing(error)
+        }
+    }
+
+    private init(reading root: SettingsNode) throws(SettingsError) {
         let table = try root.table([
             "schema", "name", "title", "imitates", "seed", "repetitions", "concurrent_regions", "clients", "inputs", "limits", "mix",
         ])
         let version = try table.required("schema")
         guard try version.integer(in: 1...1_000) == Self.schema else {
-            throw version.error("this version is not known", hint: "this program reads version \(Self.schema)")
+            throw version.error("unsupported version", hint: "this program reads version \(Self.schema)")
         }
         let name = try table.required("name")
         let text = try name.text(limit: 64)
         guard !text.isEmpty, text.utf8.allSatisfy({ $0 == UInt8(ascii: "-") || (97...122).contains($0) || (48...57).contains($0) }) else {
-            throw name.error("\(text) is no name", hint: "use 1 to 64 of a–z, 0–9 and -")
+            throw name.error("invalid name '\(text)'", hint: "use 1 to 64 of a–z, 0–9 and -")
         }
         let inputs = try table["inputs"].map { node throws(SettingsError) in try Inputs(settings: node) } ?? Inputs()
         let limits = try table["limits"].map { node throws(SettingsError) in try Limits(settings: node) } ?? Limits()
         self.init(
-            name: text, title: try table.required("title").text(limit: 200), imitates: try table.required("imitates").text(),
-            seed: try table.required("seed").unsigned(), repetitions: try table["repetitions"]?.integer(in: 1...20) ?? 3,
+            name: text, title: try table["title"]?.text(limit: 200) ?? text,
+            imitates: try table["imitates"]?.text() ?? "A custom workload.", seed: try table["seed"]?.unsigned() ?? 1,
+            repetitions: try table["repetitions"]?.integer(in: 1...20) ?? 3,
             concurrentRegions: try table["concurrent_regions"]?.flag() ?? true, clients: try table["clients"]?.integer(in: 1...16) ?? 1,
             inputs: inputs, limits: limits, mix: try Self.mix(try table.required("mix"), inputs))
     }
@@ -33,7 +45,7 @@ extension Workload {
             guard let operation = offered.first(where: { $0.rawValue == entry.key }) else {
                 throw entry.value.error("unknown operation", hint: Suggestion.sentence(for: entry.key, among: offered.map(\.rawValue)))
             }
-            guard !mix.contains(where: { $0.operation == operation }) else { throw entry.value.error("given twice") }
+            guard !mix.contains(where: { $0.operation == operation }) else { throw entry.value.error("duplicate key") }
             let counts = try entry.value.table(["cold", "warm"])
             let line = Mix(
                 operation: operation, cold: try counts.required("cold").integer(in: 1...10_000),
@@ -41,7 +53,7 @@ extension Workload {
             try requireInputs(for: operation, inputs, entry.value)
             mix.append(line)
         }
-        guard !mix.isEmpty else { throw node.error("has no operation") }
+        guard !mix.isEmpty else { throw node.error("expected at least one operation") }
         return mix
     }
 

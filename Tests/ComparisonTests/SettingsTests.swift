@@ -65,7 +65,7 @@ import Workloads
 
     @Test(arguments: [
         ("rtt_ms: 10", "rtt_mss: 10", "t.yaml:12: links[0].rtt_mss: unknown key; did you mean rtt_ms?"),
-        ("rtt_ms: 10", "rtt_ms: ten", "t.yaml:12: links[0].rtt_ms: ten is no number"),
+        ("rtt_ms: 10", "rtt_ms: ten", "t.yaml:12: links[0].rtt_ms: expected a number, found 'ten'"),
         ("rtt_ms: 10", "rtt_ms: 0", "t.yaml:12: links[0].rtt_ms: must be above 0"),
         ("rtt_ms: 10", "rtt_ms: -4", "t.yaml:12: links[0].rtt_ms: -4 is out of range; 0 to 10000"),
         ("[a, b]", "[a, bb]", "t.yaml:12: links[0].between[1]: bb is not among the regions; did you mean b or a?"),
@@ -75,10 +75,10 @@ import Workloads
             "t.yaml:11: links: no link between a and b; every pair of regions needs one"
         ),
         ("latitude: 1", "latitude: 91", "t.yaml:10: regions.b.latitude: 91 is out of range; -90 to 90"),
-        ("flow_window: 1MiB", "flow_window: 1 MB", "t.yaml:7: flow_window: 1 MB is no size; write 4096, 64KiB, 16MiB or 1GiB"),
+        ("flow_window: 1MiB", "flow_window: 1 XB", "t.yaml:7: flow_window: expected a size, found '1 XB'; use a form such as 4096, 64KiB"),
         ("title: T\n", "", "t.yaml:1: title: is missing"),
         ("schema: 1", "schema: 9", "t.yaml:1: schema: version 9 is not known; this program reads version 1"),
-        ("links:", "links: {", "is no YAML"),
+        ("links:", "links: {", "invalid YAML"),
     ])
     func badMapsNameFileLineAndKey(find: String, replace: String, expected: String) throws {
         let text = Self.toy.replacingOccurrences(of: find, with: replace)
@@ -90,8 +90,8 @@ import Workloads
         ("  stat: {cold: 3}", "  statt: {cold: 3}", "w.yaml:7: mix.statt: unknown operation; did you mean stat"),
         ("  stat: {cold: 3}", "  stat: {cold: 0}", "w.yaml:7: mix.stat.cold: 0 is out of range; 1 to 10000"),
         ("  stat: {cold: 3}", "  read-4KiB-random: {cold: 3}", "w.yaml:7: mix.read-4KiB-random: needs inputs.large_files above 0"),
-        ("seed: 4", "seed: x", "w.yaml:5: seed: x is no whole number of 0 or more"),
-        ("name: w", "name: W x", "w.yaml:2: name: W x is no name; use 1 to 64 of a–z, 0–9 and -"),
+        ("seed: 4", "seed: x", "w.yaml:5: seed: expected a non-negative integer, found 'x'"),
+        ("name: w", "name: W x", "w.yaml:2: name: invalid name 'W x'; use 1 to 64 of a–z, 0–9 and -"),
     ])
     func badWorkloadsNameFileLineAndKey(find: String, replace: String, expected: String) throws {
         let good = "schema: 1\nname: w\ntitle: W\nimitates: nothing\nseed: 4\nmix:\n  stat: {cold: 3}\ninputs: {tree_files: 5}\n"

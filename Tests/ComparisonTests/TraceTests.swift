@@ -51,11 +51,11 @@ import Workloads
     @Test(arguments: [
         (#""op": "list""#, #""op": "lst""#, "t.jsonl:2: op: unknown operation; did you mean list"),
         (#""offset": 0,"#, #""ofset": 0,"#, "t.jsonl:3: ofset: unknown key; did you mean offset?"),
-        (#""path": "data""#, #""path": "../x""#, "t.jsonl:2: path: ../x is no path of a file"),
-        (#""bytes": 8192"#, #""bytes": -1"#, "t.jsonl:5: bytes: is no whole number of 1 to"),
-        (#""atoll_trace": 1"#, #""atoll_trace": 3"#, "t.jsonl:1: atoll_trace: version 3 is not known"),
+        (#""path": "data""#, #""path": "../x""#, "t.jsonl:2: path: invalid path '../x'"),
+        (#""bytes": 8192"#, #""bytes": -1"#, "t.jsonl:5: bytes: expected an integer from 1 to"),
+        (#""atoll_trace": 1"#, #""atoll_trace": 3"#, "t.jsonl:1: atoll_trace: unsupported version 3"),
         (#""client": "b", "region": "far", "op": "stat""#, #""client": "b", "region": "home", "op": "stat""#, "b was in far before"),
-        (#"{"at": 0.5"#, #""at": 0.5"#, "t.jsonl:6: is no JSON object"),
+        (#"{"at": 0.5"#, #""at": 0.5"#, "t.jsonl:6: expected a JSON object"),
     ])
     func mistakesNameFileLineAndKey(find: String, replace: String, expected: String) {
         let text = Self.text.replacingOccurrences(of: find, with: replace)

@@ -126,11 +126,11 @@ import Workloads
         """
 
     @Test(arguments: [
-        ("schema: 1", "schema: 2", "s.yaml:1: schema: this version is not known"),
+        ("schema: 1", "schema: 2", "s.yaml:1: schema: unsupported version"),
         ("north: 2", "nroth: 2", "s.yaml:5: nodes.nroth: the map toy has no region nroth; did you mean north?"),
-        ("duration_s: 10", "calm_s: 20\nduration_s: 10", "s.yaml:10: calm_s: only a scenario of gossip only begins with a calm"),
+        ("duration_s: 10", "calm_s: 20\nduration_s: 10", "s.yaml:10: calm_s: requires gossip_only"),
         ("north: 2", "north: 0", "s.yaml:5: nodes.north: 0 is out of range; 1 to 64"),
-        ("kind: volume", "kind: tape", "s.yaml:7: filesystems[0].kind: is neither nfs nor volume"),
+        ("kind: volume", "kind: tape", "s.yaml:7: filesystems[0].kind: expected nfs or volume"),
         ("home: north", "home: east", "s.yaml:7: filesystems[0].home: no node is in east"),
         ("filesystem: data", "filesystem: dta", "s.yaml:9: clients[0].filesystem: there is no file system dta; did you mean data?"),
         ("duration_s: 10", "duration: 10", "s.yaml:10: duration: unknown key; did you mean duration_s?"),
@@ -170,7 +170,7 @@ import Workloads
             "kind: nfs, home: north}\nclients:\n  - {filesystem: data, clones: 2}\nduration_s: 10\nstays_broken: {crash: south}",
             "s.yaml:8: clients: file systems are cloned only where all machines and disks come back"
         ),
-        ("map: toy", "map: toy\nswarm: true", "s.yaml:6: nodes: a swarm draws it from the seed"),
+        ("map: toy", "map: toy\nswarm: true", "s.yaml:6: nodes: not allowed with swarm, which generates it from the seed"),
         (
             "crash: north/1}", "crash: north/1}\nstays_broken: {crash: north}",
             "s.yaml:13: stays_broken.crash: would leave data no majority: 2 of its 3 voters may be among them"
@@ -179,11 +179,11 @@ import Workloads
         ("crash: north/1}", "crash: north/1}\nstays_broken: {isolate: all}", "s.yaml:13: stays_broken.isolate: leaves nobody to go on"),
         ("crash: north/1}", "crash: north/1}\nstays_broken: {}", "s.yaml:13: stays_broken: names 0 states"),
         ("crash: north/1", "fail_sync: north/1", "s.yaml:12: faults[0].fail_sync: no sync of a stand-in fails"),
-        ("map: toy", "map: toy\nstorage: tape", "s.yaml:5: storage: tape is neither real nor stand-in"),
+        ("map: toy", "map: toy\nstorage: tape", "s.yaml:5: storage: expected real or stand-in, found 'tape'"),
         ("crash: north/1", "isolate: all", "s.yaml:12: faults[0].isolate: leaves nobody outside"),
         (
             "nodes: {north: 2, south: 1}", "nodes: {north: 2, south: 1}\nlate: {south: 1}",
-            "s.yaml:6: late.south: a region begins with one machine"
+            "s.yaml:6: late.south: a region must start with at least one machine"
         ),
         ("crash: north/1", "upgrade: north/1", "s.yaml:12: faults[0].wire: "),
         ("crash: north/1", "crash: leader:dta", "s.yaml:12: faults[0].crash: there is no file system dta; did you mean data?"),

@@ -1,11 +1,18 @@
+import Comparison
 import Foundation
 import NodeRuntime
+import Workloads
 import Yams
 
 /// Reads a node's configuration. Every mistake is one line that names the file and the key.
 enum ReadConfig {
     static func read(_ path: String) throws -> NodeConfig {
         let text = try LocalFiles.text(path)
+        do {
+            try YAMLLimits.check(text, name: path)
+        } catch {
+            throw ConfigError(file: path, key: "", reason: "line \(error.line): \(error.reason)")
+        }
         let root: Node?
         do {
             root = try Yams.compose(yaml: text)
