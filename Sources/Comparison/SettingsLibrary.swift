@@ -3,26 +3,29 @@ package import Workloads
 
 /// Maps, workloads and scenarios by name (those that the program carries) or by file.
 package enum SettingsLibrary {
-    /// A map: a built-in name, or a path (anything with a `/` or ending in `.yaml`).
+    /// A map: a built-in name, or the path of a YAML file or a table of round trips.
     package static func map(_ name: String) throws -> RegionMap {
-        try RegionMap(settings: node(name, among: BuiltinFile.maps, what: "map", folder: "regions"))
+        if RegionMapSource.isPath(name) { return try RegionMapSource(path: name).map() }
+        var map = try RegionMap(settings: node(name, among: BuiltinFile.maps, what: "map", folder: "regions"))
+        map.fileOrder = nil
+        return map
     }
 
     /// The map that another file names at `place`. A path is one from that file's folder, so that the two can be run from anywhere,
     /// or else from the working directory.
     package static func map(at place: SettingsNode) throws -> RegionMap {
         let name = try place.text(limit: 256)
-        guard isPath(name) else {
+        guard RegionMapSource.isPath(name) else {
             do {
                 return try map(name)
             } catch let error as UnknownSetting {
-                throw place.error("there is no map \(name)", hint: error.advice)
+                throw place.error("unknown map '\(name)'", hint: error.advice)
             }
         }
         let folder = URL(fileURLWithPath: place.file).absoluteURL.deletingLastPathComponent()
         let paths = [folder.appendingPathComponent(name).path, name]
         guard let path = paths.first(where: { FileManager.default.fileExists(atPath: $0) }) else {
-            throw place.error("there is no file \(name)", hint: "give its path from \(folder.path) or from the working directory")
+            throw place.error("file \(name) not found", hint: "give a path relative to \(folder.path) or to the working directory")
         }
         return try map(path)
     }
@@ -74,6 +77,6 @@ package struct UnknownSetting: Error, Sendable, CustomStringConvertible {
         self.known = known
     }
 
-    package var description: String { "\(what) \(name): there is none of that name; \(advice)" }
+    package var description: String { "unknown \(what) '\(name)'; \(advice)" }
     var advice: String { "\(Suggestion.sentence(for: name, among: known)); or give the path of a file" }
 }

@@ -150,6 +150,7 @@ struct RegionLayout {
 
     /// Longitude and latitude, stretched to fill the box.
     private func located(_ map: ComparisonReport.MapSummary) -> [Place] {
+        if map.regions.count > 1, map.regions.contains(where: { $0.latitude == 0 && $0.longitude == 0 }) { return ring(map) }
         let longitudes = map.regions.map(\.longitude)
         let latitudes = map.regions.map(\.latitude)
         func scaled(_ value: Double, _ values: [Double], _ low: Double, _ high: Double) -> Double {
@@ -160,6 +161,17 @@ struct RegionLayout {
             let x = scaled($0.longitude, longitudes, width * 0.07, width * 0.93)
             let y = scaled($0.latitude, latitudes, height - 50, height * 0.25)
             return Place(region: $0, at: Point(x: x, y: y), isPrimary: $0.id == map.primary)
+        }
+    }
+
+    /// For a map without coordinates: an ellipse, clockwise from the left in order of distance from the primary region.
+    private func ring(_ map: ComparisonReport.MapSummary) -> [Place] {
+        map.regionsByDistance.enumerated().map { index, region in
+            let angle = 2 * Double.pi * Double(index) / Double(map.regions.count)
+            let (top, bottom) = (height * 0.25, height - 50)
+            let x: Double = width * (0.5 - 0.4 * cos(angle))
+            let y: Double = (top + bottom - (bottom - top) * sin(angle)) / 2
+            return Place(region: region, at: Point(x: x, y: y), isPrimary: region.id == map.primary)
         }
     }
 

@@ -11,7 +11,7 @@ package struct RegionMap: Hashable, Sendable {
     package struct Region: Hashable, Sendable {
         package var id: RegionID
         package var title: String
-        /// Degrees north and east, for drawing only.
+        /// Degrees north and east, for drawing only. Both are 0 if the position is unknown.
         package var latitude: Double
         package var longitude: Double
         package init(id: RegionID, title: String, latitude: Double, longitude: Double) {
@@ -71,6 +71,8 @@ package struct RegionMap: Hashable, Sendable {
     package private(set) var regions: [Region]
     /// Both directions of each pair, in order of (from, to).
     package private(set) var links: [Link]
+    /// The regions as the user's file lists them, which determines the default primary. Nil for a built-in map.
+    package var fileOrder: [RegionID]?
 
     /// Regions and links in any order; every pair must be there in both directions, once.
     /// `RegionMap(settings:)` checks a file for that with clear errors.

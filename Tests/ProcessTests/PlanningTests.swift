@@ -9,10 +9,10 @@ extension Processes {
         }
 
         @Test(arguments: [
-            (["--simulated", "--map", "mars"], "map mars: there is none of that name"),
+            (["--simulated", "--map", "mars"], "unknown map 'mars'"),
             (["--simulated", "--regions", "us-east-1,us-east-9"], "region us-east-9: the map aws has no such region; did you mean"),
             (["--simulated", "--primary", "sa-east-1"], "--primary sa-east-1: is not among the simulated regions"),
-            (["--simulated", "-w", "podcasts"], "workload podcasts: there is none of that name; did you mean podcast?"),
+            (["--simulated", "-w", "podcasts"], "unknown workload 'podcasts'; did you mean podcast?"),
             (["--simulated", "--nodes-per-region", "0"], "--nodes-per-region 0: give 1 to 9"),
             (["--simulated", "--costs", "missing.json"], "--costs missing.json: cannot be read"),
             (["--simulated", "--sweep", "rtt"], "give a parameter and its values, such as rtt=0.5,1,2"),
@@ -23,7 +23,7 @@ extension Processes {
             (["--simulated", "--sweep", "file-size=1MiB,2 miles"], "file-size=2 miles: give sizes from 4KiB to 256MiB"),
             (["--simulated", "-w", "small-files", "--sweep", "file-size=1MiB,2MiB"], "no workload of these has large files"),
             (["--simulated", "--sweep", "rtt=1,2", "--advise"], "--sweep and --advise exclude each other"),
-            (["--simulated", "--advise", "--clients", "us-east-1"], "--clients us-east-1: is not REGION=COUNT"),
+            (["--simulated", "--advise", "--clients", "us-east-1"], "--clients us-east-1: expected REGION=COUNT"),
             (
                 ["--simulated", "--advise", "--clients", "sa-east-1=3"],
                 "--clients sa-east-1=3: is not among the simulated regions ap-northeast-1, eu-west-1, us-east-1; name it in --regions"
@@ -210,7 +210,7 @@ extension Processes {
                 #expect(await command.ends(within: 20), "\(command.output)")
                 #expect(command.process.terminationStatus == 130)
                 #expect(
-                    command.output.contains("stopping; what is known so far follows") && command.output.contains(title), "\(command.output)"
+                    command.output.contains("stopping; partial results follow") && command.output.contains(title), "\(command.output)"
                 )
                 let report = try String(contentsOf: folder.appendingPathComponent("atoll-report/report.md"), encoding: .utf8)
                 #expect(report.contains(note))

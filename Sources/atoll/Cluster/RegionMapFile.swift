@@ -19,12 +19,9 @@ enum RegionMapFile {
         return folders
     }
 
-    /// The text of the map `name`: a file, one beside the program, or one that the program carries.
+    /// The YAML text of the map `name`: a file, one beside the program, or one that the program carries.
     static func text(_ name: String, _ operation: String) throws -> String {
-        if name.contains("/") || name.hasSuffix(".yaml") {
-            guard LocalFiles.exists(name) else { throw CommandFailure.usage(operation, "--map \(name)", "there is no such file") }
-            return try LocalFiles.text(name)
-        }
+        if RegionMapSource.isPath(name) { return try file(name, operation).yaml }
         if let carried = BuiltinFile.maps.first(where: { $0.name == name }) { return carried.text }
         for folder in folders() where LocalFiles.exists("\(folder)/\(name).yaml") { return try LocalFiles.text("\(folder)/\(name).yaml") }
         // Those beside the program count too: in a source tree there are more than it carries.
@@ -32,8 +29,26 @@ enum RegionMapFile {
             .filter { $0.hasSuffix(".yaml") }.map { String($0.dropLast(".yaml".count)) }
         let known = Set(BuiltinFile.maps.map(\.name) + beside).sorted().prefix(32) + ["none"]
         throw CommandFailure.usage(
-            operation, "--map \(name)", "there is no such map", hint: "choose \(known.joined(separator: ", ")), or name a file")
+            operation, "--map \(name)", "unknown map", hint: "choose \(known.joined(separator: ", ")), or name a file")
     }
+
+    /// The regions of a new cluster when none are named.
+    static func defaultRegions(_ name: String, _ operation: String) throws -> [String] {
+        RegionMapSource.isPath(name) ? RegionChoice.regions(of: try file(name, operation).map) : RegionChoice.standard
+    }
+
+    /// Validated here, so that errors name the user's file.
+    private static func file(_ path: String, _ operation: String) throws -> (map: RegionMap, yaml: String) {
+        guard LocalFiles.exists(path) else { throw CommandFailure.usage(operation, "--map \(path)", "no such file") }
+        do throws(SettingsError) {
+            let source = try RegionMapSource(path: path)
+            return (try source.map(), source.yaml)
+        } catch {
+            throw CommandFailure.usage(operation, "--map", "\(error)")
+        }
+    }
+
+    static func isPath(_ name: String) -> Bool { RegionMapSource.isPath(name) }
 
     static func parse(_ text: String, name: String) throws -> RegionMap {
         do throws(SettingsError) {

@@ -25,7 +25,7 @@ extension Compare {
             work = { try await comparison.run { Terminal.error($0) } }
         }
         try Self.makeFolder(report)
-        let (result, signal) = await Self.interruptible("what is known so far follows", work)
+        let (result, signal) = await Self.interruptible("partial results follow", work)
         try finish(try Self.unwrap(result, signal))
         if let signal { throw StopRequest.exitCode(signal) }
     }
@@ -33,13 +33,22 @@ extension Compare {
     /// What is to be simulated, all of it checked.
     private func simulation() async throws -> (SimulatedComparison, RegionMap) {
         let (workloads, whole) = try await settings { try SettingsLibrary.map(map ?? "aws") }
-        let names = try planning.names(in: whole)
-        let home = primary ?? names[0]
+        let recorded = workloads.compactMap(\.trace).last
+        let traceHome = RegionChoice.home(of: recorded, moves: mapRegion)
+        var usual = RegionChoice.regions(of: whole, for: recorded, home: traceHome)
+        if let primary, whole.fileOrder != nil, !usual.contains(primary) { usual.append(primary) }
+        let names = try planning.names(in: whole, default: usual)
+        let home = primary ?? RegionChoice.primary(among: names, home: traceHome)
         try PlanningOptions.require(home, in: whole, "--primary")
         guard names.contains(home) else {
             throw CommandFailure.usage(
                 "compare", "--primary \(home)", "is not among the simulated regions \(names.joined(separator: ", "))",
                 hint: "name it in --regions")
+        }
+        if planning.regions == nil, whole.fileOrder != nil, names.count < whole.regions.count {
+            Terminal.error(
+                "using \(names.count) of the map's \(whole.regions.count) regions (\(names.joined(separator: ", "))); choose with --regions"
+            )
         }
         let costs = try planning.table()
         let restricted = try whole.restricted(to: names)
@@ -47,7 +56,7 @@ extension Compare {
         let placed = try placed(workloads, in: restricted.regions.map(\.id.name), home: home)
         var options = ComparisonOptions(workloads: placed, map: restricted, primary: RegionID(home), nonce: seed)
         if let input {
-            guard LocalFiles.exists(input) else { throw CommandFailure.usage("compare", "--input \(input)", "there is no such folder") }
+            guard LocalFiles.exists(input) else { throw CommandFailure.usage("compare", "--input \(input)", "no such directory") }
             options.inputs = try Self.unwrap(Result { try workloads.map { try InputFinder(folder: input).inputs(for: $0) } })
         }
         options.faults = faultOptions

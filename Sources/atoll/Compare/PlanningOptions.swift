@@ -6,7 +6,7 @@ import Workloads
 
 /// What only a simulated comparison takes.
 struct PlanningOptions: ParsableArguments {
-    @Option(help: "Comma-separated regions of the map (default us-east-1,eu-west-1,ap-northeast-1, or the map's first three).")
+    @Option(help: "Comma-separated regions of the map (default us-east-1,eu-west-1,ap-northeast-1, or a map file's first three).")
     var regions: String?
     @Option(name: .customLong("nodes-per-region"), help: "Nodes per region, 1 to 9 (default 1).")
     var nodesPerRegion: Int?
@@ -51,14 +51,11 @@ struct PlanningOptions: ParsableArguments {
     }
 
     /// The regions that are simulated, of a map.
-    func names(in map: RegionMap) throws -> [String] {
-        guard let regions else {
-            let usual = Up.standardRegions
-            return usual.allSatisfy { map.contains(RegionID($0)) } ? usual : Array(map.regions.prefix(3).map(\.id.name))
-        }
+    func names(in map: RegionMap, default usual: [String]) throws -> [String] {
+        guard let regions else { return usual }
         let names = regions.split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
         guard names.count <= 32 else { throw CommandFailure.usage("compare", "--regions", "at most 32 regions") }
-        guard Set(names).count == names.count else { throw CommandFailure.usage("compare", "--regions", "a region is named twice") }
+        guard Set(names).count == names.count else { throw CommandFailure.usage("compare", "--regions", "duplicate region") }
         for name in names { try Self.require(name, in: map, "--regions") }
         return names
     }
@@ -80,7 +77,8 @@ struct PlanningOptions: ParsableArguments {
         for word in clients.split(separator: ",", omittingEmptySubsequences: false) {
             let halves = word.split(separator: "=", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
             guard halves.count == 2, let count = Int(halves[1]), (1...1_000_000).contains(count) else {
-                throw CommandFailure.usage("compare", "--clients \(word)", "is not REGION=COUNT", hint: "such as us-east-1=20,eu-west-1=5")
+                throw CommandFailure.usage(
+                    "compare", "--clients \(word)", "expected REGION=COUNT", hint: "for example us-east-1=20,eu-west-1=5")
             }
             let region = try Self.require(halves[0], in: whole, "--clients")
             guard map.contains(region) else {
@@ -90,7 +88,7 @@ struct PlanningOptions: ParsableArguments {
                     hint: "name it in --regions")
             }
             guard !entries.contains(where: { $0.region == region }) else {
-                throw CommandFailure.usage("compare", "--clients \(word)", "the region is named twice")
+                throw CommandFailure.usage("compare", "--clients \(word)", "duplicate region")
             }
             entries.append(.init(region: region, count: count))
         }
@@ -116,7 +114,8 @@ struct PlanningOptions: ParsableArguments {
         }
         guard let report = try? ComparisonReport(json: data), let costs = report.costs, costs.isSound, !costs.entries.isEmpty else {
             throw CommandFailure.usage(
-                "compare", "--costs \(path)", "is no report with costs of calls", hint: "give the report.json of `atoll compare --both`")
+                "compare", "--costs \(path)", "not a report with measured call costs",
+                hint: "give the report.json of `atoll compare --both`")
         }
         return costs
     }
