@@ -22,13 +22,12 @@ imitates: >
 seed: 101
 repetitions: 3
 inputs:
-  large_files: 17
-  large_file_size: 16MiB
-# Of three regions' medians the worst and the best are compared: 3 × 64 samples of a region hold them together.
+  large_files: 6
+  large_file_size: 8MiB
 limits: {prepare_seconds: 25, cold_seconds: 1.8, warm_seconds: 0.6}
 mix:
-  read-1MiB-sequential: {cold: 24, warm: 16}
-  read-4KiB-random: {cold: 64, warm: 16}
+  read-1MiB-sequential: {cold: 6, warm: 4}
+  read-4KiB-random: {cold: 16, warm: 8}
 
 """#),
         BuiltinFile(
@@ -38,27 +37,28 @@ schema: 1
 name: small-files
 title: A source tree, unpacked and walked
 imitates: >
-  A checkout or a package tree: thousands of small files put once, then listed, looked up and read
+  A checkout or a package tree: small files put once, then listed, looked up and read
   from every region, while each region also writes, renames and removes files of its own. On a
   volume the writes are staged and a commit publishes them.
 seed: 102
-repetitions: 3
+repetitions: 5
 inputs:
-  tree_files: 2000
+  tree_files: 200
   tree_file_size: 64KiB
   write_size: 4KiB
 limits: {prepare_seconds: 15, cold_seconds: 2.4, warm_seconds: 0.8}
 mix:
-  list: {cold: 6, warm: 6}
-  stat: {cold: 40, warm: 40}
-  open-read-close: {cold: 32, warm: 32}
-  rename: {cold: 6, warm: 0}
-  remove: {cold: 4, warm: 0}
+  list: {cold: 2, warm: 2}
+  stat: {cold: 4, warm: 4}
+  open-read-close: {cold: 4, warm: 4}
+  # The first round has no file to rename or remove, so two of each run.
+  rename: {cold: 3, warm: 0}
+  remove: {cold: 3, warm: 0}
   # After rename and remove, so that each commit has something to publish.
-  create-write-close: {cold: 24, warm: 0}
-  commit: {cold: 3, warm: 0}
-  reload: {cold: 3, warm: 0}
-  reload-local: {cold: 3, warm: 0}
+  create-write-close: {cold: 8, warm: 0}
+  commit: {cold: 2, warm: 0}
+  reload: {cold: 2, warm: 0}
+  reload-local: {cold: 2, warm: 0}
 
 """#),
         BuiltinFile(
@@ -72,15 +72,15 @@ imitates: >
   latest state of a record and update others under a lock. A volume has no locks between hosts:
   its update reloads, replaces the record and commits only if nobody else changed it.
 seed: 103
-repetitions: 3
+repetitions: 5
 inputs:
-  records: 240
+  records: 40
   record_size: 4KiB
 limits: {prepare_seconds: 10, cold_seconds: 1.8, warm_seconds: 0.8}
 mix:
-  read-latest: {cold: 24, warm: 12}
-  update-record: {cold: 12, warm: 6}
-  lock-cycle: {cold: 12, warm: 6}
+  read-latest: {cold: 2, warm: 2}
+  update-record: {cold: 2, warm: 0}
+  lock-cycle: {cold: 2, warm: 0}
 
 """#),
         BuiltinFile(
@@ -90,20 +90,20 @@ schema: 1
 name: podcast
 title: Raw audio, transcripts, pollers
 imitates: >
-  A transcription pipeline: raw audio lies in the primary region, workers everywhere read it in
+  A transcription pipeline: raw audio is stored in the primary region, workers everywhere read it in
   order, publish a small transcript beside it by renaming it into place (on a volume: by a commit),
   and pollers list the folder of what is done.
 seed: 104
 repetitions: 3
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
+  large_files: 3
+  large_file_size: 4MiB
   write_size: 8KiB
 limits: {prepare_seconds: 12, cold_seconds: 1.7, warm_seconds: 0.6}
 mix:
-  poll: {cold: 12, warm: 12}
-  read-1MiB-sequential: {cold: 16, warm: 8}
-  publish: {cold: 8, warm: 0}
+  poll: {cold: 4, warm: 4}
+  read-1MiB-sequential: {cold: 3, warm: 3}
+  publish: {cold: 4, warm: 0}
 
 """#),
         BuiltinFile(
@@ -119,13 +119,13 @@ imitates: >
 seed: 105
 repetitions: 3
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
-  checkpoint_size: 8MiB
+  large_files: 3
+  large_file_size: 4MiB
+  checkpoint_size: 4MiB
 limits: {prepare_seconds: 12, cold_seconds: 2.0, warm_seconds: 0.8}
 mix:
-  save-checkpoint: {cold: 3, warm: 0}
-  resume: {cold: 1, warm: 2}
+  save-checkpoint: {cold: 1, warm: 0}
+  resume: {cold: 1, warm: 1}
 
 """#),
         BuiltinFile(
@@ -141,13 +141,13 @@ seed: 106
 repetitions: 3
 concurrent_regions: false
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
-  edits: 6
+  large_files: 3
+  large_file_size: 4MiB
+  edits: 3
   edit_size: 4KiB
 limits: {prepare_seconds: 12, cold_seconds: 1.5, warm_seconds: 0.5}
 mix:
-  put-revision: {cold: 2, warm: 0}
+  put-revision: {cold: 1, warm: 0}
 
 """#),
         BuiltinFile(
@@ -155,12 +155,12 @@ mix:
             text: #"""
 schema: 1
 name: lock-contention
-title: One record that all want to change
+title: One contended record
 imitates: >
   A job queue or a counter in one file that two clients in each region update at the same time: take the
   lock on the whole file, read, write, sync, release. A volume refuses locks between hosts; what is
-  measured there is the refusal, and the alternative: reload, replace, commit only if nobody else was
-  first, and all of it again where somebody was.
+  measured there is the refusal, and the alternative: reload, replace, commit if unchanged, and
+  retry on conflict.
 seed: 108
 repetitions: 3
 clients: 2
@@ -169,7 +169,7 @@ inputs:
   record_size: 4KiB
 limits: {prepare_seconds: 5, cold_seconds: 3.0, warm_seconds: 0}
 mix:
-  contended-update: {cold: 40, warm: 0}
+  contended-update: {cold: 2, warm: 0}
   lock-refused: {cold: 2, warm: 0}
 
 """#),

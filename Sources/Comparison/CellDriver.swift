@@ -104,10 +104,12 @@ struct CellDriver: Sendable {
         guard case .read(_, let offset, let length) = operation else { return }
         guard case .data(let count, _) = outcome.value, Int(count) == data.count, count > 0, count <= length else {
             throw FileFailure(
-                .corrupt, operation: "read", object: "\(length) bytes at \(offset)", cause: "\(data.count) bytes came with \(outcome.value)"
+                .corrupt, operation: "read", object: "\(length) bytes at \(offset)",
+                cause: "received \(data.count) bytes with \(outcome.value)"
             )
         }
         guard let expected, client.holdsBytes, data != expected else { return }
-        throw FileFailure(.corrupt, operation: "read", object: "\(length) bytes at \(offset)", cause: "they are not what was written")
+        throw FileFailure(
+            .corrupt, operation: "read", object: "\(length) bytes at \(offset)", cause: "the data differs from what was written")
     }
 }

@@ -16,9 +16,8 @@ package struct ComparisonOptions: Sendable {
     package var inputs: [InputSet]?
     /// Told apart from every other run: stamps the content.
     package var nonce: UInt64
-    /// Time to aim at for preparation and cells together: those of later workloads are cut short, to a
-    /// tenth at least, where it runs low. Each operation is done once in each repetition all the same.
-    /// 10 s to a day.
+    /// Cells run their full counts until a live run has taken this long; after that, each workload's `limits` apply.
+    /// A simulated run ignores it. 10 s to a day.
     package var budget: Duration = .seconds(240)
     /// Whether far clients of a network file system may run at the same time.
     package var concurrentRegions = true

@@ -16,22 +16,19 @@ extension ComparisonRunner {
         let place = CellPlace(filesystem: filesystem, inputs: inputs, stamp: stamp)
         let put = try await prepare(workload, kind, place, into: &gathered)
         let before = try await client.linkBytes()
-        for repetition in 0..<workload.repetitions {
+        var finished: [WorkloadCursor] = []
+        for batch in CellSchedule(workload, kind: kind, regions: regions, options: options).batches {
             try Task.checkCancellation()
-            let cells = regions.flatMap { region in
-                (0..<workload.clients).map { client in
-                    let task = WorkloadTask(kind: kind, region: region, part: .cell(repetition: repetition), client: client)
-                    return WorkloadCursor(workload, task: task, inventory: inputs.inventory, put: put)
-                }
+            progress("\(workload.name) \(kind.word): \(batch.title)")
+            let cursors = batch.tasks.map { task in
+                var cursor = WorkloadCursor(workload, task: task, inventory: inputs.inventory, put: put)
+                cursor.portion = batch.portion
+                cursor.limitsApplyFrom = gathered.overrun
+                return cursor
             }
-            let started = clock.now()
-            await runCells(cells, kind: kind, place, workload, into: &gathered)
-            let took = (clock.now() - started).inMilliseconds
-            progress(
-                "\(workload.name) \(kind.word): repetition \(repetition + 1) of \(workload.repetitions), \(regions.count) "
-                    + "regions, \(Figure.duration(took))"
-            )
+            finished += await run(cursors, of: workload, kind, place, into: &gathered).compactMap { $0.cursor as? WorkloadCursor }
         }
+        gathered.notes += SampleNotes.skipped(in: finished, budget: options.budget)
         gathered.traffic += traffic(workload, kind, "measure", from: before, to: try await client.linkBytes())
     }
 
@@ -44,12 +41,14 @@ extension ComparisonRunner {
         let started = clock.now()
         let task = WorkloadTask(kind: kind, region: options.primary, part: .prepare)
         let say = progress
-        let prepared = await cells.run([WorkloadCursor(workload, task: task, inventory: inventory)], at: place) { put in
+        var cursor = WorkloadCursor(workload, task: task, inventory: inventory)
+        cursor.limitsApplyFrom = gathered.overrun
+        let prepared = await cells.run([cursor], at: place) { put in
             say("\(workload.name) \(kind.word): put \(put.tree + put.large) files, \(Figure.bytes(put.bytes))")
         }
         guard let result = prepared.first else { throw CancellationError() }
         if let failure = result.gaveUp ?? result.samples.compactMap(\.failure).first {
-            throw ComparisonError("\(workload.name) on a \(kind.noun): the preparation failed: \(failure)")
+            throw ComparisonError("\(workload.name) on a \(kind.noun): cannot store the inputs: \(failure)")
         }
         for sample in result.samples { gathered.table.add(sample) }
         let seconds = (clock.now() - started).inMilliseconds / 1_000
@@ -59,8 +58,8 @@ extension ComparisonRunner {
         gathered.inputs[workload.name, default: []].append(summary)
         if result.put.tree < inventory.tree.count || (result.put.large > 0 && result.put.large < inventory.large.count) {
             gathered.notes.append(
-                "\(workload.name), \(kind.noun): the preparation's time was up after \(result.put.tree + result.put.large) of "
-                    + "\(inventory.tree.count + inventory.large.count) files."
+                "\(workload.name), \(kind.noun): inputs \(SampleNotes.cutShort(options.budget)). Stored "
+                    + "\(result.put.tree + result.put.large) of \(inventory.tree.count + inventory.large.count) files."
             )
         }
         gathered.traffic += traffic(workload, kind, "prepare", from: before, to: try await client.linkBytes())
@@ -77,42 +76,24 @@ extension ComparisonRunner {
         return Figure.joined(parts)
     }
 
-    /// The primary region's client alone, then the others: at once or in turn. Clients that want the same
-    /// thing all run at once.
-    private func runCells(
-        _ cells: [WorkloadCursor], kind: FilesystemKind, _ place: CellPlace, _ workload: Workload, into gathered: inout Gathered
-    ) async {
-        let together = kind == .nfs && workload.concurrentRegions && options.concurrentRegions
-        guard workload.clients == 1 else { return await runContended(cells, place, workload, kind, into: &gathered) }
-        guard let home = cells.first else { return }
-        await runAlone(home, place, workload, into: &gathered)
-        guard together else {
-            for cell in cells.dropFirst() { await runAlone(cell, place, workload, into: &gathered) }
-            return
-        }
-        let away = Array(cells.dropFirst())
-        let results = await self.cells.run(away, at: place) { _ in }
-        for (cell, result) in zip(away, results) { take(result, cell, into: &gathered) }
-    }
-
-    private func runContended(
-        _ cells: [WorkloadCursor], _ place: CellPlace, _ workload: Workload, _ kind: FilesystemKind, into gathered: inout Gathered
-    ) async {
-        let started = clock.now()
-        let results = await self.cells.run(cells, at: place) { _ in }
-        let took = clock.now() - started
-        for (cell, result) in zip(cells, results) { take(result, cell, into: &gathered) }
-        gathered.contention.add(workload.name, kind, clients: cells.count, results, took: took)
-    }
-
-    private func runAlone(_ cell: WorkloadCursor, _ place: CellPlace, _ workload: Workload, into gathered: inout Gathered) async {
-        let countsLinks = workload.count(.putRevision, .cold) > 0
+    /// Runs the cells concurrently and gathers their samples.
+    private func run(
+        _ cursors: [WorkloadCursor], of workload: Workload, _ kind: FilesystemKind, _ place: CellPlace, into gathered: inout Gathered
+    ) async -> [CellResult] {
+        // Link counters can be attributed only to a cell that runs alone.
+        let countsLinks = cursors.count == 1 && workload.count(.putRevision, .cold) > 0 && cursors[0].portion.includes(.putRevision)
         let before = countsLinks ? try? await client.linkBytes() : nil
-        guard let result = await cells.run([cell], at: place, note: { _ in }).first else { return }
-        take(result, cell, into: &gathered)
-        guard let before, let after = try? await client.linkBytes() else { return }
-        let logical = result.samples.filter { $0.operation == .putRevision && $0.failure == nil }.reduce(0) { $0 + $1.bytesWritten }
-        noteDedup(workload, cell.task, logical: logical, moved: Self.moved(before, after), regions: clusterRegions(after), into: &gathered)
+        let started = clock.now()
+        let results = await cells.run(cursors, at: place) { _ in }
+        let took = clock.now() - started
+        for (cursor, result) in zip(cursors, results) { take(result, cursor, into: &gathered) }
+        if workload.clients > 1 { gathered.contention.add(workload.name, kind, clients: cursors.count, results, took: took) }
+        guard let before, let after = try? await client.linkBytes() else { return results }
+        let revisions = results.flatMap(\.samples).filter { $0.operation == .putRevision && $0.failure == nil }
+        noteDedup(
+            workload, cursors[0].task, logical: revisions.reduce(0) { $0 + $1.bytesWritten }, moved: Self.moved(before, after),
+            regions: clusterRegions(after), into: &gathered)
+        return results
     }
 
     private func take(_ result: CellResult, _ cell: WorkloadCursor, into gathered: inout Gathered) {
@@ -130,7 +111,7 @@ extension ComparisonRunner {
             guard !gathered.failures.contains("\(what) \(failure.code)") else { continue }
             gathered.failures.append("\(what) \(failure.code)")
             progress("warning: \(what) from \(sample.region) failed: \(failure)")
-            gathered.notes.append("\(what) failed, first so: \(failure)")
+            gathered.notes.append("\(what) failed; first error: \(failure)")
         }
         guard let failure = result.gaveUp else { return }
         progress("warning: \(cellName) ended early: \(failure)")

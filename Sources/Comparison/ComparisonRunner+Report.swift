@@ -7,6 +7,8 @@ extension ComparisonRunner {
     func report(_ gathered: Gathered, cluster: ClusterDescription, regions: [RegionID], duration: Duration) -> ComparisonReport {
         let map = (try? options.map.restricted(to: regions.map(\.name))) ?? options.map
         let preparation = gathered.table.sorted
+        let methodNotes = options.workloads.isEmpty ? [] : options.method ?? method
+        let sampleNotes = options.workloads.compactMap { SampleNotes.tooFew($0.name, in: preparation) }
         return ComparisonReport(
             software: ComparisonReport.Software(name: "atoll", version: cluster.version, system: options.system, machine: options.machine),
             created: options.created, durationSeconds: Figure.rounded(duration.inMilliseconds / 1_000, 1), command: options.command,
@@ -18,31 +20,25 @@ extension ComparisonRunner {
             workloads: options.workloads.map { ComparisonReport.WorkloadSummary($0, inputs: gathered.inputs[$0.name] ?? []) },
             results: preparation.map { ResultRow($0, world: options.world, map: map, primary: options.primary) },
             traffic: gathered.traffic, dedup: gathered.dedup,
-            notes: (options.method ?? method) + gathered.contention.notes + gathered.notes,
+            notes: methodNotes + gathered.contention.notes + gathered.notes + sampleNotes,
             faults: gathered.faults)
     }
 
     private var method: [String] {
         [
-            "Cold: a new session, and paths that this region has not read before in the run (a slice of the inputs for each "
-                + "repetition); inputs are put by another node of the primary region than is read from, where it has several. "
-                + "Warm: the same session, the same paths again. The operating system's page cache below the stores "
-                + "is not emptied; both kinds have it.",
-            "Content is real files with 16 bytes of the run's own at every 32 KiB, so that neither kind nor an earlier run has "
-                + "stored a chunk already.",
-            "The two kinds are measured one after the other. The client of the primary region runs alone; clients of other "
-                + "regions run at the same time on the network file system (they wait for the wide area), one after the other on "
-                + "the volume (they use this machine's processors).",
-            "A network file system's client pays for compounds as Linux's does, with attribute cache, close-to-open, write-behind, "
-                + "readahead of 1 MiB and a cache of 64 MiB for what it has read; its round trips are counted where messages cross "
-                + "regions. Every open asks, and every close waits for its answer. What was read before and has not changed is read from "
-                + "the cache, and closed without a wait, as under a delegation. "
-                + "Attributes are believed for 3 s, as by Linux; where a pass takes longer, what is warm is asked for again. One "
-                + "client a region, one operation at a time.",
-            "`put-file` and `commit-all` store the inputs: they happen once a workload and have no spread.",
-            "Bytes of traffic per link are all that the nodes' connections carried over it while a phase ran: content, "
-                + "replication, Raft, requests. "
-                + "Gossip's datagrams are not counted. Price: the map's egress price of the region that sends.",
+            "Cold: a new session reads paths that its region has not read before; each repetition has its own slice of the inputs. "
+                + "If the primary region has several nodes, one stores the inputs and another reads them. "
+                + "Warm: the same session reads the same paths again. The operating system's page cache is not dropped for either kind.",
+            "Content comes from real files, with 16 bytes unique to the run every 32 KiB, so no chunk is already stored.",
+            "The two kinds are measured in turn. Volume clients and the primary region's NFS client run alone. Remote NFS clients "
+                + "mostly wait, so they run concurrently; clients in one region never overlap their bulk transfers.",
+            "The NFS client is a model that sends the same compounds as Linux: close-to-open consistency, write-behind, 1 MiB "
+                + "readahead and a 64 MiB read cache. Each client runs one operation at a time. Every open queries the server, and "
+                + "every close waits unless the content was cached. Attributes are cached for 30 s, Linux's minimum for directories; "
+                + "Linux may revalidate a file after 3 s. Trace replays cache attributes for 3 s.",
+            "`put-file` and `commit-all` store the inputs. They run once per workload and have no spread.",
+            "Traffic per link counts all bytes that nodes sent during a phase: content, replication, Raft and requests, but not gossip. "
+                + "Cost uses the map's egress price for the sending region.",
         ]
     }
 }

@@ -42,7 +42,7 @@ extension ComparisonRunner {
             progress("\(trace.name) \(kind.word): repetition \(repetition + 1) of \(workload.repetitions), \(Figure.duration(took))")
             let recorded = trace.events.last?.at.inMilliseconds ?? 0
             gathered.notes.append(
-                "\(trace.name), \(kind.noun), repetition \(repetition + 1): \(Figure.duration(took)) for what was recorded in "
+                "\(trace.name), \(kind.noun), repetition \(repetition + 1): replay took \(Figure.duration(took)), the recording "
                     + "\(Figure.duration(recorded)); \(late) of \(trace.events.count) events began more than 100 ms after their time.")
         }
         let locks = trace.events.count { $0.verb == .lock || $0.verb == .lockShared }
@@ -91,7 +91,7 @@ extension ComparisonRunner {
         if kind == .volume { steps.append((.commit(CommitOptions(message: "\(trace.name): inputs", wait: .all)), nil)) }
         let client = ScriptedClient(steps, title: trace.name, kind: kind, region: options.primary)
         for result in await cells.run([Cell(client, at: place)], note: { _ in }) {
-            if let failure = result.gaveUp { throw ComparisonError("\(trace.name) on a \(kind.noun): the preparation failed: \(failure)") }
+            if let failure = result.gaveUp { throw ComparisonError("\(trace.name) on a \(kind.noun): cannot store the inputs: \(failure)") }
         }
         let seconds = (clock.now() - started).inMilliseconds / 1_000
         gathered.inputs[workload.name, default: []].append(
@@ -140,7 +140,7 @@ extension Workload {
         self.init(
             name: trace.name, title: "A recorded trace, replayed",
             imitates:
-                "What was recorded in \(path): \(trace.events.count) operations of \(trace.clients.count) clients in "
+                "The trace in \(path): \(trace.events.count) operations of \(trace.clients.count) clients in "
                 + "\(Figure.duration(last.inMilliseconds)), each no earlier than at its time and after the one before it."
                 + (elsewhere.isEmpty ? "" : " Recorded in other regions: \(Figure.joined(elsewhere))."),
             seed: 109, limits: Limits(prepare: .seconds(10), cold: last, warm: .zero), mix: mix)

@@ -6,19 +6,16 @@ internal import Workloads
 /// Runs workloads from a client in each region against both kinds of file system and makes the
 /// report of it.
 ///
-/// For each workload and kind: preparation from the primary region; then, for each repetition, the
-/// client in the primary region alone, and after it the clients of the other regions. On a network
-/// file system those wait for the wide area nearly all the time, so they may run at the same time;
-/// on a volume they work on this machine's processors, so they run one after the other. The kinds
-/// are measured one after the other, never together. Content is stamped so that neither kind finds
-/// the other's chunks.
+/// For each workload and kind: preparation from the primary region, then the cells in the order of `CellSchedule`. Workloads
+/// and kinds never overlap, because traffic is read from counters of the whole cluster. Content is stamped so that neither
+/// kind finds the other's chunks.
 package struct ComparisonRunner: Sendable {
     let client: any WorkloadClient
     let clock: any RunClock
     let cells: any CellRunner
     let stage: (any FaultStage)?
     let options: ComparisonOptions
-    let progress: @Sendable (String) -> Void
+    private(set) var progress: @Sendable (String) -> Void
 
     package init(
         client: any WorkloadClient, clock: any RunClock = MachineClock(), cells: (any CellRunner)? = nil,
@@ -55,8 +52,8 @@ package struct ComparisonRunner: Sendable {
         var failures: [String] = []
         var faults: FaultsSection?
         var contention = Contention()
-        /// Time that preparation and cells were to take, of those that were done.
-        var planned = Duration.zero
+        /// When the budget ends; nil under virtual time.
+        var overrun: Instant?
     }
 
     package func run() async throws -> ComparisonReport {
@@ -66,8 +63,10 @@ package struct ComparisonRunner: Sendable {
         let sets = try findInputs()
         var filesystems: [FilesystemID] = []
         var gathered = Gathered()
+        if options.world != "simulated" { gathered.overrun = started + options.budget }
+        let needsFilesystems = !options.workloads.isEmpty || options.faults != nil || options.keep
         do {
-            for kind in options.kinds {
+            for kind in options.kinds where needsFilesystems {
                 if let own = options.existing[kind] {
                     filesystems.append(own)
                     continue
@@ -77,29 +76,34 @@ package struct ComparisonRunner: Sendable {
                 filesystems.append(try await client.createFilesystem(named: name, kind: kind, primary: options.primary))
             }
             for (index, workload) in options.workloads.enumerated() {
-                // The same for both kinds.
-                let scale = scale(index, elapsed: clock.now() - started, planned: gathered.planned)
-                if scale < 1 {
-                    gathered.notes.append("\(workload.name): preparation and cells cut to \(Int(scale * 100)) % of their time.")
-                }
-                for (kind, filesystem) in zip(options.kinds, filesystems) {
+                for (offset, (kind, filesystem)) in zip(options.kinds, filesystems).enumerated() {
                     try Task.checkCancellation()
-                    try await measure(
-                        workload.scaled(scale), kind: kind, on: filesystem, from: regions, inputs: sets[index], into: &gathered)
-                    gathered.planned += Self.planned(workload)
+                    try await step(index * options.kinds.count + offset + 1)
+                        .measure(workload, kind: kind, on: filesystem, from: regions, inputs: sets[index], into: &gathered)
                 }
             }
         } catch  where options.tellsPartly && Task.isCancelled && !gathered.table.rows.isEmpty {
-            gathered.notes.append("The run was interrupted: what it had not come to is missing.")
+            gathered.notes.append("The run was interrupted: later results are missing.")
         } catch {
             await delete(filesystems)
             throw error
         }
         // Described again: by now the members have measured their round trips many times.
         let after = (try? await client.describe()) ?? cluster
-        await breakThings(filesystems, regions, into: &gathered)
+        await step(stepCount).breakThings(filesystems, regions, into: &gathered)
         await delete(filesystems)
         return report(gathered, cluster: after, regions: regions, duration: clock.now() - started)
+    }
+
+    /// One step per workload and kind, and one for the faults.
+    private var stepCount: Int { options.workloads.count * options.kinds.count + (stage != nil && options.faults != nil ? 1 : 0) }
+
+    /// A runner that prefixes its progress messages, except warnings, with the step's number.
+    private func step(_ number: Int) -> ComparisonRunner {
+        var runner = self
+        let (progress, prefix) = (progress, "step \(number) of \(stepCount): ")
+        runner.progress = { progress($0.hasPrefix("warning") ? $0 : prefix + $0) }
+        return runner
     }
 
     /// Last, so that nothing that is measured is disturbed.
@@ -136,9 +140,9 @@ package struct ComparisonRunner: Sendable {
     }
 
     private func findInputs() throws -> [InputSet] {
-        guard !options.workloads.isEmpty else { throw ComparisonError("compare: no workload was named") }
+        guard !options.workloads.isEmpty else { return [] }
         if let inputs = options.inputs { return inputs }
-        progress("looking for files in \(options.inputFolder ?? "the machine's own directories")")
+        progress("looking for input files in \(options.inputFolder ?? "system directories")")
         let finder = InputFinder(folder: options.inputFolder)
         return try options.workloads.map { try finder.inputs(for: $0) }
     }
@@ -158,7 +162,7 @@ package struct ComparisonRunner: Sendable {
                     } catch  where attempt < Self.deletionTries && (error as? FileFailure)?.code.isRetryable == true {
                         await clock.sleep(.milliseconds(500))
                     } catch {
-                        progress("warning: \(filesystem) could not be deleted: \(error)")
+                        progress("warning: cannot delete \(filesystem): \(error)")
                         break
                     }
                 }
@@ -166,32 +170,4 @@ package struct ComparisonRunner: Sendable {
         }.value
     }
     private static let deletionTries = 20
-
-    /// The share of its time that a workload gets, so that the rest fits into the budget. How long the
-    /// rest takes is told by how long what was done took, measured by its plan: before anything was done,
-    /// half.
-    private func scale(_ index: Int, elapsed: Duration, planned: Duration) -> Double {
-        let kinds = Double(options.kinds.count)
-        let rest = options.workloads[index...].reduce(0.0) { $0 + Self.planned($1).inMilliseconds * kinds }
-        let pace = planned > .zero ? max(0.1, min(10, elapsed.inMilliseconds / planned.inMilliseconds)) : 0.5
-        let left = options.budget.inMilliseconds - elapsed.inMilliseconds
-        return rest * pace <= left ? 1 : max(0.1, left / (rest * pace))
-    }
-
-    /// One workload on one kind: preparation, then in each repetition the primary region and the others.
-    private static func planned(_ workload: Workload) -> Duration {
-        workload.limits.prepare + (workload.limits.cold + workload.limits.warm) * (2 * workload.repetitions)
-    }
-}
-
-extension Workload {
-    /// The same with its preparation's and its cells' time cut to a share.
-    func scaled(_ share: Double) -> Workload {
-        guard share < 1 else { return self }
-        var copy = self
-        copy.limits.prepare = .nanoseconds(Int64(Double(limits.prepare.inNanoseconds) * share))
-        copy.limits.cold = .nanoseconds(Int64(Double(limits.cold.inNanoseconds) * share))
-        copy.limits.warm = .nanoseconds(Int64(Double(limits.warm.inNanoseconds) * share))
-        return copy
-    }
 }

@@ -4,7 +4,8 @@ package import Workloads
 /// Real files for a comparison: those of one's own folder, or what this machine has.
 ///
 /// Search order for the source tree: `/usr/include`, `/usr/lib/python3`, `/usr/share/doc`,
-/// `/usr/share`. Regular files of 1 byte to the limit, in order of path, until there are enough.
+/// `/usr/share`. Regular files of 1 byte to the limit, in order of path, until there are enough;
+/// the first 16 of each directory are preferred, so that there are directories to list.
 /// Search order for large files: `/usr/lib`, `/opt`, `/usr/local`, `/usr/bin`. Regular files of
 /// 1 MiB and more, the largest first; one that is longer than the limit counts as several, part by
 /// part, and first parts come before second ones. Links are not followed; at most 200,000 entries
@@ -13,6 +14,7 @@ package struct InputFinder: Sendable {
     static let treeRoots = ["/usr/include", "/usr/lib/python3", "/usr/share/doc", "/usr/share"]
     static let largeRoots = ["/usr/lib", "/opt", "/usr/local", "/usr/bin"]
     static let entriesMax = 200_000
+    static let filesPerDirectory = 16
     static let largeMin: UInt64 = 1 << 20
 
     /// A folder of one's own; nil for the machine's files.
@@ -45,7 +47,9 @@ package struct InputFinder: Sendable {
         guard workload.inputs.treeFiles == 0 || !set.tree.isEmpty, workload.inputs.largeFiles == 0 || !set.large.isEmpty else {
             let what = set.tree.isEmpty && workload.inputs.treeFiles > 0 ? "small files" : "files of 1 MiB or more"
             throw NoInput(
-                description: "workload \(workload.name): \(folder ?? "this machine") has no \(what) to read; give a folder that has")
+                description:
+                    "workload \(workload.name): \(folder ?? "this machine") has no \(what) to read; pass --input with a directory that contains some"
+            )
         }
         set.origin = origin(set)
         return set
@@ -65,7 +69,15 @@ package struct InputFinder: Sendable {
             let known = Set(found.map(\.path))
             found += walk(root, sizes: 1...sizeMax, limit: Self.entriesMax).filter { !known.contains($0.path) }
         }
-        return Array(found.prefix(limit))
+        var counts: [String: Int] = [:]  // looked up only
+        var preferred: [Found] = []
+        var rest: [Found] = []
+        for file in found {
+            let directory = String(file.path[..<(file.path.lastIndex(of: "/") ?? file.path.startIndex)])
+            counts[directory, default: 0] += 1
+            if counts[directory, default: 0] <= Self.filesPerDirectory { preferred.append(file) } else { rest.append(file) }
+        }
+        return Array((preferred + rest).prefix(limit))
     }
 
     private func large() -> [Found] {

@@ -61,7 +61,7 @@ package struct InputSet: Sendable {
 
     private static func read(_ part: Part, _ offset: UInt64, _ length: UInt64) throws(FileFailure) -> [UInt8] {
         func failure(_ cause: String) -> FileFailure {
-            FileFailure(.ioError, operation: "read input", object: part.path, cause: cause, hint: "give a folder whose files do not change")
+            FileFailure(.ioError, operation: "read input", object: part.path, cause: cause, hint: "use input files that do not change")
         }
         let data: Data
         do {
@@ -72,7 +72,7 @@ package struct InputSet: Sendable {
         } catch {
             throw failure(error.localizedDescription)
         }
-        guard data.count == Int(length) else { throw failure("has become shorter") }
+        guard data.count == Int(length) else { throw failure("the file was truncated") }
         return [UInt8](data)
     }
 }

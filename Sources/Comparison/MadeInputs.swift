@@ -13,7 +13,10 @@ extension InputSet {
             var size: UInt64 = 512
             while size < workload.inputs.treeFileSize, generator.below(100) < 70 { size *= 2 }
             size = min(workload.inputs.treeFileSize, size + generator.next(upperBound: size))
-            set.tree.append(Part(path: "", name: "made/d\(index / 40)/f\(index % 40)", offset: 0, size: size))
+            set.tree.append(
+                Part(
+                    path: "", name: "made/d\(index / InputFinder.filesPerDirectory)/f\(index % InputFinder.filesPerDirectory)", offset: 0,
+                    size: size))
         }
         for index in 0..<workload.inputs.largeFiles {
             set.large.append(Part(path: "", name: "made/large-\(index)", offset: 0, size: workload.inputs.largeFileSize))

@@ -15,8 +15,6 @@ package struct SimulatedComparison: Sendable {
         self.options.regions = world.map.regions.map(\.id)
         self.options.world = "simulated"
         self.options.tellsPartly = true
-        // Virtual time is not scarce.
-        self.options.budget = .seconds(86_400)
         self.options.nonce = world.seed
         self.options.method = Self.method(world)
         if options.inputs == nil { self.options.inputs = options.workloads.map { .made(for: $0) } }
@@ -35,17 +33,16 @@ package struct SimulatedComparison: Sendable {
 
     private static func method(_ world: SimulatedWorld.Options) -> [String] {
         [
-            "Simulated: the nodes run the code of the live ones under virtual time; network, disks and clocks are models "
-                + "(docs/internals/simulation.md). Times are virtual; so is the run’s duration.",
-            "Local time: each call costs what the table of costs says (\(world.costs.origin)). A client’s processor is not shared "
-                + "with others’.",
-            "Cold: a new session, and paths that this region has not read before in the run (a slice of the inputs for each "
-                + "repetition); inputs are put by another node of the primary region than is read from, where it has several. "
-                + "Warm: the same session, the same paths again.",
-            "Inputs are names and sizes; content is cut into chunks where a stream of its own says so, 256 KiB apart on average, so "
-                + "that second versions share chunks with first ones.",
-            "Bytes of traffic per link are all that the nodes’ connections carried over it while a phase ran; messages count with "
-                + "their approximate size. Gossip's datagrams are not counted. Price: the map's egress price of the region that sends.",
+            "Simulated: the nodes run production code under virtual time; network, disks and clocks are models "
+                + "(docs/internals/simulation.md). All times are virtual, including the run’s duration.",
+            "Local time: each call takes the time in the cost table (\(world.costs.origin)). Clients do not share a processor.",
+            "Cold: a new session reads paths that its region has not read before; each repetition has its own slice of the inputs. "
+                + "If the primary region has several nodes, one stores the inputs and another reads them. "
+                + "Warm: the same session reads the same paths again.",
+            "Inputs are names and sizes only. Chunk boundaries are pseudorandom, 256 KiB apart on average, so that "
+                + "revisions share chunks with the original.",
+            "Traffic per link counts the approximate size of all messages that nodes sent during a phase, except gossip. "
+                + "Cost uses the map's egress price for the sending region.",
         ]
     }
 }

@@ -9,14 +9,14 @@ extension ComparisonReport {
             ("Repetitions", repetitionText),
             (
                 "Percentiles",
-                "exact over all samples of all repetitions, linear interpolation between ranks; spread is the least and greatest "
+                "exact over all samples of all repetitions, linear interpolation between ranks; spread is the lowest and highest "
                     + "median of a repetition"
             ),
             ("Seeds", seeds.map { "\($0.workload) \($0.seed)" }.joined(separator: ", ")),
         ]
         for workload in workloads {
             for input in workload.inputs.prefix(1) {
-                let tree = input.treeFiles > 0 ? "\(input.treeFiles) files of a tree" : ""
+                let tree = input.treeFiles > 0 ? "\(input.treeFiles) small files" : ""
                 let large = input.largeFiles > 0 ? "\(input.largeFiles) large files" : ""
                 let what = Figure.joined([tree, large].filter { !$0.isEmpty })
                 out.append(
@@ -41,7 +41,7 @@ extension ComparisonReport {
             let off = abs(measured - link.rttMs)
             if off > (worst?.off ?? -1) { worst = (link, measured, off) }
         }
-        guard let worst else { return "\(map.shaping); no measurement of the links was at hand" }
+        guard let worst else { return "\(map.shaping); the links were not measured" }
         return
             "\(map.shaping); measured round trips differ from the map by at most \(Figure.milliseconds(worst.off)) ms "
             + "(\(worst.link.from)–\(worst.link.to): map \(Figure.milliseconds(worst.link.rttMs)) ms, measured "

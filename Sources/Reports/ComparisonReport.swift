@@ -141,6 +141,8 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
         package var repetitions: Int
         package var mix: [MixLine]
         package var inputs: [InputSummary]
+        /// True for a replayed trace, whose mix counts the events of all regions together.
+        package var replayed: Bool?
         package init(name: String, title: String, imitates: String, repetitions: Int, mix: [MixLine], inputs: [InputSummary]) {
             self.name = name
             self.title = title

@@ -33,6 +33,7 @@ extension ComparisonReport.WorkloadSummary {
                     operation: $0.operation.rawValue, cold: $0.cold, warm: $0.warm, nfs: $0.operation.meaning(on: .nfs),
                     volume: $0.operation.meaning(on: .volume))
             }, inputs: inputs)
+        if workload.trace != nil { replayed = true }
     }
 }
 

@@ -4,65 +4,58 @@ internal import Workloads
 extension Verdict {
     static func name(_ kind: Pass.Faster) -> String {
         switch kind {
-        case .nfs: "the network file system"
+        case .nfs: "NFS"
         case .volume: "the volume"
         case .even: "neither"
         }
     }
 
-    private static func range(_ passes: [Pass]) -> String {
-        let factors = passes.map(\.factor).sorted()
-        guard let low = factors.first, let high = factors.last else { return "" }
-        return Figure.factor(low) == Figure.factor(high)
-            ? "\(Figure.factor(low)) times" : "\(Figure.factor(low)) to \(Figure.factor(high)) times"
+    /// `2.1×` or `2.1× to 40×`.
+    private static func range(_ factors: [Double]) -> String {
+        guard let low = factors.min().map(Figure.factor), let high = factors.max().map(Figure.factor) else { return "" }
+        return low == high ? "\(low)×" : "\(low)× to \(high)×"
     }
 
     static func headline(_ report: ComparisonReport, _ passes: [Pass]) -> String {
+        guard !report.workloads.isEmpty else { return "No workloads were run." }
         let cold = passes.filter { $0.cache == "cold" }
         guard !cold.isEmpty else { return "Nothing was measured on both kinds, so there is no verdict." }
         let home = cold.filter { $0.region == report.map.primary }
-        let away = cold.filter { $0.region != report.map.primary }
+        let remote = cold.filter { $0.region != report.map.primary }
         var parts: [String] = []
-        if !away.isEmpty {
-            let regions = report.regionsByDistance.filter { $0.id != report.map.primary }
-                .map { "\($0.id) (\(Figure.milliseconds($0.rttMs)) ms away)" }
-            parts.append("From \(Figure.joined(regions)) \(score(away))")
-        }
-        if !home.isEmpty { parts.append("in \(report.map.primary), the primary region, \(score(home))") }
-        let text = parts.joined(separator: "; ")
-        return text.prefix(1).uppercased() + text.dropFirst() + "."
+        if !remote.isEmpty { parts.append("In remote regions, \(score(remote)).") }
+        if !home.isEmpty { parts.append("In the primary region, \(score(home)).") }
+        return parts.joined(separator: " ")
     }
 
-    /// `the volume is faster in 11 of 12 cases, by 2.1 to 40 times; the network file system in 1, by 1.3 times`.
+    /// `the volume is faster in 11 of 12 cases (2.1× to 40×) and NFS in 1 (1.3×)`.
     private static func score(_ passes: [Pass]) -> String {
+        let volume = passes.filter { $0.faster == .volume }
+        let nfs = passes.filter { $0.faster == .nfs }
         var parts: [String] = []
-        let sides: [Pass.Faster] = [.volume, .nfs].sorted { a, _ in
-            passes.count { $0.faster == a } * 2 >= passes.count { $0.faster != .even }
+        for won in volume.count >= nfs.count ? [volume, nfs] : [nfs, volume] {
+            guard let kind = won.first?.faster else { continue }
+            let factors = range(won.map(\.factor))
+            if passes.count == 1 { return "\(name(kind)) is \(factors) faster" }
+            let count = parts.isEmpty ? "is faster in \(won.count) of \(passes.count) cases" : "in \(won.count)"
+            parts.append("\(name(kind)) \(count) (\(factors))")
         }
-        for kind in sides {
-            let won = passes.filter { $0.faster == kind }
-            guard !won.isEmpty else { continue }
-            let of = parts.isEmpty ? "is faster in \(won.count) of \(passes.count) cases" : "in \(won.count)"
-            parts.append("\(name(kind)) \(of), by \(range(won))")
-        }
-        let even = passes.count { $0.faster == .even }
-        if even > 0 { parts.append("\(even) \(even == 1 ? "is" : "are") even") }
-        return parts.joined(separator: ", ")
+        return parts.isEmpty ? "NFS and the volume are even" : parts.joined(separator: " and ")
     }
 
     static func sentences(_ report: ComparisonReport, _ verdict: Verdict) -> [String] {
         var out: [String] = []
         if let volume = verdict.readRatio.volume, let nfs = verdict.readRatio.nfs {
             out.append(
-                "Small cold reads: the worst region's median is \(Figure.factor(volume)) times the best region's on the volume, "
-                    + "and \(Figure.factor(nfs)) times on the network file system."
+                "Small cold reads: the slowest region's median is \(Figure.factor(volume))× the fastest region's on the volume, "
+                    + "and \(Figure.factor(nfs))× on NFS."
             )
         }
         if let commit = verdict.commit {
             out.append(
-                "A volume commit of small files from \(report.map.primary) takes \(Figure.duration(commit.medianMs)); its floor, the round "
-                    + "trip to the nearest majority of regions, is \(Figure.duration(commit.floorMs)). Content too large to lie "
-                    + "in the metadata, where it was not copied there before, is waited for first: once more that round trip, or longer."
+                "A volume commit from \(report.map.primary) takes \(Figure.duration(commit.medianMs)). The minimum is the round trip to "
+                    + "the nearest majority of regions, \(Figure.duration(commit.floorMs)). Data too large to inline is replicated "
+                    + "before the commit, which adds at least one round trip."
             )
         }
         out += crossoverSentences(report)
@@ -72,7 +65,7 @@ extension Verdict {
         if let far = checks.first {
             let agreeing = checks.count(where: \.agrees)
             out.append(
-                "Network file system from \(far.region): count × round trip + local time predicts \(agreeing) of \(checks.count) "
+                "NFS from \(far.region): round trips × round-trip time + local time predicts \(agreeing) of \(checks.count) "
                     + "medians within 10 % or 5 ms."
             )
         }
@@ -83,7 +76,7 @@ extension Verdict {
         // Commits that were refused because another was first are what contention is, and faults have a section of their own.
         let errors = report.mainRows.filter { $0.workload != FaultProbe.workload && $0.operation != "try-commit" }
             .reduce(0) { $0 + $1.errors }
-        if errors > 0 { out.append("\(errors) operations failed; they are counted in the table and are not in the latencies.") }
+        if errors > 0 { out.append("\(errors) operations failed; latencies exclude them.") }
         return out
     }
 
@@ -95,35 +88,36 @@ extension Verdict {
                 let times = "\(Figure.duration(pass.nfsMs)) : \(Figure.duration(pass.volumeMs))"
                 return switch pass.faster {
                 case .even: "\(pass.region) even (\(times))"
-                case .nfs: "\(pass.region) network file system \(Figure.factor(pass.factor))× faster (\(times))"
+                case .nfs: "\(pass.region) NFS \(Figure.factor(pass.factor))× faster (\(times))"
                 case .volume: "\(pass.region) volume \(Figure.factor(pass.factor))× faster (\(times))"
                 }
             }
-            return "\(workload.name), one cold pass (network file system : volume): \(parts.joined(separator: "; "))."
+            return "\(workload.name), one cold pass (NFS : volume, commits and reloads included): \(parts.joined(separator: "; "))."
         }
     }
 
+    /// Covers the operations of the mix, except those that a volume only stages: `batchSentences` adds the commit to those.
     private static func crossoverSentences(_ report: ComparisonReport) -> [String] {
-        var out: [String] = []
-        let flips = report.crossovers.filter { $0.answer == .flips }
-        if !flips.isEmpty {
-            let parts = flips.map { "\(Figure.milliseconds($0.rttMs)) ms for \($0.operation) (\($0.workload))" }
-            out.append("Seen operation by operation, the volume becomes the faster one above a round trip of \(Figure.joined(parts)).")
+        let lines = report.crossovers.filter { line in
+            // A trace's `open` may create a file, and its reads omit the reload before them. Only its passes compare equal work.
+            guard let workload = report.workloads.first(where: { $0.name == line.workload }), workload.replayed != true else {
+                return false
+            }
+            return !report.isStagedOnly(line.operation) && workload.mix.contains { $0.operation == line.operation }
         }
-        let back = report.crossovers.filter { $0.answer == .flipsBack }
-        if !back.isEmpty {
-            let parts = back.map { "\(Figure.milliseconds($0.rttMs)) ms for \($0.operation) (\($0.workload))" }
-            out.append("The network file system becomes the faster one above a round trip of \(Figure.joined(parts)).")
+        var out: [String] = []
+        for (answer, name) in [(Crossover.Answer.flips, "The volume"), (.flipsBack, "NFS")] {
+            let parts = lines.filter { $0.answer == answer }
+                .map { "\(Figure.milliseconds($0.rttMs)) ms for \($0.operation) (\($0.workload))" }
+            if !parts.isEmpty { out.append("\(name) is faster above a round-trip time of \(Figure.joined(parts)).") }
         }
         guard let far = report.farthest else { return out }
-        for (answer, name) in [(Crossover.Answer.volumeAlways, "volume"), (.nfsAlways, "network file system")] {
-            let factors = report.crossovers.filter { $0.answer == answer }
-                .map { answer == .nfsAlways ? 1 / max($0.farFactor, 1e-6) : $0.farFactor }.sorted()
-            guard let low = factors.first, let high = factors.last else { continue }
-            let times = Figure.factor(low) == Figure.factor(high) ? Figure.factor(low) : "\(Figure.factor(low)) to \(Figure.factor(high))"
+        for (answer, name) in [(Crossover.Answer.volumeAlways, "The volume"), (.nfsAlways, "NFS")] {
+            let factors = lines.filter { $0.answer == answer }.map { answer == .nfsAlways ? 1 / max($0.farFactor, 1e-6) : $0.farFactor }
+            guard !factors.isEmpty else { continue }
             out.append(
-                "In \(factors.count) of \(report.crossovers.count) operations there is no such distance: the \(name) is as fast or faster "
-                    + "everywhere, from \(far.id) \(times) times.")
+                "\(name) is at least as fast from any remote region in \(factors.count) of \(lines.count) comparable operations "
+                    + "(\(range(factors)) from \(far.id)).")
         }
         return out
     }
@@ -134,11 +128,11 @@ extension Verdict {
         return workloads.map { workload in
             let parts = verdict.batches.filter { $0.workload == workload }.map { batch in
                 guard let files = batch.files else {
-                    return "never in \(batch.region), where creating files is faster on the network file system"
+                    return "none in \(batch.region) (NFS is always faster)"
                 }
-                return "from \(files) in \(batch.region) (\(Figure.duration(batch.commitMs + batch.reloadMs)))"
+                return "\(files) in \(batch.region) (commit and reload: \(Figure.duration(batch.commitMs + batch.reloadMs)))"
             }
-            return "New files per commit for which a commit and a reader's reload pay (\(workload)): \(Figure.joined(parts))."
+            return "Break-even batch size, in new files per commit (\(workload)): \(Figure.joined(parts))."
         }
     }
 
@@ -149,10 +143,10 @@ extension Verdict {
             guard needed > 0 else { return nil }
             let moved = rows.reduce(0) { $0 + $1.wanBytes }
             let saved = 1 - Double(moved) / Double(needed)
-            let name = kind == "nfs" ? "network file system, clients outside the primary region" : "volume"
+            let name = kind == "nfs" ? "NFS, remote clients" : "volume"
             return
-                "Second versions of files (\(name)): \(Figure.bytes(needed)) had to reach other regions, \(Figure.bytes(moved)) "
-                + "moved; \(saved < 0.005 ? "nothing" : Figure.percent(saved)) saved."
+                "Deduplication of revised files (\(name)): \(Figure.bytes(moved)) transferred between regions for "
+                + "\(Figure.bytes(needed)) of content; \(saved < 0.005 ? "nothing" : Figure.percent(saved)) saved."
         }
     }
 
@@ -165,8 +159,8 @@ extension Verdict {
             }
         }
         out.append(contentsOf: locks(report))
-        out.append("others must see each write at once, without a commit and a reload (by contract)")
-        out.append("many writers of one file, appending logs, SQLite (by contract; a volume's last commit wins per file)")
+        out.append("other clients must see each write immediately, without a commit and a reload (by contract)")
+        out.append("concurrent writers to one file, such as shared logs or SQLite (by contract; on a volume the last commit wins)")
         return out
     }
 
@@ -176,7 +170,7 @@ extension Verdict {
                 .map { "\(Figure.duration($0)) from \(region.id)" }
         }
         let measured = cycles.isEmpty ? "" : ": a lock and unlock takes \(Figure.joined(cycles))"
-        return ["locks that hold between hosts, which a volume does not offer\(measured)"]
+        return ["locks across hosts, which a volume does not support\(measured)"]
     }
 
     /// Whether that was seen, or follows from the contract.
@@ -186,8 +180,8 @@ extension Verdict {
         let writers = lost.clients.filter { $0.kind == "volume" && $0.operation == "write" && $0.region != lost.region }
         guard !writers.isEmpty, writers.allSatisfy({ $0.succeededMeanwhile > 0 }) else { return contract }
         let after = writers.flatMap(\.outages).map { ($0.toS - lost.brokenS) * 1_000 }.max()
-        return "\(lost.world == "live" ? "measured" : "simulated"): commits from elsewhere went on "
-            + (after.map { "after \(Figure.duration($0))" } ?? "without a gap")
+        return "\(lost.world == "live" ? "measured" : "simulated"): commits from other regions "
+            + (after.map { "resumed after \(Figure.duration($0))" } ?? "had no downtime")
     }
 
     static func chooseVolume(_ report: ComparisonReport, _ verdict: Verdict) -> [String] {
@@ -198,8 +192,8 @@ extension Verdict {
                 out.append("clients in \(region.id): \(Figure.joined(won.map { "\($0.workload) (\(Figure.factor($0.factor))×)" }))")
             }
         }
-        out.append("the primary region may be lost and reading and committing must go on (\(survival(report)))")
-        out.append("versions: history, rollback, diff (by contract)")
+        out.append("reads and commits must survive the loss of the primary region (\(survival(report)))")
+        out.append("version history, rollback and diff (by contract)")
         return out
     }
 }

@@ -1,6 +1,6 @@
 /// The answer of a comparison, in words and numbers, derived from the measurements alone.
 package struct Verdict: Codable, Sendable, Equatable {
-    /// One sentence.
+    /// At most two sentences: remote regions, then the primary region.
     package var headline: String
     /// One sentence for each workload: who is faster where, by what factor.
     package var workloads: [String]
@@ -35,9 +35,7 @@ package struct Verdict: Codable, Sendable, Equatable {
         }
     }
 
-    /// One pass of a workload's mix in one region. What only one kind offers (locks between hosts)
-    /// is left out of both; a volume's commits and reloads are its price and are in. Each operation
-    /// counts with its typical time (`ResultRow.typicalMs`).
+    /// One pass of a workload in one region; `PassTimes` defines what it includes.
     package struct Pass: Codable, Sendable, Equatable {
         package enum Faster: String, Codable, Sendable { case nfs, volume, even }
         package var workload: String
@@ -99,38 +97,15 @@ extension Verdict {
         for workload in report.workloads {
             for region in report.regionsByDistance {
                 for cache in ["cold", "warm"] {
-                    guard let nfs = pass(report, workload, "nfs", region.id, cache),
-                        let volume = pass(report, workload, "volume", region.id, cache)
-                    else { continue }
+                    guard let times = PassTimes(report, workload, region: region.id, cache: cache) else { continue }
                     out.append(
                         Pass(
-                            workload: workload.name, region: region.id, cache: cache, rttMs: region.rttMs, nfsMs: nfs, volumeMs: volume))
+                            workload: workload.name, region: region.id, cache: cache, rttMs: region.rttMs, nfsMs: times.nfsMs,
+                            volumeMs: times.volumeMs))
                 }
             }
         }
         return out
-    }
-
-    /// Nil where an operation that both kinds offer was not measured on both.
-    private static func pass(
-        _ report: ComparisonReport, _ workload: ComparisonReport.WorkloadSummary, _ kind: String, _ region: String, _ cache: String
-    ) -> Double? {
-        var total = 0.0
-        var counted = false
-        for line in workload.mix {
-            let count = cache == "cold" ? line.cold : line.warm
-            guard count > 0, line.volume != nil else { continue }
-            let own = report.row(workload.name, kind, region, line.operation, cache)?.typicalMs
-            if line.nfs == nil {
-                if kind == "volume", let own { total += Double(count) * own }
-                continue
-            }
-            let other = report.p50(workload.name, kind == "nfs" ? "volume" : "nfs", region, line.operation, cache)
-            guard let own, other != nil else { continue }
-            total += Double(count) * own
-            counted = true
-        }
-        return counted ? total : nil
     }
 
     /// Worst region's median ÷ best region's, the worst over the operations that read small pieces cold.

@@ -86,6 +86,12 @@ package struct TraceCursor: ClientCursor {
                     queue.removeFirst()
                 }
                 guard place < events.count else {
+                    // Changes that NFS has made durable are committed, unless the trace ends in the middle of a write.
+                    if isVolume, isStaged, !events.contains(where: { open[$0.path]?.isDirty == true }) {
+                        isStaged = false
+                        queue = [commit()]
+                        continue
+                    }
                     stage = .closing
                     continue
                 }

@@ -69,8 +69,8 @@ package struct Workload: Hashable, Sendable {
         }
     }
 
-    /// Bounds of time. A cell ends when its time is up, but not before each operation of its mix
-    /// has been done `samplesMin` times.
+    /// Time limits, applied only after a live run has exceeded its budget. A cell then ends when its time is up,
+    /// but not before each operation of its mix has run `samplesMin` times.
     package struct Limits: Hashable, Sendable {
         package var prepare: Duration
         package var cold: Duration

@@ -41,7 +41,7 @@ extension WorkloadCursor {
         noteAlone(step, took: took, cost: outcome.cost, failure: nil)
         if step.isRefused {
             let failure = FileFailure(
-                .invalid, operation: "lock", object: "\(recordPath(0))", cause: "it was granted on a volume, where it holds for nobody else"
+                .invalid, operation: "lock", object: "\(recordPath(0))", cause: "the volume granted a lock that other hosts cannot see"
             )
             current?.failure = failure
         }
@@ -76,6 +76,11 @@ extension WorkloadCursor {
         precondition(position < queue.count, "a result without a step")
         let step = queue[position]
         if triesAgain(step, failure, took: took) { return }
+        if isPrelude, failure.code == .exists, failuresInRow + 1 < Self.failuresMax {
+            // A concurrent cell created the same parent directory first. Retry the step.
+            failuresInRow += 1
+            return
+        }
         if step.isRefused, failure.code == .notSupported {
             refusal = failure
             return refused(took)

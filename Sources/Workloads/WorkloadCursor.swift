@@ -6,7 +6,7 @@ package import Primitives
 /// A cell opens a session, makes its own directory, deals out the mix cold (files that this region
 /// has not read before, a slice of the inputs for each repetition), deals it again warm (the same
 /// paths, the same session), and closes. The mix is dealt in rounds, each operation in proportion
-/// to its count, so that an early end by the time limit leaves all operations with samples; no
+/// to its count, so that an early end (see `limitsApplyFrom`) leaves all operations with samples; no
 /// operation ends with fewer than `samplesMin`. The preparation puts the inputs and, on a volume,
 /// commits and waits for all regions.
 ///
@@ -29,6 +29,24 @@ package struct WorkloadCursor: Sendable {
     package internal(set) var gaveUp: FileFailure?
     /// Inputs that the preparation has put so far.
     package internal(set) var put = PutCounts()
+
+    /// The workload's limits end a stage early only from this instant on. Nil: never, so the cell runs its full counts.
+    package var limitsApplyFrom: Instant? = .zero
+    /// The operations of the mix that this cell runs.
+    package var portion = Portion.all
+    /// For each line of the mix, how many operations a time limit skipped.
+    package internal(set) var skipped: [Workload.Mix]
+
+    /// Splits a cell, so that operations which only wait for round trips can overlap without competing for bandwidth.
+    package enum Portion: Sendable {
+        case all, small, bulk
+
+        package func includes(_ operation: WorkloadOperation) -> Bool { self == .all || operation.isBulk == (self == .bulk) }
+    }
+
+    /// Linux caches a directory for at least 30 s (`acdirmin`), and the modelled client has one timeout for files and directories.
+    /// With the 3 s of files, a distant client would look up every directory of a path again every few operations.
+    static let attributeTimeout = Duration.seconds(30)
 
     var stage: Stage = .opening
     var queue: [PlannedStep] = []
@@ -68,6 +86,7 @@ package struct WorkloadCursor: Sendable {
         self.inventory = inventory
         coldDone = Array(repeating: 0, count: workload.mix.count)
         doneInStage = coldDone
+        skipped = workload.mix.map { Workload.Mix(operation: $0.operation, cold: 0, warm: 0) }
         preparation = Preparation(workload, inventory)
         if case .cell = task.part { self.put = put }
         treeOrder = Self.order(task.part == .prepare ? 0 : put.tree, seed: workload.seed)
@@ -96,7 +115,9 @@ package struct WorkloadCursor: Sendable {
         while true {
             switch stage {
             case .opening:
-                return .openSession(.measured)
+                var options = SessionOptions.measured
+                options.attributeCache = Self.attributeTimeout
+                return .openSession(options)
             case .finished:
                 return .finished
             case .closing:
@@ -138,7 +159,7 @@ extension WorkloadCursor {
             let names = ["", "/tree", "/large", "/records", "/published", "/checkpoints", "/out"]
             load(names.map { PlannedStep(action: .plain(.makeDirectory(path: path($0), mode: 0o755, parents: true))) })
         case .cell:
-            guard workload.mix.contains(where: { $0.operation.usesOwnDirectory }) else { return }
+            guard workload.mix.contains(where: { $0.operation.usesOwnDirectory && portion.includes($0.operation) }) else { return }
             var steps = [PlannedStep(action: .plain(.makeDirectory(path: ownDirectory, mode: 0o755, parents: true)))]
             // Committed at once: a reload may then find nothing staged.
             if isVolume { steps.append(PlannedStep(action: .plain(.commit(CommitOptions(message: "directory"))))) }
@@ -157,16 +178,26 @@ extension WorkloadCursor {
         case (.dealing, .prepare):
             let limit = deadline ?? now + workload.limits.prepare
             deadline = limit
-            guard let steps = planPreparation(isLate: now >= limit) else { return false }
+            guard let steps = planPreparation(isLate: isLate(now, limit)) else { return false }
             load(steps)
             return true
         case (.dealing(let cache), .cell):
             let limit = deadline ?? now + (cache == .cold ? workload.limits.cold : workload.limits.warm)
             deadline = limit
-            return deal(cache, isLate: now >= limit)
+            return deal(cache, isLate: isLate(now, limit)) || commitRemainder(cache)
         default:
             return false
         }
+    }
+
+    private func isLate(_ now: Instant, _ limit: Instant) -> Bool { limitsApplyFrom.map { now >= max($0, limit) } ?? false }
+
+    /// A mix without commits ends with a timed one, so that its writes are as durable as on NFS.
+    private mutating func commitRemainder(_ cache: CacheState) -> Bool {
+        guard isVolume, staged > 0, workload.count(.commit, cache) == 0 else { return false }
+        staged = 0
+        load(timed(.commit, [.plain(.commit(CommitOptions(message: workload.name)))]))
+        return true
     }
 
     private mutating func advance() {
@@ -205,7 +236,7 @@ extension WorkloadCursor {
     /// Line after line in rounds, each in proportion to its count and all of them in the first round.
     private func makeDeck(_ cache: CacheState) -> [(line: Int, ordinal: Int)] {
         let counts = workload.mix.map { line in
-            line.operation.meaning(on: task.kind) == nil ? 0 : cache == .cold ? line.cold : line.warm
+            line.operation.meaning(on: task.kind) == nil || !portion.includes(line.operation) ? 0 : cache == .cold ? line.cold : line.warm
         }
         guard let rounds = counts.max(), rounds > 0 else { return [] }
         var deck: [(line: Int, ordinal: Int)] = []
@@ -223,15 +254,18 @@ extension WorkloadCursor {
         while deckPosition < deck.count {
             let (line, ordinal) = deck[deckPosition]
             deckPosition += 1
-            if isLate, doneInStage[line] >= workload.limits.samplesMin { continue }
+            if isLate, doneInStage[line] >= workload.limits.samplesMin {
+                if cache == .cold { skipped[line].cold += 1 } else { skipped[line].warm += 1 }
+                continue
+            }
             let operation = workload.mix[line].operation
             let target = cache == .warm && coldDone[line] > 0 ? ordinal % coldDone[line] : ordinal
             let hasStaged = isVolume && staged > 0
             var steps = steps(for: operation, ordinal: ordinal, target: target, cache: cache)
             guard !steps.isEmpty else { continue }
             if hasStaged, operation.reloadsFirst {
-                // A reload refuses to lose what is staged: published first, not timed.
-                steps.insert(PlannedStep(action: .plain(.commit(CommitOptions(message: "before a reload")))), at: 0)
+                // A reload fails while changes are staged.
+                steps = timed(.commit, [.plain(.commit(CommitOptions(message: "before a reload")))]) + steps
             }
             doneInStage[line] += 1
             load(steps)

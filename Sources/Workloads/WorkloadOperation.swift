@@ -75,29 +75,29 @@ package enum WorkloadOperation: String, Sendable, Hashable, CaseIterable {
         case (.putRevision, .nfs): "put the second version of a file whole"
         case (.putRevision, .volume): "put the second version whole, commit, all regions"
         case (.commit, .volume): "publish what is staged, durable on a majority of regions"
-        case (.reload, .volume): "move to the latest commit, asking the leader"
+        case (.reload, .volume): "move to the latest commit, querying the leader"
         case (.reloadLocal, .volume): "move to the newest commit that the region has"
         case (.commit, .nfs), (.reload, .nfs), (.reloadLocal, .nfs): nil
         case (.putFile, _): "put a file whole, from the primary region"
         case (.commitAll, .volume): "commit, waiting for all regions"
         case (.commitAll, .nfs): nil
-        case (.contendedUpdate, .nfs): "lock a file that all clients want, read, write, sync, unlock"
-        case (.contendedUpdate, .volume): "reload, read, replace, commit if unchanged; all again where another was first"
-        case (.acquireLock, .nfs): "wait until the lock is one's own"
+        case (.contendedUpdate, .nfs): "lock a contended file, read, write, sync, unlock"
+        case (.contendedUpdate, .volume): "reload, read, replace, commit if unchanged; retry on conflict"
+        case (.acquireLock, .nfs): "wait for the lock"
         case (.acquireLock, .volume): nil
         case (.tryCommit, .nfs): nil
-        case (.tryCommit, .volume): "one commit if unchanged; an error is one that was refused because another was first"
+        case (.tryCommit, .volume): "one commit if unchanged; errors are conflicts"
         case (.lockRefused, .nfs): nil
-        case (.lockRefused, .volume): "ask for a lock and be refused"
+        case (.lockRefused, .volume): "request a lock, which is refused"
         case (.read, _): "bytes of an open file"
         case (.write, .nfs), (.sync, .nfs): self == .write ? "bytes into an open file" : "durable and visible"
         case (.write, .volume), (.sync, .volume): self == .write ? "bytes into an open file, staged" : "stored; commit publishes it"
         case (.close, _): "close a file, writing what is left of it"
         case (.makeDirectory, _): "make a directory"
-        case (.copyRange, _): "bytes of one file become another’s, by reference"
-        case (.missing, _): "look for a name that is not there"
+        case (.copyRange, _): "copy a byte range by reference"
+        case (.missing, _): "look up a missing name"
         case (.setattr, _): "change the attributes of one file by path"
-        case (.unlock, .nfs): "give a lock back"
+        case (.unlock, .nfs): "release a lock"
         case (.unlock, .volume): nil
         case (.partitionRead, _), (.primaryLostRead, _): FaultKind.readMeaning(kind)
         case (.partitionWrite, _), (.primaryLostWrite, _): FaultKind.writeMeaning(kind)
@@ -125,6 +125,9 @@ package enum WorkloadOperation: String, Sendable, Hashable, CaseIterable {
         default: false
         }
     }
+
+    /// Samples that a result needs. `open` occurs once per large file, so it counts as part of a bulk read.
+    package var samplesRequired: Int { isBulk || self == .open ? 3 : 10 }
 
     /// Whether its time is that of waiting for others, or of faults: no count of round trips explains it.
     package var isContended: Bool {

@@ -50,13 +50,14 @@ import Workloads
         let folder = try Self.inputFolder()
         defer { try? FileManager.default.removeItem(at: folder) }
         let names = BuiltinFile.workloads.map(\.name)
-        let (options, cluster) = try Self.options(names, folder: folder.path)
+        var (options, cluster) = try Self.options(names, folder: folder.path)
+        options.budget = .seconds(86_400)
         let lines = Mutex<[String]>([])
         let report = try await ComparisonRunner(client: cluster, clock: cluster, options: options) { line in
             lines.withLock { $0.append(line) }
         }.run()
 
-        // Every operation of every mix was measured on each kind that offers it, in every region, in 3 repetitions.
+        // Every operation of every mix was measured on each kind that offers it, in every region, in every repetition.
         for workload in report.workloads {
             for line in workload.mix {
                 for (kind, meaning) in [("nfs", line.nfs), ("volume", line.volume)] where meaning != nil {
@@ -64,7 +65,9 @@ import Workloads
                         for (cache, count) in [("cold", line.cold), ("warm", line.warm)] where count > 0 {
                             let row = report.row(workload.name, kind, region.id, line.operation, cache)
                             #expect((row?.samples ?? 0) >= 3, "\(workload.name) \(kind) \(region.id) \(line.operation) \(cache)")
-                            #expect(row?.repetitions == 3, "\(workload.name) \(kind) \(region.id) \(line.operation) \(cache)")
+                            #expect(
+                                row?.repetitions == workload.repetitions, "\(workload.name) \(kind) \(region.id) \(line.operation) \(cache)"
+                            )
                         }
                     }
                 }
@@ -84,7 +87,10 @@ import Workloads
         #expect(cluster.state.withLock { $0.deleted.count } == 2)
         #expect(lines.withLock { $0.count } > 40)
         // Of the contention one line for each kind.
-        #expect(report.notes.count == 8, "\(report.notes.dropFirst(5))")
+        #expect(report.notes.count == 9, "\(report.notes.dropFirst(5))")
+        // The input has six directories: one for each repetition to list.
+        #expect(report.notes.last?.hasPrefix("small-files: too few samples for list (5 of 10).") == true)
+        #expect(lines.withLock { $0.last }?.hasPrefix("step 14 of 14: ") == true)
         #expect(report.notes[6].contains("6 clients at once changed the record"), "\(report.notes[6])")
         // To look at the pages that a run makes: ATOLL_REPORT_OUT=/tmp/report swift test --filter everyWorkloadOnBothKinds
         if let out = ProcessInfo.processInfo.environment["ATOLL_REPORT_OUT"] {
@@ -143,9 +149,38 @@ import Workloads
         var (options, cluster) = try Self.options(["small-files", "shared-cache"], folder: folder.path)
         options.budget = .seconds(20)
         let report = try await ComparisonRunner(client: cluster, clock: cluster, options: options) { _ in }.run()
-        #expect(report.notes.contains { $0.contains("cells cut to") })
+        #expect(report.notes.contains { $0.contains("cut short because the run exceeded --seconds 20. Skipped in ") })
         // Even so each operation has a sample of each repetition.
-        #expect(report.results.filter { $0.operation != "put-file" && $0.operation != "commit-all" }.allSatisfy { $0.repetitions == 3 })
+        #expect(report.results.filter { $0.operation != "put-file" && $0.operation != "commit-all" }.allSatisfy { $0.repetitions == 5 })
+    }
+
+    @Test func limitsDoNotApplyWithinTheBudget() async throws {
+        var (options, cluster) = try Self.options(["shared-cache"], folder: "/")
+        options.workloads[0].limits = Workload.Limits(prepare: .zero, cold: .zero, warm: .zero)
+        let report = try await ComparisonRunner(client: cluster, clock: cluster, options: options) { _ in }.run()
+        #expect(Set(report.results.filter { $0.operation == "update-record" }.map(\.samples)) == [10])
+    }
+
+    @Test func noWorkloadsGiveAnEmptyReport() async throws {
+        let (options, cluster) = try Self.options([], folder: "/nowhere")
+        let report = try await ComparisonRunner(client: cluster, clock: cluster, options: options) { _ in }.run()
+        #expect(report.results.isEmpty && report.notes.isEmpty && report.map.regions.count == 3)
+        #expect(report.verdict.headline == "No workloads were run." && report.verdict.sentences.isEmpty)
+    }
+
+    @Test func aTracePassIncludesItsImplicitCommit() async throws {
+        let text = """
+            {"atoll_trace": 2, "name": "app", "home": "north"}
+            {"at": 0.1, "client": "a", "region": "south", "op": "write", "path": "y", "offset": 0, "bytes": 8192}
+            {"at": 0.2, "client": "a", "region": "south", "op": "close", "path": "y"}
+            """
+        var (options, cluster) = try Self.options([], map: "toy", folder: "/")
+        options.workloads = [Workload(replaying: try WorkloadTraceFile.parse(text, name: "t"), from: "t")]
+        let report = try await ComparisonRunner(client: cluster, clock: cluster, options: options) { _ in }.run()
+        let pass = try #require(report.verdict.passes.first { $0.region == "south" })
+        let rows = report.results.filter { $0.kind == "volume" && $0.region == "south" }
+        #expect(rows.map(\.operation).sorted() == ["close", "commit", "open", "write"])
+        #expect(abs(pass.volumeMs - rows.compactMap(\.meanMs).reduce(0, +)) < 0.01)
     }
 
     @Test func unknownRegionsAreRefusedBeforeAnythingRuns() async throws {

@@ -19,13 +19,35 @@ import Testing
         let verdict = ReportFixture.usual.verdict
         #expect(
             verdict.headline
-                == "From eu-west-1 (70.0 ms away) and ap-northeast-1 (150 ms away) the volume is faster in 2 of 2 cases, by 10 "
-                + "to 15 times; in us-east-1, the primary region, the network file system is faster in 1 of 1 cases, by 3.5 times."
+                == "In remote regions, the volume is faster in 2 of 2 cases (10× to 15×). In the primary region, NFS is 3.5× faster."
         )
         #expect(verdict.chooseNfs.first == "clients in us-east-1: w (3.5×)")
         #expect(verdict.chooseNfs.contains { $0.contains("a lock and unlock takes 2.00 ms from us-east-1") })
         #expect(verdict.commit?.medianMs == 72 && verdict.commit?.floorMs == 70)
         #expect(verdict.readRatio.volume == 1.1 && verdict.readRatio.nfs == 151)
+    }
+
+    @Test func sentencesQuoteTheRows() {
+        let verdict = ReportFixture.usual.verdict
+        for figures in [
+            "is 1.1× the fastest region's on the volume, and 151× on NFS", "commit from us-east-1 takes 72.0 ms", "of regions, 70.0 ms",
+            "24 in us-east-1 (commit and reload: 72.0 ms)", "1 in ap-northeast-1 (commit and reload: 222 ms)", "predicts 4 of 4 medians",
+            "97.7 KiB transferred between regions for 1.91 MiB of content; 95 % saved",
+        ] {
+            #expect(verdict.sentences.contains { $0.contains(figures) }, "\(figures): \(verdict.sentences)")
+        }
+        #expect(verdict.workloads.first?.contains("us-east-1 NFS 3.5× faster (70.0 ms : 244 ms)") == true)
+    }
+
+    @Test func commitsCountEvenIfTheMixOmitsThem() {
+        let report = ReportFixture.report(
+            [
+                .init(operation: "create-write-close", kind: "nfs", medians: [4, 200, 400]),
+                .init(operation: "create-write-close", kind: "volume", medians: [1, 1, 1]),
+                .init(operation: "commit", kind: "volume", medians: [100, 200, 250]),
+            ], mix: [("create-write-close", 10)])
+        // Nine commits in three repetitions.
+        #expect(report.verdict.passes.map(\.volumeMs) == [310, 610, 760])
     }
 
     /// The same rules with the kinds' figures exchanged give the opposite answer.
@@ -37,14 +59,14 @@ import Testing
             ], mix: [("open-read-close", 10)])
         #expect(swapped.verdict.passes.map(\.faster) == [.nfs, .nfs, .nfs])
         #expect(swapped.crossovers.map(\.answer) == [.nfsAlways])
-        #expect(swapped.verdict.headline.contains("the network file system is faster in 2 of 2 cases"))
+        #expect(swapped.verdict.headline.contains("NFS is faster in 2 of 2 cases"))
         let even = ReportFixture.report(
             [
                 .init(operation: "stat", kind: "volume", medians: [1, 2, 3]),
                 .init(operation: "stat", kind: "nfs", medians: [1.05, 2.1, 2.9]),
             ], mix: [("stat", 10)])
         #expect(even.verdict.passes.map(\.faster) == [.even, .even, .even])
-        #expect(even.verdict.headline.contains("2 are even"))
+        #expect(even.verdict.headline.contains("In remote regions, NFS and the volume are even."))
     }
 
     @Test func nothingMeasuredOnBothGivesNoVerdict() {
@@ -93,8 +115,11 @@ import Testing
         #expect(back.words == "network file system at any distance, 2.0 times at home, 2.0 times at 50.0 ms")
         // The volume reads small files faster at any distance; publishing flips.
         let sentences = ReportFixture.usual.verdict.sentences
-        #expect(sentences.contains { $0.contains("above a round trip of 11.7 ms for publish (w)") })
-        #expect(sentences.contains { $0.contains("In 2 of 3 operations there is no such distance: the volume is as fast or faster") })
+        #expect(sentences.contains { $0.contains("above a round-trip time of 11.7 ms for publish (w)") })
+        // The staged create (604×) is not in the range.
+        #expect(
+            sentences.contains(
+                "The volume is at least as fast from any remote region in 1 of 2 comparable operations (302× from ap-northeast-1)."))
     }
 
     @Test func countTimesRoundTripIsChecked() throws {

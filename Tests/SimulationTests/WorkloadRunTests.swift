@@ -25,7 +25,8 @@ import Workloads
         let workloads = try names.map(small)
         var options = ComparisonOptions(workloads: workloads, map: map, primary: RegionID(regions[0]), nonce: seed)
         options.inputs = workloads.map { .made(for: $0) }
-        options.budget = .seconds(86_400)
+        // Ignored under virtual time.
+        options.budget = .seconds(10)
         options.world = "simulated"
         let world = SimulatedWorld(.init(map: map, seed: seed, costs: costs, version: "test"))
         return try await ComparisonRunner(client: world, clock: world, cells: world, options: options) { _ in }.run()
@@ -50,6 +51,13 @@ import Workloads
                 }
             }
         }
+        for row in report.results {
+            guard let operation = WorkloadOperation(rawValue: row.operation), !operation.isPreparation else { continue }
+            #expect(row.samples >= operation.samplesRequired, "\(row.workload) \(row.kind) \(row.region) \(row.operation) \(row.cache)")
+        }
+        #expect(!report.notes.contains { $0.contains("cut short") || $0.contains("ended early") }, "\(report.notes)")
+        // OPEN, WRITE with COMMIT, and CLOSE, as on Linux.
+        #expect(report.row("small-files", "nfs", "ap-northeast-1", "create-write-close", "cold")?.wanRoundTripsMedian == 3)
         // From afar a network file system's operation takes its count of round trips and what it takes at home.
         let checks = report.roundTripChecks
         #expect(checks.count > 5)
@@ -60,7 +68,7 @@ import Workloads
             guard ["stat", "list", "open-read-close", "read-1MiB-sequential", "read-4KiB-random"].contains(row.operation) else { continue }
             #expect(row.wanRoundTrips == 0, "\(row.workload) \(row.region) \(row.operation) \(row.cache)")
         }
-        // A second version moves what is new of it, not the whole: six edits in some eight chunks.
+        // A second version moves what is new of it, not the whole: three edits in some eight chunks.
         let saved = report.dedup.filter { $0.kind == "volume" }.compactMap(\.saved)
         #expect(saved.count == 3 && saved.allSatisfy { $0 > 0.25 }, "\(saved)")
     }

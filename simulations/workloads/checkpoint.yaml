@@ -8,10 +8,10 @@ imitates: >
 seed: 105
 repetitions: 3
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
-  checkpoint_size: 8MiB
+  large_files: 3
+  large_file_size: 4MiB
+  checkpoint_size: 4MiB
 limits: {prepare_seconds: 12, cold_seconds: 2.0, warm_seconds: 0.8}
 mix:
-  save-checkpoint: {cold: 3, warm: 0}
-  resume: {cold: 1, warm: 2}
+  save-checkpoint: {cold: 1, warm: 0}
+  resume: {cold: 1, warm: 1}

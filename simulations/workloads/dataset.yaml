@@ -7,10 +7,9 @@ imitates: >
 seed: 101
 repetitions: 3
 inputs:
-  large_files: 17
-  large_file_size: 16MiB
-# Of three regions' medians the worst and the best are compared: 3 × 64 samples of a region hold them together.
+  large_files: 6
+  large_file_size: 8MiB
 limits: {prepare_seconds: 25, cold_seconds: 1.8, warm_seconds: 0.6}
 mix:
-  read-1MiB-sequential: {cold: 24, warm: 16}
-  read-4KiB-random: {cold: 64, warm: 16}
+  read-1MiB-sequential: {cold: 6, warm: 4}
+  read-4KiB-random: {cold: 16, warm: 8}

@@ -8,10 +8,10 @@ seed: 106
 repetitions: 3
 concurrent_regions: false
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
-  edits: 6
+  large_files: 3
+  large_file_size: 4MiB
+  edits: 3
   edit_size: 4KiB
 limits: {prepare_seconds: 12, cold_seconds: 1.5, warm_seconds: 0.5}
 mix:
-  put-revision: {cold: 2, warm: 0}
+  put-revision: {cold: 1, warm: 0}

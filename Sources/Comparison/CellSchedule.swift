@@ -1,0 +1,48 @@
+internal import Primitives
+internal import Workloads
+
+/// The order in which the cells of one workload run on one kind of file system.
+///
+/// A cell that uses this machine's processors runs alone: every cell on a volume, and the primary region's on NFS. Remote NFS clients
+/// mostly wait, so they overlap. Their small operations run in all regions and repetitions at once. Their bulk operations run one
+/// repetition at a time, because clients in one region share a link.
+struct CellSchedule {
+    /// Cells that run concurrently.
+    struct Batch {
+        var title: String
+        var tasks: [WorkloadTask]
+        var portion = WorkloadCursor.Portion.all
+    }
+
+    private(set) var batches: [Batch] = []
+
+    /// `regions` starts with the primary. A recorded trace has one client per region, so its repetitions must not overlap.
+    init(_ workload: Workload, kind: FilesystemKind, regions: [RegionID], options: ComparisonOptions) {
+        func tasks(_ regions: [RegionID], _ repetition: Int) -> [WorkloadTask] {
+            regions.flatMap { region in
+                (0..<workload.clients).map { WorkloadTask(kind: kind, region: region, part: .cell(repetition: repetition), client: $0) }
+            }
+        }
+        func has(_ portion: WorkloadCursor.Portion) -> Bool { workload.mix.contains { portion.includes($0.operation) } }
+        let remote = Array(regions.dropFirst())
+        let overlaps = kind == .nfs && workload.concurrentRegions && options.concurrentRegions && workload.clients == 1 && !remote.isEmpty
+        let portion: WorkloadCursor.Portion = options.recorder == nil ? .bulk : .all
+        for repetition in 0..<workload.repetitions {
+            let title = "repetition \(repetition + 1) of \(workload.repetitions)"
+            guard workload.clients == 1 else {
+                batches.append(Batch(title: "\(title), all regions", tasks: tasks(regions, repetition)))
+                continue
+            }
+            for region in overlaps ? Array(regions.prefix(1)) : regions {
+                batches.append(Batch(title: "\(title), \(region)", tasks: tasks([region], repetition)))
+            }
+            if overlaps, has(portion) {
+                batches.append(Batch(title: "\(title), remote regions", tasks: tasks(remote, repetition), portion: portion))
+            }
+        }
+        if overlaps, portion == .bulk, has(.small) {
+            let all = (0..<workload.repetitions).flatMap { tasks(remote, $0) }
+            batches.append(Batch(title: "small operations, remote regions", tasks: all, portion: .small))
+        }
+    }
+}
