@@ -1,10 +1,18 @@
 extension ComparisonReport {
-    /// The first line of every form of the report: measured or simulated, and with which NFS client.
+    /// The first line of every form of the report: measured or simulated, with which NFS client, and which point of a sweep
+    /// the other sections describe. The text is not escaped.
     package var provenance: String {
-        let isMeasured = program != nil || results.contains { $0.world == "live" }
-        let world = isMeasured ? "Measured on a running cluster" : "Simulated in virtual time"
+        guard let sweep, let first = sweep.points.first else { return origin }
+        return "\(origin) Except for the sweep, results are for \(sweep.parameter)=\(first.label)."
+    }
+
+    private var origin: String {
+        // A run that was interrupted before its first result has only the map to go by.
+        let isMeasured = results.isEmpty ? map.shaping != "simulated" : results.contains { $0.world == "live" }
+        let world =
+            prediction != nil ? "Measured and simulated" : isMeasured || program != nil ? "Measured on a running cluster" : "Simulated"
         guard program != nil else { return "\(world), with a modelled NFS client." }
         return results.isEmpty
-            ? "\(world), on real mounts." : "\(world): the command on real mounts, the workloads with a modelled NFS client."
+            ? "\(world), on real mounts." : "\(world): your command on real mounts, the workloads with a modelled NFS client."
     }
 }
