@@ -6,8 +6,15 @@ extension Advice.Choice {
         return "atoll volume create NAME --home \(home)" + (voterRegions == standard ? "" : " --voter-regions \(voterRegions)")
     }
 
-    fileprivate var outlivesText: String {
-        outlives == 0 ? "no region" : outlives == 1 ? "any one region" : "any \(outlives) regions"
+    /// The layout, the failures that it tolerates, its latency and its cost.
+    var summary: String {
+        let leader = simulated?.leader ?? leader
+        let move = leader == home ? "" : " (the leader moves to \(leader), which writes most, in about a minute)"
+        let failures = outlives == 0 ? "no region failure" : outlives == 1 ? "one region failure" : "\(outlives) region failures"
+        return "home in \(home)\(move); voters: \(votersText). It tolerates \(failures). "
+            + "A commit takes \(Figure.duration(simulated?.commitMs ?? commitMs)) on average and "
+            + "\(Figure.duration(simulated?.worstCommitMs ?? worstCommitMs)) from the slowest region; a reload takes "
+            + "\(Figure.duration(simulated?.reloadMs ?? reloadMs)). Replication costs \(Figure.dollars(price))/GB."
     }
 
     /// Each region once, with the number of its voters where there are several.
@@ -24,68 +31,60 @@ extension Advice.Choice {
 extension Advice {
     package var sentences: [String] {
         guard let best = choices.first else { return [] }
-        var out = [rule]
+        var out: [String] = []
         for (place, choice) in choices.enumerated() {
             let aims = picks.filter { $0.choice == place }.map(\.aim.rawValue)
             if !aims.isEmpty { out.append(words(choice, aims)) }
         }
+        out.append(rule)
         if best.feeds.isEmpty { return out }
         out.append(treeWords(best))
         if let alone = choices.first(where: { $0.outlives == 0 }), best.outlives > 0 {
             out.append(
                 "With all voters in \(alone.home) (`--voter-regions 1`) a commit would take \(Figure.duration(alone.simulated?.commitMs ?? alone.commitMs)), "
-                    + "and the loss of that region would stop commits and could take acknowledged ones with it.")
+                    + "but losing that region would stop commits and could lose acknowledged ones.")
         }
         let failures = choices.reduce(0) { $0 + ($1.simulated?.failures ?? 0) }
-        if failures > 0 { out.append("\(failures) simulated operations failed and are in no figure.") }
+        if failures > 0 { out.append("\(failures) simulated operations failed and are excluded from the results.") }
         return out
     }
 
     private func words(_ choice: Choice, _ aims: [String]) -> String {
         let name = Figure.joined(aims)
-        let leader = choice.simulated?.leader ?? choice.leader
-        let preference =
-            leader == choice.home
-            ? "the leader stays there" : "the leader goes to \(leader), which writes most, within a minute or so"
-        let commit = choice.simulated?.commitMs ?? choice.commitMs
-        let worst = choice.simulated?.worstCommitMs ?? choice.worstCommitMs
-        return "\(name.prefix(1).uppercased() + name.dropFirst()): home in \(choice.home), \(preference); voters: \(choice.votersText); "
-            + "it outlives \(choice.outlivesText). A commit takes \(Figure.duration(commit)) at the mean, \(Figure.duration(worst)) from "
-            + "the farthest clients, a reload \(Figure.duration(choice.simulated?.reloadMs ?? choice.reloadMs)); a GB costs "
-            + "\(Figure.dollars(choice.price)). `\(choice.command)`"
+        return "\(name.prefix(1).uppercased() + name.dropFirst()): \(choice.summary) `\(choice.command)`"
     }
 
-    /// Who gets content from whom, and for how much.
+    /// The replication topology and its list price.
     private func treeWords(_ best: Choice) -> String {
-        let writers = Figure.joined(best.writers.map { "\(Figure.dollars($0.usdPerGb)) from \($0.region)" })
+        let writers = Figure.joined(best.writers.map { "\(Figure.dollars($0.usdPerGb))/GB from \($0.region)" })
         guard writeBytes <= 4_096 else {
-            return
-                "Content goes straight from the region that commits to every copy in all others, wherever the volume lives: by the map a GB costs "
-                + "\(writers). Only names and what is up to 4 KiB go by way of the leader."
+            return "Replication topology: the committing region sends data directly to every replica, regardless of the home region. "
+                + "Only metadata and files of up to 4 KiB pass through the leader. List price: \(writers)."
         }
         let parts = best.feeds.map {
-            "\($0.to)\($0.copies > 1 ? " (\($0.copies) times)" : "") for \(Figure.dollars($0.usdPerGb * Double($0.copies)))"
+            "\($0.to) (\($0.copies > 1 ? "\($0.copies) copies, " : "")\(Figure.dollars($0.usdPerGb * Double($0.copies)))/GB)"
         }
-        return
-            "Files of up to 4 KiB travel with the log: to the leader, and from \(best.leader) to \(Figure.joined(parts)) a GB; by the map, the way to the "
-            + "leader included, \(writers)."
+        return "Replication topology: files of up to 4 KiB travel in the Raft log, from the leader in \(best.leader) to "
+            + "\(Figure.joined(parts)). List price, including the transfer to the leader: \(writers)."
     }
 
     /// With the names of all voters it is too wide for a terminal.
-    fileprivate func table(namesVoters: Bool) -> TextTable {
+    func table(namesVoters: Bool) -> TextTable {
         var table = TextTable([
-            ("home", .left), ("voters", namesVoters ? .left : .right), ("leader", .left), ("commit ms", .right), ("worst", .right),
-            ("reload ms", .right), ("a GB", .right), ("distance", .right), ("map's GB", .right), ("best as", .left),
+            ("home", .left), ("voters", namesVoters ? .left : .right), ("leader", .left), ("commit ms", .right), ("worst ms", .right),
+            ("reload ms", .right), ("$/GB", .right), ("RTT ms", .right), ("$/GB list", .right), ("assessment", .left),
         ])
         for (place, choice) in choices.enumerated() {
             let simulated = choice.simulated
             let aims = picks.filter { $0.choice == place }.map(\.aim.rawValue)
+            var assessment = aims.count == Pick.Aim.allCases.count ? "best overall" : aims.joined(separator: ", ")
+            if aims.isEmpty, choice.outlives == 0 { assessment = "no failover" }
             table.add([
                 choice.home, namesVoters ? choice.votersText : "\(choice.voters.count)", simulated?.leader ?? choice.leader,
                 simulated.map { Figure.milliseconds($0.commitMs) } ?? "–", simulated.map { Figure.milliseconds($0.worstCommitMs) } ?? "–",
                 simulated.map { Figure.milliseconds($0.reloadMs) } ?? "–", simulated.map { Figure.dollars($0.usdPerGb) } ?? "–",
                 Figure.milliseconds(choice.commitMs), Figure.dollars(choice.usdPerGb),
-                aims.count == Pick.Aim.allCases.count ? "all three" : aims.joined(separator: ", "),
+                assessment,
             ])
         }
         return table
@@ -94,23 +93,25 @@ extension Advice {
     fileprivate var introduction: String {
         let who = Figure.joined(clients.map { "\($0.count) in \($0.region)" })
         return
-            "Clients: \(who), each of which commits \(Figure.bytes(writeBytes)) at a time. \(compared) layouts were compared by distance, "
-            + "the \(choices.count) best of them are shown; distance: what a commit waits for by the map alone."
+            "Clients: \(who), each committing \(Figure.bytes(writeBytes)) at a time. The table shows the best \(choices.count) of "
+            + "\(compared) layouts. RTT ms (the network wait of a commit) and $/GB list are calculated from the map; the other "
+            + "results are simulated."
     }
 }
 
 extension TerminalReport {
     package func advice() -> String {
         guard let advice = report.advice else { return "" }
-        return "Where to put a volume\n" + wrap(advice.introduction, indent: 2) + advice.table(namesVoters: false).text(indent: 2)
-            + advice.sentences.map { wrap($0, indent: 4, bullet: "· ") }.joined() + "\n"
+        return "Advice in detail\n" + wrap(advice.introduction, indent: 2) + list(advice.sentences) + "\n"
     }
 }
 
 extension MarkdownReport {
     func advice() -> String {
         guard let advice = report.advice else { return "" }
-        return "\n## Where to put a volume\n\n\(advice.introduction)\n\n" + advice.sentences.map { "- \($0)\n" }.joined() + "\n"
+        // A backtick in a region's name would pair with those around the commands.
+        let keepsCode = !report.map.regions.contains { $0.id.unicodeScalars.contains("`") }
+        return heading("Where to put a volume") + list(advice.sentences, keepingCode: keepsCode) + paragraph(advice.introduction) + "\n"
             + advice.table(namesVoters: true).markdown()
     }
 }

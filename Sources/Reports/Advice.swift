@@ -180,13 +180,10 @@ extension Advice {
             }
             ordered = sorted
             rule =
-                (safety > 0
-                    ? "Of the layouts that go on after the loss of any one region"
-                    : "Of all layouts (each stops with the loss of some region)")
-                + " the fastest has the least time for a commit and a reload, the mean over all clients; the cheapest the least price of a GB "
-                + "that they commit; the balanced one the least product of the two. Differences up to 2 % do not count: then the other figure "
-                + "decides. "
-                + (isAnySimulated ? "Figures are simulated, all clients at work at once." : "Figures are those of distance alone.")
+                (safety > 0 ? "Only layouts that tolerate a region failure are ranked." : "No layout tolerates every region failure.")
+                + " The fastest has the lowest mean time for a commit and a reload, the cheapest the lowest cost per committed GB, and the "
+                + "balanced one the lowest product of the two. Differences of up to 2 % are ties, which the other measure decides. "
+                + (isAnySimulated ? "Results are simulated with all clients running concurrently." : "Results are calculated from the map.")
         }
     }
 }

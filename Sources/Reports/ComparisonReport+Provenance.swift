@@ -8,7 +8,7 @@ extension ComparisonReport {
 
     private var origin: String {
         // A run that was interrupted before its first result has only the map to go by.
-        let isMeasured = results.isEmpty ? map.shaping != "simulated" : results.contains { $0.world == "live" }
+        let isMeasured = results.isEmpty ? !map.shaping.hasPrefix("simulated") : results.contains { $0.world == "live" }
         let world =
             prediction != nil ? "Measured and simulated" : isMeasured || program != nil ? "Measured on a running cluster" : "Simulated"
         guard program != nil else { return "\(world), with a modelled NFS client." }

@@ -5,7 +5,7 @@ extension FaultsSection.Record {
         let held = Figure.duration((mendingS - brokenS) * 1_000)
         return switch fault {
         case "partition": "region \(region) cut off from all others for \(held)"
-        case "primary-lost": "all nodes of \(region), the primary region, killed, and started again after \(held)"
+        case "primary-lost": "primary region \(region) lost: all its nodes killed, then restarted after \(held)"
         default: "\(fault) of \(region) for \(held)"
         }
     }
@@ -18,21 +18,22 @@ extension FaultsSection.Record {
             guard !own.isEmpty else { return nil }
             return "\(operation)s \(spans(own))"
         }
-        return parts.isEmpty ? "\(name): not tried" : "\(name): \(parts.joined(separator: "; "))"
+        return parts.isEmpty ? "\(name): not tested" : "\(name): \(parts.joined(separator: "; "))"
     }
 
-    /// `went on everywhere`, `failed in a for 10.2 s, and went on in b and c`; of many regions the least and the greatest span.
+    /// `had no downtime`, or `were unavailable in a for 10.2 s, with no downtime in b and c`. Many regions get a range.
     private func spans(_ clients: [FaultsSection.Client]) -> String {
         let away = clients.filter { !$0.outages.isEmpty }
         let well = clients.filter(\.outages.isEmpty).map(\.region)
-        guard !away.isEmpty else { return "went on everywhere" }
-        let others = well.isEmpty ? "" : ", and went on in \(Figure.joined(well))"
+        guard !away.isEmpty else { return "had no downtime" }
+        let others = well.isEmpty ? "" : ", with no downtime in \(Figure.joined(well))"
         guard away.count <= 6 else {
             let times = away.map(\.unavailableMs).sorted()
-            return "failed in \(away.count) regions, for \(Figure.duration(times.first)) to \(Figure.duration(times.last))\(others)"
+            return
+                "were unavailable in \(away.count) regions, for \(Figure.duration(times.first)) to \(Figure.duration(times.last))\(others)"
         }
         let places = away.map { "in \($0.region) for \(Figure.duration($0.unavailableMs))" }
-        return "failed \(Figure.joined(places))\(others)"
+        return "were unavailable \(Figure.joined(places))\(others)"
     }
 
     /// How long after mending began the last client succeeded again; nil where none was away by then.
@@ -50,13 +51,17 @@ extension FaultsSection {
             let back = ["nfs", "volume"].compactMap { kind in
                 record.backMs(kind).map { "\(kind == "nfs" ? "network file system" : "volume") \(Figure.duration($0))" }
             }
-            if !back.isEmpty { text += " Last client back after mending began: \(back.joined(separator: ", "))." }
+            if !back.isEmpty {
+                text += " Time from the start of recovery until the last client succeeded: \(back.joined(separator: ", "))."
+            }
             return text
         }
         out += predictionSentences + proofSentences
-        if let leftOut { out.append("Faults were \(records.isEmpty ? "left out" : "not all made"): \(leftOut).") }
+        if let leftOutSentence { out.append(leftOutSentence) }
         return out.map { $0.prefix(1).uppercased() + $0.dropFirst() }
     }
+
+    fileprivate var leftOutSentence: String? { leftOut.map { "Fault injection was \(records.isEmpty ? "skipped" : "incomplete"): \($0)." } }
 
     /// Of measured clients: how many did as the simulator said, and why others did not.
     var predictionSentences: [String] {
@@ -70,62 +75,58 @@ extension FaultsSection {
         }
         let missed = pairs.filter { !isNear($0.1, $0.2) }
         var out = [
-            "of \(pairs.count) clients under faults \(pairs.count - missed.count) did as the simulator said (the same gaps, or none, within "
-                + "a second or a tenth)."
+            "the simulator predicted the downtime of \(pairs.count - missed.count) of \(pairs.count) clients to within 1 s or 10 %."
         ]
         guard let (record, client, guess) = missed.max(by: { gap($0.1, $0.2) < gap($1.1, $1.2) }) else { return out }
         out.append(
-            "the farthest off: \(client.operation)s of the \(client.kind == "nfs" ? "network file system" : "volume") from \(client.region) "
+            "largest error: \(client.operation)s of the \(client.kind == "nfs" ? "network file system" : "volume") from \(client.region) "
                 + "with \(record.region) \(record.fault == "partition" ? "cut off" : "lost"), simulated \(Self.cell(guess)), measured "
-                + "\(Self.cell(client)). A call that ends just before it is given up is no gap and one that ends just after is a long one; "
-                + "and mending took "
-                + "\(Figure.duration((record.mendedS - record.mendingS) * 1_000)) here and takes no time there.")
+                + "\(Self.cell(client)). A call that finishes just before its timeout causes no downtime; one that times out causes "
+                + "seconds. Recovery took \(Figure.duration((record.mendedS - record.mendingS) * 1_000)) on the cluster and is instant in the simulator."
+        )
         return out
     }
 
     private func gap(_ a: Client, _ b: Client) -> Double { abs(a.unavailableMs - b.unavailableMs) }
 
-    var proofSentences: [String] {
-        mainProofs.map { proof in
-            let name = proof.kind == "nfs" ? "network file system" : "volume"
-            let place = proof.readIn.count == 1 ? "in \(proof.readIn[0])" : "in each of \(Figure.joined(proof.readIn))"
-            if proof.missing.isEmpty {
-                return "\(name): \(proof.acknowledged) files were acknowledged under faults, and all of them were read again \(place)."
-            }
-            return
-                "\(name): OF \(proof.acknowledged) FILES ACKNOWLEDGED UNDER FAULTS \(proof.acknowledged - proof.found) WERE NOT READ AGAIN "
-                + "\(place): \(proof.missing.joined(separator: "; "))."
-        }
+    var proofSentences: [String] { mainProofs.map(Self.sentence) }
+
+    static func sentence(_ proof: Proof) -> String {
+        let name = proof.kind == "nfs" ? "NFS" : "volume"
+        let place = proof.readIn.count == 1 ? "in \(proof.readIn[0])" : "in each of \(Figure.joined(proof.readIn))"
+        if proof.missing.isEmpty { return "\(name): all \(proof.acknowledged) files acknowledged under faults were read back \(place)." }
+        return "\(name): DATA LOSS: \(proof.acknowledged - proof.found) of \(proof.acknowledged) files acknowledged under faults could not "
+            + "be read back \(place): \(proof.missing.joined(separator: "; "))."
     }
 
-    /// For the verdict: what the loss of the primary region did to each kind, in one sentence.
+    /// The longest downtime of each kind for clients outside the primary region while that region was lost.
     var verdictSentence: String? {
         guard let lost = mainRecords.first(where: { $0.fault == "primary-lost" }) else { return nil }
-        func worst(_ kind: String, _ operation: String) -> Double {
-            lost.clients.filter { $0.kind == kind && $0.operation == operation && $0.region != lost.region }.map(\.unavailableMs).max() ?? 0
+        func downtime(_ kind: String, _ operation: String) -> String {
+            let clients = lost.clients.filter { $0.kind == kind && $0.operation == operation && $0.region != lost.region }
+            guard let worst = clients.map(\.unavailableMs).max() else { return "were not tested" }
+            guard clients.allSatisfy(\.hasEnded) else { return "did not recover" }
+            return worst == 0 ? "had no downtime" : "were unavailable for \(Figure.duration(worst))"
         }
         func words(_ kind: String) -> String {
-            let read = worst(kind, "read")
-            let write = worst(kind, "write")
-            if read == 0, write == 0 { return "went on" }
-            if read == 0 { return "was read on without a gap, and written again after \(Figure.duration(write))" }
-            return "was away for \(Figure.duration(max(read, write)))"
+            let (read, write) = (downtime(kind, "read"), downtime(kind, "write"))
+            return read == write ? "reads and writes \(read)" : "reads \(read) and writes \(write)"
         }
         let held = Figure.duration((lost.mendingS - lost.brokenS) * 1_000)
-        return "With \(lost.region), the primary region, lost for \(held): for clients elsewhere the network file system "
-            + "\(words("nfs")); the volume \(words("volume"))."
+        return
+            "The primary region, \(lost.region), was lost for \(held). In the other regions, NFS \(words("nfs")); volume \(words("volume"))."
     }
 
-    /// A client's span for a table.
+    /// A client's downtime for a table.
     static func cell(_ client: Client?) -> String {
         guard let client else { return "–" }
-        if client.outages.isEmpty { return "went on" }
-        return Figure.duration(client.unavailableMs) + (client.hasEnded ? "" : ", not back")
+        if client.outages.isEmpty { return "no downtime" }
+        return Figure.duration(client.unavailableMs) + (client.hasEnded ? "" : ", not recovered")
     }
 
     func table(_ record: Record, _ regions: [String]) -> TextTable {
         let isPredicted = records.contains { $0.world == "simulated" } && record.world == "live"
-        var columns: [(String, TextTable.Alignment)] = [("client in", .left)]
+        var columns: [(String, TextTable.Alignment)] = [("client region", .left)]
         for kind in ["NFS", "volume"] { for operation in ["reads", "writes"] { columns.append(("\(kind) \(operation)", .right)) } }
         var table = TextTable(columns)
         for region in regions {
@@ -146,19 +147,18 @@ extension FaultsSection {
     /// What the reader of a table must know.
     func explanation(_ record: Record?) -> String {
         let both = records.contains { $0.world == "simulated" } && records.contains { $0.world == "live" }
-        let made = record?.world == "simulated" ? "In the simulated cluster" : "After all measurements, on the cluster itself"
+        let made = record?.world == "simulated" ? "In the simulated cluster" : "On the running cluster"
         return
-            "\(made): a reader and a writer of small files in every region and on both kinds, one operation each 100 ms, a call given up "
-            + "after two seconds or eight of the map’s longest round trips. Times: how long nothing succeeded, from the start of the first "
-            + "operation that failed to the end of the next that did not\(both ? "; simulated : measured" : ""). A client in a region whose "
-            + "nodes are killed has nobody to talk to."
+            "\(made), a reader and a writer of small files run in every region on both kinds, one operation every 100 ms. Calls time "
+            + "out after 2 s or eight of the map’s longest round trips. Downtime runs from the start of the first failed operation to the "
+            + "end of the next successful one\(both ? " (simulated : measured)" : ""). Clients in a lost region have no node to connect to."
     }
 }
 
 extension TerminalReport {
     func faults() -> String {
         guard let faults = report.faults, !(faults.records.isEmpty && faults.leftOut == nil) else { return "" }
-        var out = "Under faults: how long small reads and writes did not succeed\n"
+        var out = "Under faults: downtime of small reads and writes\(report.prediction == nil ? "" : " (simulated : measured)")\n"
         let regions = report.regionsByDistance.map(\.id)
         for record in faults.mainRecords {
             out += wrap(record.title, indent: 2) + faults.table(record, regions).text(indent: 4)
@@ -166,7 +166,7 @@ extension TerminalReport {
         for sentence in faults.predictionSentences + faults.proofSentences {
             out += wrap(sentence.prefix(1).uppercased() + sentence.dropFirst(), indent: 4, bullet: "· ")
         }
-        if let leftOut = faults.leftOut { out += wrap("Faults were left out, or not all made: \(leftOut).", indent: 4, bullet: "· ") }
+        if let sentence = faults.leftOutSentence { out += list([sentence]) }
         return out + "\n"
     }
 }
@@ -174,12 +174,14 @@ extension TerminalReport {
 extension MarkdownReport {
     func faults() -> String {
         guard let faults = report.faults else { return "" }
-        var out = "\n## Under faults\n\n"
-        if !faults.records.isEmpty { out += faults.explanation(faults.mainRecords.first) + "\n\n" }
-        for sentence in faults.sentences { out += "- \(sentence)\n" }
+        var out = heading("Under faults")
+        if !faults.records.isEmpty { out += paragraph(faults.explanation(faults.mainRecords.first)) }
+        out += list(faults.sentences)
         let regions = report.regionsByDistance.map(\.id)
         for record in faults.mainRecords {
-            out += "\n### \(record.title.prefix(1).uppercased() + record.title.dropFirst())\n\n" + faults.table(record, regions).markdown()
+            out +=
+                heading(record.title.prefix(1).uppercased() + record.title.dropFirst(), level: 3) + "\n"
+                + faults.table(record, regions).markdown()
         }
         return out
     }

@@ -1,36 +1,69 @@
-/// `report.md`: the same as the terminal shows, and the fairness box, for a pull request or a wiki.
+/// `report.md`: the terminal's summary in the same order, then the details and the method, for a pull request or a wiki.
 package struct MarkdownReport: Sendable {
     package let report: ComparisonReport
     package init(_ report: ComparisonReport) { self.report = report }
 
-    package func text() -> String {
-        var out = "# A network file system or a volume?\n\n**\(report.verdict.headline)**\n\n"
-        for sentence in report.verdict.workloads + report.verdict.sentences { out += "- \(sentence)\n" }
-        out += sweep() + advice()
-        out += "\n## Which to use\n\n" + passes() + "\nA network file system is right for:\n\n"
-        for sentence in report.verdict.chooseNfs { out += "- \(sentence)\n" }
-        out += "\nA volume is right for:\n\n"
-        for sentence in report.verdict.chooseVolume { out += "- \(sentence)\n" }
-        out += "\n## What makes it fair\n\n"
-        for (name, text) in report.fairness { out += (name.isEmpty ? "- " : "- **\(name)**: ") + "\(text)\n" }
-        for workload in report.workloads { out += "\n## \(workload.name): \(workload.title)\n\n\(workload.imitates)\n\n" + table(workload) }
-        out += faults()
-        out += "\n## Count × round trip\n\n" + checks()
-        out += "\n## Where the answer flips\n\n" + crossovers()
-        out += "\n## Traffic between regions\n\n" + traffic() + prediction() + costs()
-        return out
+    package func text() -> String { summary() + details() + method() }
+
+    private func summary() -> String {
+        let overview = ComparisonOverview(report: report)
+        var out = PlainText.markdownBlock(report.provenance) + "\n\n# NFS or a volume?\n" + advice() + sweep()
+        if let answer = report.programAnswer, let command = overview.programCommand {
+            out += heading("Your command") + paragraph(answer) + paragraph(command)
+            out += "\n" + overview.programTable(overview.programRegions).markdown() + paragraph(ComparisonOverview.programCaption)
+        }
+        if let headline = overview.headline { out += heading("Workloads") + "\n**\(PlainText.markdownBlock(headline))**\n" }
+        if let matrix = overview.matrix(withTimes: true) {
+            out += paragraph(ComparisonOverview.matrixCaption + " (NFS / volume):") + "\n" + matrix.markdown()
+        }
+        out += heading("Loss of the primary region") + paragraph(overview.primaryLoss)
+        let warnings = overview.warnings
+        return warnings.isEmpty ? out : out + heading("Warnings") + list(warnings)
+    }
+
+    private func details() -> String {
+        guard !report.workloads.isEmpty else { return faults() }
+        let verdict = report.verdict
+        var out = heading("Verdict in detail") + list(verdict.workloads + verdict.sentences) + "\n" + passes()
+        out += heading("Which to use") + paragraph("Choose NFS for:") + list(verdict.chooseNfs)
+        out += paragraph("Choose a volume for:") + list(verdict.chooseVolume)
+        for workload in report.workloads {
+            out += heading("\(workload.name): \(workload.title)") + paragraph(workload.imitates) + "\n" + table(workload)
+            if report.operations(of: workload.name).contains(where: report.isStagedOnly) {
+                out += paragraph(ComparisonOverview.stagedLegend)
+            }
+        }
+        out += faults() + heading("NFS latency predicted from round trips") + "\n" + checks()
+        out += heading("Break-even round-trip time") + paragraph("R is the round-trip time to the primary region.") + "\n" + crossovers()
+        if report.crossovers.contains(where: { report.isStagedOnly($0.operation) }) { out += paragraph(ComparisonOverview.stagedLegend) }
+        return out + heading("Traffic between regions") + "\n" + traffic() + prediction() + costs()
+    }
+
+    private func method() -> String {
+        let items = report.fairness.map { name, text in
+            name.isEmpty ? "- \(PlainText.markdownBlock(text))\n" : "- **\(PlainText.markdown(name))**: \(PlainText.markdown(text))\n"
+        }
+        return heading("Method") + "\n" + items.joined()
+    }
+
+    // Each block escapes its text and starts with the empty line that separates it from the one before.
+    func heading(_ text: String, level: Int = 2) -> String { "\n\(String(repeating: "#", count: level)) \(PlainText.markdown(text))\n" }
+
+    func paragraph(_ text: String) -> String { "\n\(PlainText.markdownBlock(text))\n" }
+
+    func list(_ items: [String], keepingCode: Bool = false) -> String {
+        "\n" + items.map { "- \(PlainText.markdownBlock($0, keepingCode: keepingCode))\n" }.joined()
     }
 
     private func passes() -> String {
         var table = TextTable([
-            ("workload", .left), ("region", .left), ("cache", .left), ("network file system, ms", .right), ("volume, ms", .right),
+            ("workload", .left), ("region", .left), ("cache", .left), ("NFS ms", .right), ("volume ms", .right),
             ("faster", .left),
         ])
         for pass in report.verdict.passes {
-            let faster =
-                pass.faster == .even ? "even" : "\(pass.faster == .nfs ? "network file system" : "volume") \(Figure.factor(pass.factor))×"
             table.add([
-                pass.workload, pass.region, pass.cache, Figure.milliseconds(pass.nfsMs), Figure.milliseconds(pass.volumeMs), faster,
+                pass.workload, pass.region, pass.cache, Figure.milliseconds(pass.nfsMs), Figure.milliseconds(pass.volumeMs),
+                ComparisonOverview.winner(pass),
             ])
         }
         return table.markdown()
@@ -38,15 +71,16 @@ package struct MarkdownReport: Sendable {
 
     private func table(_ workload: ComparisonReport.WorkloadSummary) -> String {
         var table = TextTable([
-            ("operation", .left), ("region", .left), ("kind", .left), ("cache", .left), ("n", .right), ("p50 ms", .right),
+            ("operation", .left), ("region", .left), ("kind", .left), ("cache", .left), ("samples", .right), ("p50 ms", .right),
             ("p90 ms", .right),
-            ("p99 ms", .right), ("medians ms", .right), ("MiB/s", .right), ("round trips", .right), ("wide-area bytes", .right),
-            ("price", .right), ("errors", .right),
+            ("p99 ms", .right), ("p50 range ms", .right), ("MiB/s", .right), ("round trips", .right), ("wide-area bytes", .right),
+            ("cost", .right), ("errors", .right),
         ])
         for row in report.ordered(workload.name) {
             let spread = "\(Figure.milliseconds(row.spread.p50MinMs))–\(Figure.milliseconds(row.spread.p50MaxMs))"
             table.add([
-                row.operation, row.region, row.kind, row.cache, "\(row.samples)", Figure.milliseconds(row.p50Ms),
+                row.operation, row.region, report.markedKind(row.kind, row.operation), row.cache, "\(row.samples)",
+                Figure.milliseconds(row.p50Ms),
                 Figure.milliseconds(row.p90Ms), Figure.milliseconds(row.p99Ms), spread, row.mibPerS.map { Figure.milliseconds($0) } ?? "",
                 Figure.count(row.wanRoundTrips), Figure.bytes(row.wanBytes), Figure.dollars(row.costUsd), "\(row.errors)",
             ])
@@ -56,7 +90,7 @@ package struct MarkdownReport: Sendable {
 
     private func checks() -> String {
         var table = TextTable([
-            ("workload", .left), ("operation", .left), ("cache", .left), ("trips", .right), ("round trip ms", .right), ("local ms", .right),
+            ("workload", .left), ("operation", .left), ("cache", .left), ("round trips", .right), ("RTT ms", .right), ("local ms", .right),
             ("predicted ms", .right), ("measured ms", .right), ("error", .right),
         ])
         for check in report.roundTripChecks {
@@ -71,12 +105,12 @@ package struct MarkdownReport: Sendable {
 
     private func crossovers() -> String {
         var table = TextTable([
-            ("workload", .left), ("operation", .left), ("network file system", .left), ("volume", .left), ("faster", .left),
+            ("workload", .left), ("operation", .left), ("NFS", .left), ("volume", .left), ("faster", .left),
         ])
         for line in report.crossovers {
             table.add([
                 line.workload, line.operation, Self.formula(line.nfsHomeMs, line.nfsTrips),
-                Self.formula(line.volumeHomeMs, line.volumeTrips), line.words,
+                Self.formula(line.volumeHomeMs, line.volumeTrips) + (report.isStagedOnly(line.operation) ? "†" : ""), line.words,
             ])
         }
         return table.markdown()
@@ -88,13 +122,18 @@ package struct MarkdownReport: Sendable {
 
     private func traffic() -> String {
         var table = TextTable([
-            ("workload", .left), ("kind", .left), ("phase", .left), ("link", .left), ("bytes", .right), ("price", .right),
+            ("workload", .left), ("kind", .left), ("phase", .left), ("link", .left), ("bytes", .right), ("cost", .right),
         ])
         for row in report.traffic where row.bytes > 0 {
             table.add([row.workload, row.kind, row.phase, "\(row.from) → \(row.to)", Figure.bytes(row.bytes), Figure.dollars(row.usd)])
         }
         return table.markdown()
     }
+}
+
+extension ComparisonReport {
+    /// The kind for a table cell, with a dagger if the figures beside it are for a change that is only staged.
+    func markedKind(_ kind: String, _ operation: String) -> String { kind == "volume" && isStagedOnly(operation) ? "volume†" : kind }
 }
 
 extension Crossover {
@@ -104,9 +143,9 @@ extension Crossover {
     /// Which kind is faster, as a phrase.
     package var words: String {
         switch answer {
-        case .flips: "volume above \(Figure.milliseconds(rttMs)) ms\(isStaged ? ", until it commits" : "")"
+        case .flips: "volume above \(Figure.milliseconds(rttMs)) ms\(isStaged ? ", excluding its commit" : "")"
         case .flipsBack: "network file system above \(Figure.milliseconds(rttMs)) ms"
-        case .volumeAlways: "volume at any distance, \(factors)\(isStaged ? ", until it commits" : "")"
+        case .volumeAlways: "volume at any distance, \(factors)\(isStaged ? ", excluding its commit" : "")"
         case .nfsAlways: "network file system at any distance, \(factors)"
         }
     }

@@ -5,13 +5,14 @@ extension TerminalReport {
     /// Predicted, measured and error for each operation, two regions side by side.
     package func prediction() -> String {
         guard let prediction = report.prediction else { return "" }
-        var out = "Predicted : measured medians, ms, and the prediction's error; above 10 % with the likely reason, explained below\n"
+        var out = "Predicted and measured medians in ms (predicted under the region's name). An error above 10 % has its likely cause.\n"
+        out += wrap(ComparisonOverview.stagedLegend, indent: 2)
         let regions = report.regionsByDistance
         for workload in report.workloads {
             for start in stride(from: 0, to: regions.count, by: 2) {
                 let shown = Array(regions[start..<min(start + 2, regions.count)])
                 var columns: [(String, TextTable.Alignment)] = [(workload.name, .left), ("cache", .left), ("kind", .left)]
-                for region in shown { columns += [(String(region.id.prefix(16)), .right), ("", .right), ("error", .right)] }
+                for region in shown { columns += [(String(region.id.prefix(16)), .right), ("measured", .right), ("error", .right)] }
                 var table = TextTable(columns)
                 for operation in report.operations(of: workload.name) {
                     for cache in ["cold", "warm"] {
@@ -23,14 +24,14 @@ extension TerminalReport {
                                 }
                             }
                             guard rows.contains(where: { $0 != nil }) else { continue }
-                            table.add([operation, cache, kind] + rows.flatMap(Self.cells))
+                            table.add([operation, cache, report.markedKind(kind, operation)] + rows.flatMap(Self.cells))
                         }
                     }
                 }
                 if !table.rows.isEmpty { out += table.text(indent: 2) + "\n" }
             }
         }
-        return out + prediction.sentences.map { wrap($0, indent: 4, bullet: "· ") }.joined() + "\n"
+        return out + list(prediction.sentences) + "\n"
     }
 
     private static func cells(_ row: Prediction.Row?) -> [String] {
@@ -45,21 +46,20 @@ extension TerminalReport {
 extension MarkdownReport {
     func prediction() -> String {
         guard let prediction = report.prediction else { return "" }
-        var out = "\n## Predicted and measured\n\n"
-        for sentence in prediction.sentences { out += "- \(sentence)\n" }
+        let out = heading("Predicted and measured") + list(prediction.sentences)
         var table = TextTable([
             ("workload", .left), ("operation", .left), ("kind", .left), ("region", .left), ("cache", .left), ("trips", .right),
             ("predicted ms", .right), ("measured ms", .right), ("error", .right), ("cause", .left),
         ])
-        for row in prediction.rows { table.add(row.cells) }
-        return out + "\n" + table.markdown()
+        for row in prediction.rows { table.add(row.cells(in: report)) }
+        return out + "\n" + table.markdown() + paragraph(ComparisonOverview.stagedLegend)
     }
 
     func costs() -> String {
         guard let costs = report.costs, !costs.entries.isEmpty else { return "" }
-        var table = TextTable([("kind", .left), ("call", .left), ("µs", .right), ("ns a unit", .right), ("unit", .left)])
+        var table = TextTable([("kind", .left), ("call", .left), ("µs", .right), ("ns per unit", .right), ("unit", .left)])
         for row in costs.cells { table.add(row) }
-        return "\n## What local calls cost in the simulation\n\n\(costs.origin)\n\n" + table.markdown()
+        return heading("Simulated cost of local calls") + paragraph(costs.origin) + "\n" + table.markdown()
     }
 }
 
@@ -67,15 +67,15 @@ extension HTMLReport {
     func prediction() -> String {
         guard let prediction = report.prediction else { return "" }
         let columns = [
-            ("workload", true), ("operation", true), ("kind", true), ("client in", true), ("cache", true), ("trips", false),
-            ("predicted ms", false), ("measured ms", false), ("error", false), ("why", true),
+            ("workload", true), ("operation", true), ("kind", true), ("client region", true), ("cache", true), ("trips", false),
+            ("predicted ms", false), ("measured ms", false), ("error", false), ("cause", true),
         ]
         return """
             <section id="prediction"><h2>Predicted and measured</h2>
             <p>The same workloads on the same map in the simulator, beside the measured medians.</p>
             <ul class="numbers">\(prediction.sentences.map { "<li>\(escape($0))</li>\n" }.joined())</ul>
             <details><summary>All \(prediction.rows.count) medians</summary>
-            \(table(columns, prediction.rows.map(\.cells)))</details></section>
+            \(table(columns, prediction.rows.map { $0.cells(in: report) }))<p>\(escape(ComparisonOverview.stagedLegend))</p></details></section>
 
             """
     }
@@ -83,21 +83,22 @@ extension HTMLReport {
     func costs() -> String {
         guard let costs = report.costs, !costs.entries.isEmpty else { return "" }
         return """
-            <section id="costs"><h2>What local calls cost in the simulation</h2><p>\(escape(costs.origin))</p>
+            <section id="costs"><h2>Simulated cost of local calls</h2><p>\(escape(costs.origin))</p>
             <details><summary>\(costs.entries.count) kinds of calls</summary>
-            \(table([("kind", true), ("call", true), ("µs", false), ("ns a unit", false), ("unit", true)], costs.cells))</details></section>
+            \(table([("kind", true), ("call", true), ("µs", false), ("ns per unit", false), ("unit", true)], costs.cells))</details></section>
 
             """
     }
 }
 
 extension Prediction.Row {
-    var cells: [String] {
+    func cells(in report: ComparisonReport) -> [String] {
         let trips =
             predictedTrips == measuredTrips
             ? Figure.count(measuredTrips) : "\(Figure.count(predictedTrips)) : \(Figure.count(measuredTrips))"
         return [
-            workload, operation, kind, region, cache, trips, Figure.milliseconds(predictedMs), Figure.milliseconds(measuredMs),
+            workload, operation, report.markedKind(kind, operation), region, cache, trips, Figure.milliseconds(predictedMs),
+            Figure.milliseconds(measuredMs),
             Figure.percent(error), cause?.rawValue ?? "",
         ]
     }

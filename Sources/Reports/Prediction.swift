@@ -97,16 +97,16 @@ extension Prediction {
     private func words() -> [String] {
         guard !rows.isEmpty else { return ["Nothing was both simulated and measured."] }
         var out = [
-            "\(within) of \(rows.count) medians (\(Figure.percent(Double(within) / Double(rows.count)))) lie within 10 % of the prediction; of "
+            "\(within) of \(rows.count) medians (\(Figure.percent(Double(within) / Double(rows.count)))) are within 10 % of the prediction; of "
                 + "those that wait for another region, \(distantWithin) of \(distantRows)"
                 + (distantRows > 0 ? " (\(Figure.percent(Double(distantWithin) / Double(distantRows))))." : ".")
         ]
-        if let medianError { out.append("The middle of all errors is \(Figure.percent(medianError)).") }
+        if let medianError { out.append("The median error is \(Figure.percent(medianError)).") }
         for cause in Row.Cause.allCases {
             let missed = rows.filter { $0.cause == cause }
             guard let worst = missed.max(by: { abs($0.error) < abs($1.error) }) else { continue }
             let example =
-                "the farthest off: \(worst.operation) \(worst.cache) of \(worst.workload) on the "
+                "largest error: \(worst.operation) \(worst.cache) of \(worst.workload) on the "
                 + "\(worst.kind == "nfs" ? "network file system" : "volume") from \(worst.region), predicted "
                 + "\(Figure.duration(worst.predictedMs)), measured \(Figure.duration(worst.measuredMs))"
             out.append("\(cause.rawValue): \(missed.count) \(missed.count == 1 ? "is" : "are") off \(Self.reason(cause)); \(example).")
@@ -117,13 +117,11 @@ extension Prediction {
     private static func reason(_ cause: Row.Cause) -> String {
         switch cause {
         case .roundTrips:
-            "because another number of round trips was paid (caches that ran out, readahead that was or was not in time, a node that waited)"
-        case .local:
-            "because of the time that this machine’s processor and disk take, which the simulator does not model but for the table of "
-                + "costs (measured calm and one by one)"
-        case .scatter: "by no more than the measured repetitions differ among themselves"
-        case .bytes: "because they move many bytes, where windows, compression and other flows count"
-        case .other: "for a reason that the figures do not tell"
+            "because the number of round trips differed (cache expiry, readahead timing or a wait between nodes)"
+        case .local: "because of local CPU and disk time, which the simulator takes from a cost table measured on an idle machine"
+        case .scatter: "by no more than the spread between repetitions"
+        case .bytes: "because bulk transfers depend on flow windows, compression and competing flows"
+        case .other: "for an unknown reason"
         }
     }
 }

@@ -1,8 +1,21 @@
 // Sweeps for a terminal, Markdown and HTML.
 extension Sweep {
+    /// The faster kind at each point (rows) for each workload (columns).
+    func matrix(withTimes: Bool) -> TextTable {
+        var table = TextTable([(parameter, .left)] + curves.map { ($0.workload, .left) })
+        for (index, point) in points.enumerated() {
+            table.add([point.label] + curves.map { ComparisonOverview.cell($0.pass(index), withTimes: withTimes) })
+        }
+        return table
+    }
+
+    fileprivate var introduction: String {
+        "\(meaning.prefix(1).uppercased() + meaning.dropFirst()). Times are for one pass with a cold cache, averaged over client regions."
+    }
+
     fileprivate func table(_ curve: Curve) -> TextTable {
         var table = TextTable([
-            (parameter, .left), ("network file system ms", .right), ("volume ms", .right), ("×", .right), ("faster", .left),
+            (parameter, .left), ("NFS ms", .right), ("volume ms", .right), ("×", .right), ("faster", .left),
         ])
         for (index, point) in points.enumerated() {
             let nfs = curve.nfsMs[index]
@@ -12,7 +25,7 @@ extension Sweep {
             if let nfs, let volume, nfs > 0, volume > 0 {
                 factor = Figure.factor(nfs / volume)
                 let ratio = max(nfs / volume, volume / nfs)
-                faster = ratio < Verdict.evenFactor ? "even" : nfs > volume ? "volume" : "network file system"
+                faster = ratio < Verdict.evenFactor ? "even" : nfs > volume ? "volume" : "NFS"
             }
             table.add([point.label, Figure.milliseconds(nfs), Figure.milliseconds(volume), factor, faster])
         }
@@ -20,21 +33,27 @@ extension Sweep {
     }
 }
 
+extension Sweep.Curve {
+    fileprivate func pass(_ index: Int) -> Verdict.Pass? {
+        guard ratio(index) != nil, let nfs = nfsMs[index], let volume = volumeMs[index] else { return nil }
+        return Verdict.Pass(workload: workload, region: "", cache: "cold", rttMs: 0, nfsMs: nfs, volumeMs: volume)
+    }
+}
+
 extension TerminalReport {
     package func sweep() -> String {
         guard let sweep = report.sweep else { return "" }
-        var out = "Sweep over \(sweep.parameter): \(sweep.meaning). One cold pass, mean over the regions of clients.\n"
-        for curve in sweep.curves { out += "\(curve.workload)\n" + sweep.table(curve).text(indent: 2) }
-        return out + sweep.sentences.map { wrap($0, indent: 4, bullet: "· ") }.joined() + "\n"
+        var out = "Sweep in detail\n" + wrap(sweep.introduction, indent: 2)
+        for curve in sweep.curves { out += wrap(curve.workload, indent: 2) + sweep.table(curve).text(indent: 4) }
+        return out + list(sweep.sentences) + "\n"
     }
 }
 
 extension MarkdownReport {
     func sweep() -> String {
         guard let sweep = report.sweep else { return "" }
-        var out = "\n## Sweep over \(sweep.parameter)\n\n\(sweep.meaning). One cold pass, mean over the regions of clients.\n\n"
-        for sentence in sweep.sentences { out += "- \(sentence)\n" }
-        for curve in sweep.curves { out += "\n### \(curve.workload)\n\n" + sweep.table(curve).markdown() }
+        var out = heading("Sweep over \(sweep.parameter)") + paragraph(sweep.introduction) + list(sweep.sentences)
+        for curve in sweep.curves { out += heading(curve.workload, level: 3) + "\n" + sweep.table(curve).markdown() }
         return out
     }
 }
@@ -44,7 +63,7 @@ extension HTMLReport {
         guard let sweep = report.sweep, !sweep.points.isEmpty else { return "" }
         var out = """
             <section id="sweep"><h2>Sweep over \(escape(sweep.parameter))</h2>
-            <p>\(escape(sweep.meaning.prefix(1).uppercased() + sweep.meaning.dropFirst())). Time of one cold pass of each workload, mean over the regions of clients.</p>
+            <p>\(escape(sweep.introduction))</p>
             <ul class="numbers">\(sweep.sentences.map { "<li>\(escape($0))</li>\n" }.joined())</ul>
 
             """
@@ -54,7 +73,7 @@ extension HTMLReport {
                 <h3>\(escape(curve.workload))</h3>
                 <div class="figure-box wide-only">\(chart(sweep, curve, width: 1_000, height: 300))</div>
                 <div class="figure-box narrow-only">\(chart(sweep, curve, width: 360, height: 280))</div>
-                <details><summary>Figures</summary>
+                <details><summary>Table</summary>
                 \(table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, rows.rows))</details>
 
                 """

@@ -25,7 +25,7 @@ package struct Sweep: Codable, Sendable, Equatable {
         }
     }
 
-    /// Between two points the other kind becomes the faster one.
+    /// Between two points the other kind becomes faster.
     package struct Flip: Codable, Sendable, Equatable {
         package var workload: String
         package var after: String
@@ -87,14 +87,14 @@ package struct Sweep: Codable, Sendable, Equatable {
             let found = flips.filter { $0.workload == curve.workload }
             guard found.isEmpty else {
                 let parts = found.map { flip in
-                    "the \(flip.faster == "nfs" ? "network file system" : "volume") becomes the faster one between \(flip.after) and "
+                    "the \(flip.faster == "nfs" ? "network file system" : "volume") becomes faster between \(flip.after) and "
                         + flip.before + (flip.at.map { " (at about \(words($0)))" } ?? "")
                 }
                 return "\(curve.workload): \(parts.joined(separator: "; "))."
             }
             let ratios = points.indices.compactMap(curve.ratio)
             guard let first = ratios.first else { return "\(curve.workload): not measured on both kinds." }
-            return "\(curve.workload): the \(first > 0 ? "volume" : "network file system") is the faster one at every point."
+            return "\(curve.workload): the \(first > 0 ? "volume" : "network file system") is faster at every point."
         }
     }
 }

@@ -1,27 +1,45 @@
-/// The comparison for a terminal of 120 columns: a table for each workload, then the verdict.
+/// The comparison for a terminal of 120 columns: one screen, or the same followed by all details.
 package struct TerminalReport: Sendable {
     package static let width = 120
+    package static let summaryLinesMax = 45
     package let report: ComparisonReport
 
     package init(_ report: ComparisonReport) { self.report = report }
 
-    package func text() -> String {
-        var out = ""
-        for workload in report.workloads { out += table(workload) + "\n" }
-        out += "Median milliseconds (means for operations on many bytes). Cold: first touch in that region; warm: again in the same\n"
-        out += "session; ×: network file system ÷ volume; !: some operations failed; –: not offered by that kind, or not done there.\n\n"
-        return out + faults() + prediction() + verdict() + leading()
+    /// The answer on one screen, ending with the path of the report. There is no final line break.
+    package func summary(reportPath: String) -> String {
+        let path = PlainText.wrapped("Report: \(reportPath)", to: Self.width).prefix(4)
+        let linesMax = Self.summaryLinesMax - path.count - 1
+        // Binary search for the most rows that fit. One row always does: all sections together then take 33 lines.
+        var (fitting, tooMany) = (1, linesMax + 1)
+        while tooMany - fitting > 1 {
+            let rows = (fitting + tooMany) / 2
+            if TerminalSummary(report: report, rows: rows).lines.count <= linesMax { fitting = rows } else { tooMany = rows }
+        }
+        let lines = TerminalSummary(report: report, rows: fitting).lines
+        return (lines + [""] + path).joined(separator: "\n")
     }
 
-    /// What was asked for in particular comes last, where a terminal shows it.
-    private func leading() -> String {
-        let parts = sweep() + advice()
-        return parts.isEmpty ? "" : "\n" + parts
+    /// The `--verbose` form: the summary with all its rows, then the details.
+    package func text() -> String {
+        let summary = TerminalSummary(report: report, rows: .max).lines.joined(separator: "\n") + "\n\n"
+        let details = summary + advice() + sweep() + verdict() + operations() + faults() + prediction()
+        return String(details.dropLast())
+    }
+
+    private func operations() -> String {
+        guard !report.workloads.isEmpty else { return "" }
+        let legend = [
+            "cold: first access from that region; warm: repeated in the same session.",
+            "×: NFS time ÷ volume time; !: some operations failed; –: unsupported or not run.", ComparisonOverview.stagedLegend,
+        ]
+        return "Latency by operation: median in ms (mean for bulk transfers)\n" + legend.map { wrap($0, indent: 2) }.joined() + "\n"
+            + report.workloads.map { table($0) + "\n" }.joined()
     }
 
     /// Up to three regions side by side; more are put below.
     package func table(_ workload: ComparisonReport.WorkloadSummary) -> String {
-        var out = "\(workload.name) · \(workload.title)\n"
+        var out = wrap("\(workload.name) · \(workload.title)", indent: 0)
         let regions = report.regionsByDistance
         for start in stride(from: 0, to: regions.count, by: 3) {
             out += block(workload, Array(regions[start..<min(start + 3, regions.count)]))
@@ -31,7 +49,7 @@ package struct TerminalReport: Sendable {
 
     private func block(_ workload: ComparisonReport.WorkloadSummary, _ regions: [ComparisonReport.MapSummary.Region]) -> String {
         var columns: [(String, TextTable.Alignment)] = [("operation", .left), ("cache", .left)]
-        for _ in regions { columns += [("nfs", .right), ("volume", .right), ("×", .right)] }
+        for _ in regions { columns += [("NFS", .right), ("volume", .right), ("×", .right)] }
         var table = TextTable(columns)
         table.widthsMin = [20, 5] + regions.flatMap { _ in [7, 7, 6] }
         for operation in report.operations(of: workload.name) {
@@ -46,12 +64,14 @@ package struct TerminalReport: Sendable {
         for (index, region) in regions.enumerated() {
             let block = widths[(2 + 3 * index)..<(5 + 3 * index)].reduce(4, +)
             let name = "\(region.id)" + (region.id == report.map.primary ? " (primary)" : " \(Figure.milliseconds(region.rttMs)) ms")
-            head += "  " + pad(String(name.prefix(block)), to: block)
+            head += "  " + pad(PlainText.clipped(PlainText.line(name), to: block), to: block)
         }
-        return head + "\n" + table.text(indent: 2)
+        return PlainText.clipped(head, to: Self.width) + "\n" + table.text(indent: 2)
     }
 
-    private func pad(_ text: String, to width: Int) -> String { String(repeating: " ", count: max(0, width - text.count)) + text }
+    private func pad(_ text: String, to width: Int) -> String {
+        String(repeating: " ", count: max(0, width - PlainText.width(text))) + text
+    }
 
     private func measured(_ workload: String, _ region: String, _ operation: String, _ cache: String) -> [String] {
         let nfs = report.row(workload, "nfs", region, operation, cache)
@@ -60,33 +80,27 @@ package struct TerminalReport: Sendable {
             guard let row else { return "–" }
             return (row.p50Ms == nil ? "failed" : Figure.milliseconds(row.typicalMs)) + (row.errors > 0 && row.p50Ms != nil ? "!" : "")
         }
+        // A staged change is less work than a durable one, so the two have no ratio.
+        if volume != nil, report.isStagedOnly(operation) { return [cell(nfs), cell(volume) + "†", ""] }
         var ratio = ""
         if let a = nfs?.typicalMs, let b = volume?.typicalMs, b > 0 { ratio = Figure.factor(a / b) }
         return [cell(nfs), cell(volume), ratio]
     }
 
     package func verdict() -> String {
-        var out = "Verdict\n" + wrap(report.verdict.headline, indent: 2)
-        for sentence in report.verdict.workloads + report.verdict.sentences { out += wrap(sentence, indent: 4, bullet: "· ") }
-        out += "\nA network file system is right for\n"
-        for sentence in report.verdict.chooseNfs { out += wrap(sentence, indent: 4, bullet: "· ") }
-        out += "A volume is right for\n"
-        for sentence in report.verdict.chooseVolume { out += wrap(sentence, indent: 4, bullet: "· ") }
-        return out
+        guard !report.workloads.isEmpty else { return "" }
+        let verdict = report.verdict
+        return "Verdict in detail\n" + list(verdict.workloads + verdict.sentences) + "\nChoose NFS for\n" + list(verdict.chooseNfs)
+            + "Choose a volume for\n" + list(verdict.chooseVolume) + "\n"
     }
 
-    /// Words in lines of at most 120 columns.
+    func list(_ sentences: [String]) -> String { sentences.map { wrap($0, indent: 4, bullet: "· ") }.joined() }
+
+    /// Text in lines of at most 120 columns.
     func wrap(_ text: String, indent: Int, bullet: String = "") -> String {
-        let margin = String(repeating: " ", count: indent)
-        var out = ""
-        var line = String(repeating: " ", count: indent - bullet.count) + bullet
-        for word in text.split(separator: " ") {
-            if line.count + word.count + 1 > Self.width, line.count > indent {
-                out += line + "\n"
-                line = margin
-            }
-            line += (line.count > indent ? " " : "") + word
-        }
-        return out + line + "\n"
+        PlainText.wrapped(text, to: Self.width - indent).enumerated().map { index, line in
+            let mark = index == 0 ? bullet : ""
+            return String(repeating: " ", count: indent - mark.count) + mark + line + "\n"
+        }.joined()
     }
 }

@@ -125,7 +125,7 @@ extension Processes {
             ])
             #expect(replayed.status == 0 && replayed.errors.contains("trace.jsonl: regions north → us-east-1, "), "\(replayed.errors)")
             let there = cluster.run([
-                "compare", "--simulated", "--map", "toy", "--trace", "trace.jsonl", "--no-faults", "--report", "again",
+                "compare", "--simulated", "--map", "toy", "--trace", "trace.jsonl", "--no-faults", "--report", "again", "--verbose",
             ])
             #expect(there.status == 0 && there.output.contains("A recorded trace, replayed"), "\(there.errors)")
             // It is no longer empty.
@@ -145,7 +145,7 @@ extension Processes {
             measured("a small comparison of both worlds", took, "s")
             let report = LocalCluster.json(result)
             let prediction = try #require(report["prediction"] as? [String: Any], "\(report.keys)")
-            #expect((prediction["sentences"] as? [String])?.first?.contains("lie within 10 % of the prediction") == true)
+            #expect((prediction["sentences"] as? [String])?.first?.contains("are within 10 % of the prediction") == true)
             let rows = prediction["rows"] as? [[String: Any]] ?? []
             for kind in ["nfs", "volume"] {
                 for region in ["north", "east"] {
@@ -225,7 +225,9 @@ extension Processes {
             if !ended { kill(process.processIdentifier, SIGTERM) }
             let said = (try? String(contentsOf: log, encoding: .utf8)) ?? ""
             #expect(ended && process.terminationStatus == 0, "\(said)")
-            #expect(said.contains("Verdict") && said.contains("Under faults") && said.contains("report.html"), "\(said)")
+            #expect(
+                said.contains("Faster file system by client region") && said.contains("was lost for") && said.contains("report.html"),
+                "\(said)")
             #expect(FileManager.default.fileExists(atPath: folder.path + "/report/report.html"))
             #expect(!FileManager.default.fileExists(atPath: folder.path + "/cluster"))
             #expect(LocalCluster.processes(mentioning: folder.path + "/cluster").isEmpty)

@@ -139,7 +139,7 @@ extension Processes {
                 let cheapest = try #require(picks.last?["choice"] as? Int)
                 #expect(choices[cheapest]["leader"] as? String != "south")
                 let page = try String(contentsOf: folder.appendingPathComponent("atoll-report/report.html"), encoding: .utf8)
-                #expect(page.contains("id=\"advice\"") && page.contains("the cheapest the least price of a GB"))
+                #expect(page.contains("id=\"advice\"") && page.contains("the cheapest the lowest cost per committed GB"))
             }
         }
 

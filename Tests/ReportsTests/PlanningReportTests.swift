@@ -34,9 +34,9 @@ import Workloads
         #expect(both.verdict == live.verdict)
         #expect(try ComparisonReport(json: both.json()) == both)
         let text = TerminalReport(both).text()
-        #expect(text.contains("Predicted : measured medians"))
-        #expect(text.contains("5 of 6 medians (83 %) lie within 10 %"))
-        #expect(MarkdownReport(both).text().contains("## What local calls cost in the simulation\n\na test"))
+        #expect(text.contains("Predicted and measured medians"))
+        #expect(text.contains("5 of 6 medians (83 %) are within 10 %"))
+        #expect(MarkdownReport(both).text().contains("## Simulated cost of local calls\n\na test"))
         let page = HTMLReport(both).text()
         #expect(page.contains("id=\"prediction\"") && page.contains("id=\"costs\""))
     }
@@ -65,7 +65,7 @@ import Workloads
         #expect(sweep.flips.map(\.faster) == ["volume"])
         let place = try #require(sweep.flips.first?.at)
         #expect(place > 0.01 && place < 1)
-        #expect(sweep.sentences.first?.contains("becomes the faster one between 0.01 and 1") == true)
+        #expect(sweep.sentences.first?.contains("becomes faster between 0.01 and 1") == true)
         #expect(TerminalReport(report).text().contains("Sweep over rtt"))
         let page = HTMLReport(report).text()
         #expect(page.contains("id=\"sweep\"") && page.contains("<polyline"))
@@ -104,7 +104,7 @@ import Workloads
         let plain = [Self.choice("a", commit: 50, price: 1), Self.choice("b", commit: 50.5, price: 0.5)]
         let other = Advice(clients: [], writeBytes: 4_096, compared: 2, choices: plain)
         #expect(other.choice(.fastest)?.home == "b")
-        #expect(other.rule.contains("Figures are those of distance alone"))
+        #expect(other.rule.contains("Results are calculated from the map"))
     }
 
     @Test func adviceIsPrinted() throws {
@@ -115,11 +115,11 @@ import Workloads
         ]
         report.advice = Advice(clients: [.init(region: "us-east-1", count: 3)], writeBytes: 4_096, compared: 6, choices: choices)
         let text = TerminalReport(report).text().split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(text.contains("Where to put a volume Clients: 3 in us-east-1"))
-        #expect(text.contains("Balanced, fastest and cheapest: home in us-east-1, the leader stays there"))
+        #expect(text.contains("Where to put a volume: home in us-east-1") && text.contains("Clients: 3 in us-east-1"))
+        #expect(text.contains("Balanced, fastest and cheapest: home in us-east-1; voters: us-east-1, b and c"))
         #expect(
-            text.contains("A commit takes 74.0 ms at the mean")
-                && text.contains("a GB costs $0.040. `atoll volume create NAME --home us-east-1`"))
+            text.contains("A commit takes 74.0 ms on average")
+                && text.contains("Replication costs $0.040/GB. `atoll volume create NAME --home us-east-1`"))
         #expect(text.contains("`--voter-regions 1`) a commit would take 2.00 ms"))
         #expect(HTMLReport(report).text().contains("<code>atoll volume create NAME --home us-east-1</code>"))
         #expect(MarkdownReport(report).text().contains("## Where to put a volume"))

@@ -104,23 +104,25 @@ import Testing
         let words = try #require(report.faults?.sentences)
         #expect(
             words[0]
-                == "Region eu-west-1 cut off from all others for 10.0 s. Network file system: reads failed in eu-west-1 for 11.5 s, and "
-                + "went on in us-east-1 and ap-northeast-1; writes failed in eu-west-1 for 11.5 s, and went on in us-east-1 and "
-                + "ap-northeast-1. Volume: reads went on everywhere; writes went on everywhere. Last client back after mending began: "
-                + "network file system 1.60 s.")
-        #expect(words[1].contains("OF 20 FILES ACKNOWLEDGED UNDER FAULTS 1 WERE NOT READ AGAIN in us-east-1: faults/7 in us-east-1: gone"))
-        #expect(words[2].hasPrefix("Volume: 30 files were acknowledged under faults, and all of them were read again in each of"))
+                == "Region eu-west-1 cut off from all others for 10.0 s. Network file system: reads were unavailable in eu-west-1 for 11.5 s, "
+                + "with no downtime in us-east-1 and ap-northeast-1; writes were unavailable in eu-west-1 for 11.5 s, with no downtime in "
+                + "us-east-1 and ap-northeast-1. Volume: reads had no downtime; writes had no downtime. Time from the start of recovery "
+                + "until the last client succeeded: network file system 1.60 s.")
+        #expect(
+            words[1].contains(
+                "DATA LOSS: 1 of 20 files acknowledged under faults could not be read back in us-east-1: faults/7 in us-east-1: gone"))
+        #expect(words[2].hasPrefix("Volume: all 30 files acknowledged under faults were read back in each of"))
         let page = HTMLReport(report).text()
         #expect(page.contains("id=\"faults\"") && page.contains("open &lt;x&gt;") && page.contains("NFS reads"))
         #expect(Self.unbalanced(page) == [])
-        #expect(MarkdownReport(report).text().contains("| eu-west-1 (cut off) | 11.5 s | 11.5 s | went on | went on |"))
+        #expect(MarkdownReport(report).text().contains("| eu-west-1 (cut off) | 11.5 s | 11.5 s | no downtime | no downtime |"))
         let text = TerminalReport(report).text()
         #expect(text.contains("Under faults") && text.components(separatedBy: "\n").allSatisfy { $0.count <= TerminalReport.width })
         #expect(try ComparisonReport(json: report.json()) == report)
         // What was not done is said.
         report.faults = FaultsSection()
         report.faults?.leftOut = "with one region there is nothing to cut off"
-        #expect(HTMLReport(report).text().contains("Faults were left out: with one region"))
+        #expect(HTMLReport(report).text().contains("Fault injection was skipped: with one region"))
     }
 
     @Test func reportsWithoutResultsAreWritten() throws {

@@ -1,0 +1,93 @@
+/// The first screen of a comparison. Tables and lists show at most `rows` entries, and say so if they omit any.
+struct TerminalSummary {
+    let report: ComparisonReport
+    let rows: Int
+
+    private var overview: ComparisonOverview { ComparisonOverview(report: report) }
+    private static let tableWidth = TerminalReport.width - 2
+
+    /// Sections in reading order, separated by empty lines.
+    var lines: [String] {
+        let sections = [paragraph(report.provenance), advice, sweep, program, workloads, outcome, warnings]
+        return Array(sections.filter { !$0.isEmpty }.joined(separator: [""]))
+    }
+
+    private var advice: [String] {
+        guard let advice = report.advice, let best = advice.choices.first else { return [] }
+        let table = advice.table(namesVoters: false)
+        var shown = table
+        shown.rows = Array(table.rows.prefix(rows))
+        return paragraph("Where to put a volume: \(best.summary)") + paragraph(best.command, indent: 2) + lines(shown)
+            + omitted([(shown.rows.count, table.rows.count, "layouts")])
+    }
+
+    private var sweep: [String] {
+        guard let sweep = report.sweep else { return [] }
+        let caption = "Sweep over \(sweep.parameter) (\(sweep.meaning)). Faster file system, mean of all regions"
+        return matrix(caption, rowsAre: "points", columnsAre: "workloads", sweep.matrix)
+    }
+
+    private var program: [String] {
+        guard let answer = report.programAnswer, let command = overview.programCommand else { return [] }
+        let all = overview.programRegions
+        let regions = Self.spread(all.count, rows).map { all[$0] }
+        let head = paragraph(answer) + paragraph(command, indent: 2, linesMax: rows == .max ? .max : min(rows, 2))
+        guard !all.isEmpty else { return head }
+        return head + lines(overview.programTable(regions)) + paragraph(ComparisonOverview.programCaption, indent: 2)
+            + omitted([(regions.count, all.count, "regions")])
+    }
+
+    private var workloads: [String] {
+        guard let headline = overview.headline else { return [] }
+        let table = matrix(ComparisonOverview.matrixCaption, rowsAre: "workloads", columnsAre: "regions", overview.matrix)
+        return paragraph(headline) + (table.isEmpty ? [] : [""] + table)
+    }
+
+    private var outcome: [String] {
+        paragraph(overview.primaryLoss) + (report.prediction?.sentences.first.map { paragraph("Simulator: \($0)") } ?? [])
+    }
+
+    private var warnings: [String] {
+        let all = overview.warnings
+        let shown = all.prefix(rows == .max ? .max : min(rows, 3))
+        return shown.flatMap { paragraph("Warning: \($0)") } + omitted([(shown.count, all.count, "warnings")])
+    }
+
+    /// A table with both times in each cell if that fits; otherwise with the factor only, and as many columns as fit.
+    private func matrix(_ caption: String, rowsAre: String, columnsAre: String, _ make: (_ withTimes: Bool) -> TextTable?) -> [String] {
+        guard let detailed = make(true), let brief = make(false) else { return [] }
+        let hasTimes = detailed.width <= Self.tableWidth
+        let table = hasTimes ? detailed : brief
+        let columns = table.header.count - 1
+        let kept = Self.spread(table.rows.count, rows)
+        func part(_ count: Int) -> TextTable { table.selecting(rows: kept, columns: [0] + Self.spread(columns, count).map { $0 + 1 }) }
+        var count = min(columns, 2)
+        while count < columns, part(count + 1).width <= Self.tableWidth { count += 1 }
+        return paragraph(caption + (hasTimes ? " (NFS / volume):" : ":")) + lines(part(count))
+            + omitted([(kept.count, table.rows.count, rowsAre), (count, columns, columnsAre)])
+    }
+
+    /// At most `limit` evenly spaced indices below `count`. They include the last and, if there are several, the first.
+    private static func spread(_ count: Int, _ limit: Int) -> [Int] {
+        guard count > limit else { return Array(0..<count) }
+        return limit == 1 ? [count - 1] : (0..<limit).map { $0 * (count - 1) / (limit - 1) }
+    }
+
+    private func omitted(_ counts: [(shown: Int, all: Int, noun: String)]) -> [String] {
+        let parts = counts.filter { $0.shown < $0.all }.map { "\($0.shown) of \($0.all) \($0.noun)" }
+        return parts.isEmpty ? [] : ["  Showing \(Figure.joined(parts)); the report has all."]
+    }
+
+    private func lines(_ table: TextTable) -> [String] { table.lines(indent: 2) }
+
+    /// Paragraphs shrink along with tables, but later.
+    private func paragraph(_ text: String, indent: Int = 0, linesMax: Int? = nil) -> [String] {
+        let limit = linesMax ?? (rows == .max ? .max : min(2 * rows - 1, 5))
+        let columns = TerminalReport.width - indent
+        var lines = PlainText.wrapped(text, to: columns)
+        if lines.count > limit {
+            lines = lines.prefix(limit - 1) + [PlainText.clipped(lines[limit - 1] + " " + lines[limit], to: columns)]
+        }
+        return lines.map { String(repeating: " ", count: indent) + $0 }
+    }
+}

@@ -1,0 +1,165 @@
+import Foundation
+import Reports
+import Testing
+
+/// The first screen of the terminal, and the same content in `report.md`.
+@Suite struct SummaryTests {
+    private func summary(_ report: ComparisonReport) -> String { TerminalReport(report).summary(reportPath: "out/report.html") }
+
+    private func words(_ text: String) -> String { text.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+
+    private func run(_ kind: String, _ region: String, _ wallMs: Double, exitCode: Int32 = 0) -> ProgramRuns.Run {
+        .init(
+            kind: kind, region: region, wallMs: wallMs, commitMs: 0, waitMs: wallMs / 2, wanBytes: 2_048, costUsd: 0.5, exitCode: exitCode)
+    }
+
+    private func program(farExitCode: Int32 = 0) -> ProgramRuns {
+        let runs = [
+            run("nfs", "us-east-1", 100), run("volume", "us-east-1", 200), run("nfs", "ap-northeast-1", 6_000),
+            run("volume", "ap-northeast-1", 500, exitCode: farExitCode),
+        ]
+        return ProgramRuns(command: ["sh", "-c", "make all"], input: "src", runs: runs)
+    }
+
+    private func loss(hasEnded: Bool = true) -> FaultsSection {
+        let clients = ["nfs", "volume"].flatMap { kind in
+            ["read", "write"].map { operation in
+                FaultsSection.Client(
+                    kind: kind, region: "eu-west-1", operation: operation, attempts: 9, succeeded: 5, succeededMeanwhile: 0,
+                    acknowledged: 2,
+                    outages: kind == "nfs" ? [.init(fromS: 1, toS: 8.5, cause: "timeout")] : [], hasEnded: kind != "nfs" || hasEnded)
+            }
+        }
+        var section = FaultsSection()
+        section.records = [
+            .init(
+                fault: "primary-lost", region: "us-east-1", world: "live", brokenS: 1, mendingS: 6, mendedS: 7, endedS: 9, clients: clients)
+        ]
+        return section
+    }
+
+    /// A report with every section, in which `text` is part of every name.
+    private func full(_ text: String, regions: Int, workloads: Int) -> ComparisonReport {
+        var report = ReportFixture.usual
+        let ids = (0..<regions).map { "r\($0)\(text)" }
+        report.map.primary = ids[0]
+        report.map.title = text
+        report.map.regions = ids.enumerated().map { .init(id: $1, title: text, latitude: 0, longitude: 0, rttMs: Double($0)) }
+        report.workloads = (0..<workloads).map {
+            .init(name: "w\($0)\(text)", title: text, imitates: text, repetitions: 1, mix: [], inputs: [])
+        }
+        report.verdict.headline = text
+        report.verdict.passes = report.workloads.flatMap { workload in
+            ids.map { Verdict.Pass(workload: workload.name, region: $0, cache: "cold", rttMs: 1, nfsMs: 900, volumeMs: 30) }
+        }
+        report.notes = ids.map { "\($0) was cut short" }
+        report.program = ProgramRuns(command: [text], input: text, runs: ids.flatMap { [run("nfs", $0, 9), run("volume", $0, 3)] })
+        report.sweep = Sweep(
+            parameter: "home", meaning: text, points: ids.map { .init(label: $0, value: nil) }, reports: ids.map { _ in report })
+        let choices = ids.prefix(6).map {
+            Advice.Choice(
+                home: $0, voterRegions: 3, leader: $0, voters: Array(ids.prefix(5)), outlives: 1, feeds: [], commitMs: 9, reloadMs: 1,
+                worstCommitMs: 9, usdPerGb: 1, writers: [])
+        }
+        report.advice = Advice(clients: [.init(region: ids[0], count: 1)], writeBytes: 1, compared: 9, choices: choices)
+        report.faults = loss()
+        report.faults?.leftOut = text
+        return report
+    }
+
+    @Test(arguments: ["", String(repeating: "long name ", count: 13), String(repeating: "東", count: 65)], [1, 32])
+    func anyReportFitsOneScreen(text: String, size: Int) {
+        let screen = summary(full(text, regions: size, workloads: size))
+        let lines = screen.components(separatedBy: "\n")
+        #expect(lines.count <= 45 && lines.last == "Report: out/report.html")
+        #expect(lines.allSatisfy { line in line.count + line.count(where: { $0 == "東" }) <= 120 })
+        #expect(screen.contains("of 32 regions") == (size == 32))
+    }
+
+    @Test func sectionsAreInReadingOrder() throws {
+        let report = full("", regions: 2, workloads: 1)
+        let marks = [
+            "results are for home=r0", "Where to put a volume", "Sweep over home", "Your command", "by client region", "was lost",
+            "Warning",
+        ]
+        for text in [summary(report), TerminalReport(report).text(), MarkdownReport(report).text()].map(words) {
+            #expect(text.hasPrefix(report.provenance))
+            let places = try marks.map { try #require(text.range(of: $0)).lowerBound }
+            #expect(places == places.sorted())
+        }
+    }
+
+    @Test func verboseFormStartsWithTheSummary() {
+        let start = summary(ReportFixture.usual).dropLast("Report: out/report.html".count)
+        #expect(TerminalReport(ReportFixture.usual).text().hasPrefix(start))
+    }
+
+    @Test func firstLineSaysWhetherTheRunWasSimulated() {
+        var report = ReportFixture.usual
+        #expect(summary(report).hasPrefix("Measured on a running cluster, with a modelled NFS client.\n"))
+        for index in report.results.indices { report.results[index].world = "simulated" }
+        #expect(summary(report).hasPrefix("Simulated, with a modelled NFS client.\n"))
+        #expect(ReportFixture.usual.predicted(by: report).provenance.hasPrefix("Measured and simulated"))
+    }
+
+    @Test func aProgramNeedsNoWorkloads() {
+        var report = ReportFixture.report([], mix: [])
+        report.workloads = []
+        report.program = program()
+        let text = words(summary(report))
+        #expect(
+            text.hasPrefix("Measured on a running cluster, on real mounts. Your command ran 12× faster on the volume from ap-northeast-1"))
+        #expect(text.contains("2.0× faster on NFS in the primary region") && text.contains("Command (input src): sh -c 'make all'"))
+        #expect(text.contains("volume 500 ms 250 ms 2.00 KiB $0.500 12× faster") && !text.contains(report.verdict.headline))
+        #expect(MarkdownReport(report).text().contains("| volume | 500 ms | 250 ms | 2.00 KiB | $0.500 | 12× faster |"))
+    }
+
+    @Test func aFailedRunIsNeverFaster() {
+        var report = ReportFixture.report([], mix: [])
+        report.program = program(farExitCode: 3)
+        for text in [summary(report), MarkdownReport(report).text()] {
+            #expect(text.contains("FAILED (exit code 3)") && words(text).contains("failed in 1 of 4 runs") && !text.contains("12×"))
+        }
+    }
+
+    @Test func lossOfThePrimaryRegionIsReported() {
+        var report = ReportFixture.usual
+        #expect(summary(report).contains("Loss of the primary region was not tested."))
+        report.faults = loss()
+        #expect(
+            words(summary(report)).contains("NFS reads and writes were unavailable for 7.50 s; volume reads and writes had no downtime."))
+        report.faults = loss(hasEnded: false)
+        #expect(words(summary(report)).contains("NFS reads and writes did not recover"))
+    }
+
+    @Test func warningsReachTheFirstScreen() {
+        var report = ReportFixture.usual
+        #expect(!summary(report).contains("Warning"))
+        report.results[0].errors = 2
+        report.notes.append("The run was interrupted.")
+        report.faults = WriterTests.faults
+        let text = summary(report)
+        for warning in ["NFS: DATA LOSS: 1 of 20", "2 operations failed", "The run was interrupted."] {
+            #expect(text.contains("Warning: \(warning)"))
+        }
+    }
+
+    @Test func stagedTimesAreMarkedAndHaveNoRatio() {
+        let report = ReportFixture.usual
+        #expect(words(TerminalReport(report).text()).contains("create-write-close cold 4.00 1.00† 284 1.00† 604 1.00†"))
+        let markdown = MarkdownReport(report).text()
+        #expect(markdown.contains("| create-write-close | us-east-1 | volume† |") && markdown.contains("| commit | us-east-1 | volume |"))
+    }
+
+    @Test func namesStayText() {
+        var report = full("<img src=x>|`[a](b)\n# h\r\u{1b}[31m\u{9b}\u{202e}\u{2028}", regions: 2, workloads: 1)
+        report.workloads[0].imitates = "    1. item"
+        let markdown = MarkdownReport(report).text()
+        for text in [TerminalReport(report).summary(reportPath: "a\u{1b}b"), TerminalReport(report).text(), markdown] {
+            #expect(!text.unicodeScalars.contains { [0x0d, 0x1b, 0x9b, 0x202e, 0x2028].contains($0.value) })
+            #expect(text.contains("u{1b}") && !text.contains("\n# h"))
+        }
+        #expect(!markdown.contains("<img") && !markdown.contains("[a]") && markdown.contains("\n1\\. item\n"))
+        #expect(markdown.contains(##"&lt;img src=x&gt;\|\`\[a\](b) \# h"##))
+    }
+}
