@@ -5,14 +5,12 @@ extension HTMLReport {
     func crossover() -> String {
         guard !report.crossovers.isEmpty else { return "" }
         return """
-            <section id="crossover"><h2>Where the answer flips</h2>
-            <p>Time of one operation over the round trip R between the client and the primary region:</p>
+            <section id="crossover"><h2>Break-even round-trip time</h2>
+            <p>The latency of an operation depends on the round-trip time R between the client and the primary region:</p>
             <p class="formula"><code>time(R) = home + trips × R</code></p>
-            <p><i>home</i> is the median from a client in the primary region (a volume’s commit waits there for the nearest \
-            majority, wherever the client is). <i>trips</i> is the count of wide-area round trips from the farthest region minus \
-            the count at home; for operations on many bytes, whose windows nobody counts, it is read off the times. The lines \
-            cross at R* = (home of the volume − home of the network file system) ÷ (trips of the network file system − trips of \
-            the volume).</p>
+            <p><i>home</i> is the median latency in the primary region; for a volume commit it includes the wait for the nearest \
+            quorum. <i>trips</i> is the number of additional cross-region round trips from the farthest region; for bulk operations \
+            it is estimated from the latencies. The lines cross at R = (volume home − NFS home) ÷ (NFS trips − volume trips).</p>
             \(lineKey())
             <div class="figure-box wide-only">\(crossoverChart(width: 1_000, height: 380))</div>
             <div class="figure-box narrow-only">\(crossoverChart(width: 360, height: 330))</div>
@@ -52,10 +50,14 @@ extension HTMLReport {
         if out.isEmpty {
             for line in report.crossovers.prefix(2) {
                 out.append(Curve(label: line.operation, kind: "nfs", dash: "", at: line.nfs))
-                out.append(Curve(label: line.operation, kind: "volume", dash: "", at: line.volume))
+                out.append(Curve(label: line.operation + stagedMark(line), kind: "volume", dash: "", at: line.volume))
             }
         }
         return out
+    }
+
+    private func stagedMark(_ line: Crossover) -> String {
+        report.isStagedOnly(line.operation) ? " (staged only)" : ""
     }
 
     /// A commit and a reader's reload over R.
@@ -76,7 +78,7 @@ extension HTMLReport {
         let items = curves().map { curve in
             "<span class=\"\(curve.kind)\"><svg width=\"34\" height=\"10\" class=\"\" aria-hidden=\"true\"><line x1=\"0\" "
                 + "x2=\"34\" y1=\"5\" y2=\"5\" class=\"line-\(curve.kind)\" stroke-width=\"2.5\" "
-                + "stroke-dasharray=\"\(curve.dash)\"/></svg> \(curve.kind == "nfs" ? "network file system" : "volume"): "
+                + "stroke-dasharray=\"\(curve.dash)\"/></svg> \(Self.name(curve.kind)): "
                 + "\(escape(curve.label))</span>"
         }
         return "<p class=\"key\">\(items.joined(separator: "\n"))</p>\n"
@@ -103,7 +105,7 @@ extension HTMLReport {
             out += text("\(Int(tick))", x(tick), bottom + 18, anchor: tick == 0 ? "start" : "middle", size: 12, className: "soft")
         }
         out += text(
-            "round trip between client and primary region, ms", (left + right) / 2, height - 6, anchor: "middle", size: 12,
+            "round-trip time to the primary region, ms", (left + right) / 2, height - 6, anchor: "middle", size: 12,
             className: "soft")
         for region in report.regionsByDistance where region.rttMs > 0 {
             out +=
@@ -122,8 +124,8 @@ extension HTMLReport {
                 + "points=\"\(points.joined(separator: " "))\"/>"
         }
         return
-            "<svg viewBox=\"0 0 \(r(width)) \(r(height))\" role=\"img\" aria-label=\"Time of an operation over the round "
-            + "trip\">\(out)</svg>"
+            "<svg viewBox=\"0 0 \(r(width)) \(r(height))\" role=\"img\" aria-label=\"Latency by round-trip "
+            + "time\">\(out)</svg>"
     }
 
     private func batchTable() -> String {
@@ -135,9 +137,9 @@ extension HTMLReport {
                 + "<b>\(batch.files.map { "\($0)" } ?? "never")</b></td></tr>\n"
         }
         return """
-            <h3>Files per commit from which the volume is cheaper</h3>
-            <div class="scroll"><table><thead><tr><th>workload</th><th class="left">client in</th><th>create, NFS \
-            ms</th><th>create, staged ms</th><th>commit + reload ms</th><th>files</th></tr></thead><tbody>
+            <h3>Break-even batch size</h3>
+            <div class="scroll"><table><thead><tr><th>workload</th><th class="left">client region</th><th>create, NFS \
+            ms</th><th>create, volume ms (staged only)</th><th>commit + reload ms</th><th>files per commit</th></tr></thead><tbody>
             \(rows.joined())</tbody></table></div><br>
 
             """
@@ -149,13 +151,13 @@ extension HTMLReport {
             return
                 "<tr><td>\(escape(line.workload))</td><td class=\"left\">\(escape(line.operation))</td><td "
                 + "class=\"left\">\(MarkdownReport.formula(line.nfsHomeMs, line.nfsTrips))</td><td "
-                + "class=\"left\">\(MarkdownReport.formula(line.volumeHomeMs, line.volumeTrips))</td><td class=\"left "
-                + "\(side)\">\(line.words)</td></tr>\n"
+                + "class=\"left\">\(MarkdownReport.formula(line.volumeHomeMs, line.volumeTrips))\(stagedMark(line))</td><td class=\"left "
+                + "\(side)\">\(escape(line.words))</td></tr>\n"
         }
         return """
-            <h3>Every operation that both kinds offer</h3>
-            <div class="scroll"><table><thead><tr><th>workload</th><th class="left">operation</th><th class="left">network file \
-            system</th><th class="left">volume</th><th class="left">faster</th></tr></thead><tbody>
+            <h3>Break-even point by operation</h3>
+            <div class="scroll"><table><thead><tr><th>workload</th><th class="left">operation</th><th class="left">NFS\
+            </th><th class="left">volume</th><th class="left">faster</th></tr></thead><tbody>
             \(rows.joined())</tbody></table></div>
 
             """

@@ -2,7 +2,7 @@
 extension HTMLReport {
     func faults() -> String {
         guard let faults = report.faults, !(faults.records.isEmpty && faults.leftOut == nil) else { return "" }
-        var out = "<section id=\"faults\"><h2>Under faults</h2>\n"
+        var out = "<section id=\"faults\"><h2>Downtime by client</h2>\n"
         if !faults.records.isEmpty { out += "<p>\(escape(faults.explanation(faults.mainRecords.first)))</p>\n" }
         out += "<ul class=\"numbers\">\(faults.sentences.map { "<li>\(escape($0))</li>\n" }.joined())</ul>\n"
         let regions = report.regionsByDistance.map(\.id)
@@ -10,12 +10,12 @@ extension HTMLReport {
             let rows = faults.table(record, regions)
             out += """
                 <div class="panel"><h3>\(escape(record.title.prefix(1).uppercased() + record.title.dropFirst()))</h3>
-                <p class="key"><span class="nfs"><svg class="mark" viewBox="-8 -8 16 16">\(Self.nfsMark())</svg> network file system</span>
+                <p class="key"><span class="nfs"><svg class="mark" viewBox="-8 -8 16 16">\(Self.nfsMark())</svg> NFS</span>
                 <span class="volume"><svg class="mark" viewBox="-8 -8 16 16">\(Self.volumeMark())</svg> volume</span>
-                <span>thin line: operations succeed; bar: nothing succeeds; shaded: while the fault holds</span></p>
+                <span>Line: available. Bar: unavailable. Shaded: fault active.</span></p>
                 <div class="plot strips">
                 \(strips(record, regions))\(strip(axis: record))</div>
-                <details><summary>Figures</summary>
+                <details><summary>Table</summary>
                 \(table(zip(rows.header, rows.alignments).map { ($0, $1 == .left) }, rows.rows))</details></div>
 
                 """

@@ -3,9 +3,9 @@ internal import Foundation
 extension HTMLReport {
     func mapSection() -> String {
         """
-        <section id="map"><h2>Where things are</h2>
-        <p>Round trips as the cluster measured them (in brackets: the map’s). The ring marks the primary region: the network file \
-        system lives there and nowhere else; the volume lives in all of them.</p>
+        <section id="map"><h2>Region map</h2>
+        <p>Measured round-trip times, with the map’s values in parentheses. The ring marks the primary region. NFS stores data only \
+        there; the volume replicates it across regions.</p>
         \(RegionDrawing(report.map).html())
         </section>
 

@@ -4,10 +4,11 @@
 extension HTMLReport {
     func legend() -> String {
         """
-        <p>Median time of one operation by the client’s region, on a logarithmic axis; for operations on many bytes the mean, and \
-        MiB a second beside it. Filled marks: cold, the first touch in that region. Hollow marks: warm, again in the same \
-        session. Whiskers: from the least to the greatest median of a repetition.</p>
-        <p class="key"><span class="nfs"><svg class="mark" viewBox="-8 -8 16 16">\(Self.nfsMark())</svg> network file system</span>
+        <p>Median latency by client region, on a logarithmic axis. Bulk operations show the mean and their throughput. Filled marks \
+        are cold (first access in that region); hollow marks are warm (repeated in the same session). Whiskers span the medians of \
+        the repetitions. “Staged only” marks a volume write without its commit: unlike the NFS write, it is not yet durable or \
+        visible to other clients.</p>
+        <p class="key"><span class="nfs"><svg class="mark" viewBox="-8 -8 16 16">\(Self.nfsMark())</svg> NFS</span>
         <span class="volume"><svg class="mark" viewBox="-8 -8 16 16">\(Self.volumeMark())</svg> volume</span></p>
 
         """
@@ -27,7 +28,7 @@ extension HTMLReport {
             }
         }
         return """
-            <div class="panel" id="\(escape(workload.name))"><h3>\(escape(workload.name)): \(escape(workload.title))</h3>
+            <div class="panel" id="workload-\(escape(workload.name))"><h3>\(escape(workload.name)): \(escape(workload.title))</h3>
             <p>\(escape(workload.imitates))</p>
             <div class="plot">
             \(body)\(axis(scale))</div></div>
@@ -46,12 +47,13 @@ extension HTMLReport {
             return value.map { "<span class=\"\(kind)\">\(Figure.milliseconds($0))</span>" } ?? "–"
         }
         let unit = cold.first?.isBulk == true ? "MiB/s" : "ms"
+        let staged = volume.map(isStaged) == true ? "<small>volume: staged only</small>" : ""
         let first = isFirst ? " first" : ""
         let name = isFirst ? "<div class=\"op\">\(escape(operation))</div>" : "<div class=\"wide-only\"></div>"
         return """
             \(name)<div class="where\(first)">\(escape(region.id))</div>\
             <div class="track wide-only\(first)">\(track(rows, scale))</div>\
-            <div class="read\(first)">\(figures.joined(separator: " : ")) \(unit)</div>\
+            <div class="read\(first)">\(figures.joined(separator: " : ")) \(unit)\(staged)</div>\
             <div class="track narrow-only">\(track(rows, scale))</div>
 
             """
@@ -77,15 +79,19 @@ extension HTMLReport {
             }
             let mark = row.kind == "nfs" ? Self.nfsMark("\(cache)-nfs") : Self.volumeMark("\(cache)-volume")
             let title =
-                "\(row.kind) \(row.cache): median \(Figure.duration(median)), p90 \(Figure.duration(row.p90Ms)), \(row.samples) "
+                "\(kind(row)) \(row.cache): median \(Figure.duration(median)), p90 \(Figure.duration(row.p90Ms)), \(row.samples) "
                 + "samples, \(Figure.count(row.wanRoundTrips)) round trips"
             out += "<svg x=\"\(percent(scale.position(shown)))\" y=\"14\" overflow=\"visible\"><title>\(escape(title))</title>\(mark)</svg>"
         }
         return "<svg role=\"img\" aria-label=\"\(escape(label(rows)))\">\(out)</svg>"
     }
 
+    private func isStaged(_ row: ResultRow) -> Bool { row.kind == "volume" && report.isStagedOnly(row.operation) }
+
+    func kind(_ row: ResultRow) -> String { Self.name(row.kind) + (isStaged(row) ? " (staged only)" : "") }
+
     private func label(_ rows: [ResultRow]) -> String {
-        rows.map { "\($0.kind) \($0.cache) \(Figure.milliseconds($0.p50Ms)) ms" }.joined(separator: ", ")
+        rows.map { "\(kind($0)) \($0.cache) \(Figure.milliseconds($0.p50Ms)) ms" }.joined(separator: ", ")
     }
 
     private func axis(_ scale: LogScale) -> String {
@@ -100,5 +106,5 @@ extension HTMLReport {
             + "class=\"axis-gap\"></div>\n"
     }
 
-    func percent(_ share: Double) -> String { "\(Figure.rounded(share * 100, 2))%" }
+    func percent(_ share: Double) -> String { SVG.percent(share) }
 }

@@ -3,9 +3,10 @@
 extension HTMLReport {
     static let style = """
         :root { --paper: #fcfcfa; --ink: #1b1e23; --soft: #5b626d; --line: #dfe1e4; --panel: #f3f4f2; --nfs: #b84a00; --nfs-fill: #d55e00;
-          --nfs-wash: #fbeadd; --volume: #005a93; --volume-fill: #0072b2; --volume-wash: #e0eef8; }
+          --nfs-wash: #fbeadd; --volume: #005a93; --volume-fill: #0072b2; --volume-wash: #e0eef8; --card: #fff; }
         @media (prefers-color-scheme: dark) { :root { --paper: #14171b; --ink: #e6e8eb; --soft: #9aa3ae; --line: #2d333b; --panel: #1b1f25;
-          --nfs: #f5a05f; --nfs-fill: #ee8a3c; --nfs-wash: #3a2616; --volume: #6fb7ee; --volume-fill: #4ba3e3; --volume-wash: #14304a; } }
+          --nfs: #f5a05f; --nfs-fill: #ee8a3c; --nfs-wash: #3a2616; --volume: #6fb7ee; --volume-fill: #4ba3e3; --volume-wash: #14304a;
+          --card: #1b1f25; } }
         * { box-sizing: border-box; }
         html { -webkit-text-size-adjust: 100%; }
         body { margin: 0; background: var(--paper); color: var(--ink); font: 16px/1.55 system-ui, -apple-system, "Segoe UI", \
@@ -30,11 +31,8 @@ extension HTMLReport {
         .unit, .vs { color: var(--soft); font-weight: 400; font-size: 18px; }
         .key { font-size: 14px; max-width: none; display: flex; gap: 4px 20px; flex-wrap: wrap; margin-bottom: 0; }
         .mark { width: 13px; height: 13px; vertical-align: -1px; overflow: visible; }
-        .choices { display: grid; grid-template-columns: 1fr 1fr; gap: 20px; margin-bottom: 18px; }
-        .choice { background: var(--panel); border-radius: 10px; padding: 18px 22px 10px; border-top: 4px solid; }
-        .nfs-side { border-color: var(--nfs-fill); } .volume-side { border-color: var(--volume-fill); }
         ul { margin: 0 0 10px; padding-left: 1.15em; } li { margin: 0 0 6px; } li::marker { color: var(--soft); }
-        .numbers { max-width: 50em; margin-top: 22px; } .choices + h3 { margin-top: 30px; }
+        .numbers { max-width: 50em; margin-top: 22px; }
         summary { cursor: pointer; font-weight: 600; margin-bottom: 10px; }
         .scroll { overflow-x: auto; }
         table { border-collapse: collapse; width: 100%; font-size: 14px; line-height: 1.35; }
@@ -76,13 +74,41 @@ extension HTMLReport {
         .formula { background: var(--panel); border-radius: 8px; padding: 10px 14px; display: inline-block; margin: 0 0 14px; \
         max-width: 100%; }
         footer { margin-top: 64px; padding-top: 18px; border-top: 1px solid var(--line); color: var(--soft); font-size: 14px; }
+        main.report { max-width: 1280px; padding: 22px 40px 64px; }
+        .masthead { display: flex; flex-wrap: wrap; justify-content: space-between; gap: 2px 24px; max-width: none; margin: 0 0 14px;
+          color: var(--soft); font-size: 14px; } .masthead b { color: var(--ink); }
+        .report h1 { font-size: clamp(28px, 4vw, 38px); margin-bottom: 12px; } .report header + section { margin-top: 24px; }
+        .answer { font-size: 17px; line-height: 1.5; max-width: none; margin-bottom: 12px; overflow-wrap: anywhere; }
+        .answer b { display: block; margin-bottom: 6px; font-size: 21px; line-height: 1.35; font-weight: 600; }
+        .alert { max-width: none; padding: 8px 14px; border: 2px solid var(--nfs-fill); border-radius: 8px; font-weight: 600; }
+        .swatch { display: inline-block; width: 12px; height: 12px; margin-right: 7px; border-radius: 3px; vertical-align: -1px; }
+        .swatch.nfs { background: var(--nfs-fill); } .swatch.volume { background: var(--volume-fill); }
+        .pictures { display: grid; grid-template-columns: repeat(3, minmax(0, 1fr)); gap: 16px; margin-top: 12px; }
+        .pictures figure { margin: 0; padding: 16px 18px 14px; border: 1px solid var(--line); border-radius: 12px; background: var(--card);
+          overflow: hidden; }
+        .pictures figcaption { margin-bottom: 12px; font-size: 15px; line-height: 1.35; }
+        .versus { display: block; margin-top: 4px; font-size: 22px; font-weight: 700; letter-spacing: -0.02em; }
+        .versus .vs { font-size: 14px; }
+        .fluid { display: block; font-size: 12px; overflow: visible; } .fluid .strong { font-weight: 600; }
+        .fluid .ink-nfs { fill: var(--nfs); } .fluid .ink-volume { fill: var(--volume); }
+        .note { margin: 8px 0 0; max-width: none; color: var(--soft); font-size: 12px; line-height: 1.4; }
+        .missing { color: var(--soft); font-size: 14px; margin: 0; }
+        .pictures + section { margin-top: 72px; } .note code { font-size: inherit; }
+        .reasons { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(300px, 100%), 1fr)); gap: 12px 16px; padding: 0;
+          list-style: none; font-size: 15px; }
+        .reasons li { margin: 0; padding: 12px 16px; border-left: 3px solid var(--nfs-fill); background: var(--panel);
+          overflow-wrap: anywhere; }
+        .fold { border-top: 1px solid var(--line); } .fold > summary { margin: 0; padding: 13px 0; }
+        .fold > summary span { margin-left: 8px; color: var(--soft); font-weight: 400; font-size: 14px; }
+        .fold > section { margin: 14px 0 40px; } .fold h2 { font-size: 20px; } #details + footer { margin-top: 0; }
+        @media (max-width: 1000px) { .pictures { grid-template-columns: minmax(0, 1fr); } }
         @media (max-width: 900px) {
           .figure-box.wide-only { display: none; } .figure-box.narrow-only, .scroll.narrow-only { display: block; }
           .figure-box.narrow-only { max-width: 480px; }
         }
         @media (max-width: 760px) {
-          main { padding: 28px 16px 48px; } section { margin-top: 44px; }
-          .choices { grid-template-columns: 1fr; } .fairness { grid-template-columns: 1fr; gap: 2px; padding: 16px; } .fairness \
+          main, main.report { padding: 28px 16px 48px; } section { margin-top: 44px; }
+          .fairness { grid-template-columns: 1fr; gap: 2px; padding: 16px; } .fairness \
           dd { margin-bottom: 10px; }
           .wide-only { display: none; } .narrow-only { display: block; }
           .plot { grid-template-columns: 1fr auto; column-gap: 10px; }

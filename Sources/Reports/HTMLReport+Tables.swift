@@ -19,9 +19,9 @@ extension HTMLReport {
             ]
         }
         return """
-            <section id="checks"><h2>Does count × round trip explain the latency?</h2>
-            <p>Network file system, client in \(escape(far.region)), round trip \(Figure.milliseconds(far.rttMs)) ms. Predicted: \
-            the median count of round trips × the measured round trip + the same operation’s median at home. \(agreeing) of \
+            <section id="checks"><h2>Round-trip model check</h2>
+            <p>NFS client in \(escape(far.region)), with a round-trip time (RTT) of \(Figure.milliseconds(far.rttMs)) ms. The prediction \
+            is the median number of round trips × RTT + the median latency in the primary region. \(agreeing) of \
             \(report.roundTripChecks.count) medians agree within 10 % or 5 ms.</p>
             \(table([("workload", true), ("operation", true), ("cache", true), ("round trips", false), ("local ms", false), ("predicted ms", false), ("measured ms", false), ("error", false), ("agrees", false)], rows))</section>
 
@@ -35,12 +35,12 @@ extension HTMLReport {
             [row.workload, row.kind, row.phase, "\(row.from) → \(row.to)", Figure.bytes(row.bytes), Figure.dollars(row.usd)]
         }
         return """
-            <section id="traffic"><h2>Bytes between regions, and their price</h2>
-            <p>All that crossed each link while a phase ran, replication and Raft included; priced by the map. One run’s \
-            bytes cost little: what counts is the ratio between the kinds.</p>
+            <section id="traffic"><h2>Cross-region traffic and cost</h2>
+            <p>All bytes that crossed each link, including replication and Raft, at the region map’s prices. One run costs little, \
+            so compare the ratio between NFS and the volume.</p>
             \(linkTotals())\(dedupTable())
             <details><summary>By workload, phase and direction</summary>
-            \(table([("workload", true), ("kind", true), ("phase", true), ("link", true), ("bytes", false), ("price", false)], rows))</details></section>
+            \(table([("workload", true), ("kind", true), ("phase", true), ("link", true), ("bytes", false), ("cost", false)], rows))</details></section>
 
             """
     }
@@ -63,8 +63,8 @@ extension HTMLReport {
         }
         return table(
             [
-                ("link", true), ("per GB", false), ("NFS bytes", false), ("NFS price", false), ("volume bytes", false),
-                ("volume price", false),
+                ("link", true), ("$/GB", false), ("NFS bytes", false), ("NFS cost", false), ("volume bytes", false),
+                ("volume cost", false),
             ], rows)
     }
 
@@ -77,21 +77,22 @@ extension HTMLReport {
             ]
         }
         return """
-            <br><h3>Second versions of files: what was not sent again</h3>
-            \(table([("client in", true), ("kind", true), ("size of the files", false), ("regions to reach", false), ("moved between regions", false), ("saved", false)], rows))<br>
+            <br><h3>Deduplication of revised files</h3>
+            \(table([("client region", true), ("kind", true), ("file size", false), ("destination regions", false), ("cross-region bytes", false), ("saved", false)], rows))<br>
 
             """
     }
 
     func everything() -> String {
+        guard !report.workloads.isEmpty else { return "" }
         var out = "<section id=\"everything\"><h2>All results</h2>\n"
         out +=
-            "<p>Medians: least and greatest of a repetition. Round trips: mean of an operation. Bytes and price: all samples "
-            + "together.</p>\n"
+            "<p>The p50 range spans the medians of the repetitions. Round trips are the mean per operation. Bytes and cost are totals "
+            + "over all samples. “Staged only” marks a volume write without its commit.</p>\n"
         for workload in report.workloads {
             let rows = report.ordered(workload.name).map { row in
                 [
-                    row.operation, row.region, row.kind, row.cache, "\(row.samples)", Figure.milliseconds(row.p50Ms),
+                    row.operation, row.region, kind(row), row.cache, "\(row.samples)", Figure.milliseconds(row.p50Ms),
                     Figure.milliseconds(row.p90Ms), Figure.milliseconds(row.p99Ms),
                     "\(Figure.milliseconds(row.spread.p50MinMs))–\(Figure.milliseconds(row.spread.p50MaxMs))",
                     row.mibPerS.map { Figure.milliseconds($0) } ?? "", Figure.count(row.wanRoundTrips), Figure.bytes(row.wanBytes),
@@ -102,9 +103,9 @@ extension HTMLReport {
             out += "<details><summary>\(escape(workload.name))</summary>\n"
             out += table(
                 [
-                    ("operation", true), ("client in", true), ("kind", true), ("cache", true), ("n", false), ("p50 ms", false),
+                    ("operation", true), ("client region", true), ("kind", true), ("cache", true), ("samples", false), ("p50 ms", false),
                     ("p90", false),
-                    ("p99", false), ("medians", false), ("MiB/s", false), ("trips", false), ("bytes", false), ("price", false),
+                    ("p99", false), ("p50 range", false), ("MiB/s", false), ("round trips", false), ("bytes", false), ("cost", false),
                     ("errors", false), ("unavailable", false),
                 ], rows)
             out += "</details>\n"

@@ -12,29 +12,43 @@ package struct HTMLReport: Sendable {
             <meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
             <meta name="color-scheme" content="light dark">
-            <title>Network file system or volume? · atoll compare</title>
+            <title>NFS or volume? · atoll compare</title>
             <style>\(Self.style)</style>
             </head>
             <body>
-            <main>
+            <main class="report">
 
             """
-        out += header() + tiles() + sweep() + advice() + verdict() + fairness() + mapSection()
-        out += "<section id=\"operations\"><h2>Every operation</h2>\n" + legend()
-        for workload in report.workloads { out += chart(workload) }
-        out += "</section>\n" + faults() + prediction() + crossover() + checks() + traffic() + costs() + everything() + footer()
-        return out + "</main>\n</body>\n</html>\n"
+        out += opening() + whenNFS() + (report.workloads.isEmpty ? "" : program()) + matrix()
+        let charts = report.workloads.map(chart).joined()
+        let operations = charts.isEmpty ? "" : "<section id=\"operations\"><h2>Latency by operation</h2>\n\(legend())\(charts)</section>\n"
+        out += "<section id=\"details\"><h2>Method and full results</h2>\n"
+        out += fold("Findings", "the full verdict, and when to use a volume", verdict())
+        out += fold(
+            "Method", "durability, inputs, region map and model checks", fairness() + mapSection() + checks() + prediction() + costs())
+        out += fold("Operations", "latency of each operation, and break-even points", operations + crossover())
+        out += fold("Faults", "downtime of each client", faults())
+        out += fold("Traffic", "bytes between regions, and their cost", traffic())
+        out += fold("Tables", "percentiles, samples and errors", everything())
+        return out + "</section>\n" + footer() + "</main>\n</body>\n</html>\n"
     }
 
+    private func fold(_ title: String, _ contents: String, _ html: String) -> String {
+        html.isEmpty ? "" : "<details class=\"fold\"><summary>\(title) <span>\(contents)</span></summary>\n\(html)</details>\n"
+    }
+
+    static func name(_ kind: String) -> String { kind == "nfs" ? "NFS" : "volume" }
+
+    /// Works on scalars: a quote followed by a combining mark is one `Character`, but still a quote to a browser.
     static func escape(_ text: String) -> String {
         var out = ""
-        for character in text {
-            switch character {
+        for scalar in text.unicodeScalars {
+            switch scalar {
             case "&": out += "&amp;"
             case "<": out += "&lt;"
             case ">": out += "&gt;"
             case "\"": out += "&quot;"
-            default: out.append(character)
+            default: out.unicodeScalars.append(scalar)
             }
         }
         return out
@@ -43,90 +57,82 @@ package struct HTMLReport: Sendable {
     func escape(_ text: String) -> String { Self.escape(text) }
 }
 
-// The first screen: the answer.
+// The sections that are always visible.
 extension HTMLReport {
-    private func header() -> String {
-        let regions = report.regionsByDistance.map(\.id).joined(separator: " · ")
+    /// The result that the user asked for comes first: advice, a sweep, a command without workloads, or else the overview.
+    private func opening() -> String {
+        let requested = advice() + sweep() + (report.workloads.isEmpty ? program() : "")
+        let overview = HTMLOverview(report).html()
+        let header = """
+            <header><p class="masthead"><span id="provenance">\(escape(report.provenance))</span>
+            <span><b>atoll compare</b> · \(escape(String(report.created.prefix(10))))</span></p>
+            <h1>\(requested.isEmpty ? HTMLOverview.question : "NFS or volume?")</h1></header>
+
+            """
+        guard !requested.isEmpty else { return header + overview }
+        return header + requested + "<section id=\"overview\"><h2>\(HTMLOverview.question)</h2>\n\(overview)</section>\n"
+    }
+
+    private func items(_ texts: [String]) -> String {
+        texts.map { "<li>\(escape($0))</li>\n" }.joined()
+    }
+
+    private func whenNFS() -> String {
+        """
+        <section id="when-nfs"><h2>When NFS is still the right choice</h2>
+        <ul class="reasons">
+        \(items(report.verdict.chooseNfs))</ul></section>
+
+        """
+    }
+
+    private func program() -> String {
+        guard let program = report.program else { return "" }
+        let rows = report.regionsByDistance.flatMap { region in
+            ["nfs", "volume"].compactMap { program.run($0, region.id) }.map { run in
+                [
+                    run.region, Self.name(run.kind), Figure.duration(run.wallMs), run.kind == "nfs" ? "–" : Figure.duration(run.commitMs),
+                    Figure.duration(run.waitMs), Figure.bytes(run.wanBytes), Figure.dollars(run.costUsd),
+                    run.exitCode == 0 ? "ok" : "failed (exit \(run.exitCode))",
+                ]
+            }
+        }
+        let columns = [
+            ("client region", true), ("kind", true), ("wall time", false), ("of which commit", false), ("cross-region wait", false),
+            ("cross-region bytes", false), ("cost", false), ("status", false),
+        ]
+        let input = program.input.map { "Each mount started with a copy of <code>\(escape($0))</code>." } ?? "Each mount started empty."
         return """
-            <header>
-            <p class="eyebrow">atoll compare · \(escape(report.created.prefix(10).description)) · \(escape(regions))</p>
-            <h1>Network file system or volume?</h1>
-            <p class="lead">\(escape(report.verdict.headline))</p>
-            </header>
+            <section id="program"><h2>Your command on real mounts</h2>
+            <p class="formula"><code>\(escape(program.command.map(Self.quoted).joined(separator: " ")))</code></p>
+            <p class="answer">\(escape(report.programAnswer ?? ""))</p>
+            \(table(columns, rows))<p class="note">\(input) Wall time includes the volume’s commit. Concurrent waits are summed, so \
+            the wait can exceed the wall time.</p></section>
 
             """
     }
 
-    private func tiles() -> String {
-        var tiles: [(value: String, unit: String, text: String)] = []
-        if let far = report.farthest {
-            for (operation, what) in [
-                ("open-read-close", "to open, read and close a small file"), ("create-write-close", "to create a small file"),
-            ] {
-                guard let name = report.workloads.first(where: { report.p50($0.name, "volume", far.id, operation) != nil })?.name,
-                    let nfs = report.p50(name, "nfs", far.id, operation), let volume = report.p50(name, "volume", far.id, operation)
-                else { continue }
-                tiles.append(
-                    (
-                        "<span class=\"nfs\">\(Figure.milliseconds(nfs))</span><span class=\"vs\"> : </span><span "
-                            + "class=\"volume\">\(Figure.milliseconds(volume))</span>",
-                        "ms",
-                        "\(what) from \(far.id), cold; on the volume "
-                            + "\(operation == "create-write-close" ? "staged, until a commit" : "on the snapshot")"
-                    ))
-            }
-        }
-        if let commit = report.verdict.commit {
-            tiles.append(
-                (
-                    "<span class=\"volume\">\(Figure.milliseconds(commit.medianMs))</span>", "ms",
-                    "a commit of small files from \(report.map.primary); its floor, the round trip to the nearest majority, is "
-                        + "\(Figure.milliseconds(commit.floorMs)) ms"
-                ))
-        }
-        if let nfs = report.verdict.readRatio.nfs, let volume = report.verdict.readRatio.volume {
-            tiles.append(
-                (
-                    "<span class=\"nfs\">\(Figure.factor(nfs))</span><span class=\"vs\"> : </span><span "
-                        + "class=\"volume\">\(Figure.factor(volume))</span>",
-                    "×",
-                    "worst region’s median small read ÷ the best region’s"
-                ))
-        }
-        guard !tiles.isEmpty else { return "" }
-        let cells = tiles.map {
-            "<div class=\"tile\"><div class=\"figure\">\($0.value)<span class=\"unit\"> \($0.unit)</span></div>"
-                + "<p>\(escape($0.text))</p></div>\n"
-        }
-        return """
-            <div class="tiles">
-            \(cells.joined())</div>
-            <p class="key"><span class="nfs"><svg class="mark" viewBox="-8 -8 16 16">\(Self.nfsMark())</svg> network file system</span>
-            <span class="volume"><svg class="mark" viewBox="-8 -8 16 16">\(Self.volumeMark())</svg> volume</span></p>
-
-            """
+    /// An argument as a shell needs it.
+    private static func quoted(_ word: String) -> String {
+        if !word.isEmpty, word.allSatisfy({ $0.isLetter || $0.isNumber || "-_./=:,+@%".contains($0) }) { return word }
+        return "'" + word.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
     }
 
     private func verdict() -> String {
-        func items(_ texts: [String]) -> String { texts.map { "<li>\(escape($0))</li>\n" }.joined() }
-        return """
-            <section id="verdict"><h2>What to use</h2>
-            <div class="choices">
-            <div class="choice nfs-side"><h3>A network file system is right for</h3><ul>
-            \(items(report.verdict.chooseNfs))</ul></div>
-            <div class="choice volume-side"><h3>A volume is right for</h3><ul>
-            \(items(report.verdict.chooseVolume))</ul></div>
-            </div>
-            \(passes())
-            <ul class="numbers">
-            \(items(report.verdict.sentences))</ul>
-            </section>
+        """
+        <section id="verdict"><h2>Verdict</h2>
+        <p>\(escape(report.verdict.headline))</p>
+        <ul class="numbers">
+        \(items(report.verdict.sentences))</ul>
+        <h3>When a volume is the right choice</h3><ul class="numbers">
+        \(items(report.verdict.chooseVolume))</ul></section>
 
-            """
+        """
     }
 
-    /// Who is faster, by workload and region.
-    private func passes() -> String {
+    /// The faster kind, by workload and region.
+    private func matrix() -> String {
+        guard !report.workloads.isEmpty else { return "" }
         let regions = report.regionsByDistance
         var rows = ""
         for workload in report.workloads {
@@ -138,15 +144,16 @@ extension HTMLReport {
             rows += "<tr><th scope=\"row\">\(escape(workload.name))<small>\(escape(workload.title))</small></th>\(cells)</tr>\n"
         }
         let heads = regions.map { region in
-            let distance = region.id == report.map.primary ? "primary" : "\(Figure.milliseconds(region.rttMs)) ms away"
+            let distance = region.id == report.map.primary ? "primary" : "\(Figure.milliseconds(region.rttMs)) ms RTT"
             return "<th scope=\"col\">\(escape(region.id))<small>\(distance)</small></th>"
         }
         return """
-            <h3>One pass of each workload, cold</h3>
-            <p>All operations of the mix, each at its median (those on many bytes at their mean), with the commits and reloads \
-            that a volume needs; what only one kind offers is left out of both.</p>
+            <section id="matrix"><h2>Which is faster, by workload and region</h2>
+            <p>Time for one cold pass of each workload (NFS : volume). The volume’s time includes its commits and reloads. Locks, \
+            which only NFS offers, are excluded.</p>
             <div class="scroll"><table class="passes"><thead><tr><th></th>\(heads.joined())</tr></thead><tbody>
-            \(rows)</tbody></table></div>
+            \(rows)</tbody></table></div></section>
+
             """
     }
 
@@ -161,14 +168,14 @@ extension HTMLReport {
 
     private func fairness() -> String {
         let lines = report.fairness.map { "<dt>\(escape($0.name))</dt><dd>\(code(escape($0.text)))</dd>\n" }
-        return "<section id=\"fairness\"><h2>What makes it fair</h2>\n<dl class=\"fairness\">\n\(lines.joined())</dl></section>\n\n"
+        return "<section id=\"fairness\"><h2>Test conditions</h2>\n<dl class=\"fairness\">\n\(lines.joined())</dl></section>\n\n"
     }
 
     private func footer() -> String {
         """
         <footer><p>\(escape(report.software.name)) \(escape(report.software.version)) · \(escape(report.created)) · took \
         \(Figure.duration(report.durationSeconds * 1_000)) · report schema \(report.schema)</p>
-        <p>Again: <code>\(escape(report.command))</code></p></footer>
+        <p>To repeat this run: <code>\(escape(report.command))</code></p></footer>
 
         """
     }

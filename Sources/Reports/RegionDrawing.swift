@@ -63,7 +63,7 @@ package struct RegionDrawing {
                 + "\(cells.joined())</tr>\n"
         }
         return """
-            <div class="scroll \(className)"><table class="trips"><thead><tr><th>round trips in ms</th>\(heads.joined())</tr></thead><tbody>
+            <div class="scroll \(className)"><table class="trips"><thead><tr><th>round-trip time, ms</th>\(heads.joined())</tr></thead><tbody>
             \(rows.joined())</tbody></table></div>
             """
     }

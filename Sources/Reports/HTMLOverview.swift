@@ -1,0 +1,131 @@
+internal import Workloads
+
+/// The first screen of `report.html`: a short answer, and the three pictures that support it.
+struct HTMLOverview {
+    static let question = "Why was single-region NFS superseded?"
+
+    let report: ComparisonReport
+    init(_ report: ComparisonReport) { self.report = report }
+
+    func html() -> String {
+        """
+        <p class="answer" id="answer"><b>\(escape(thesis))</b> \(escape(evidence.joined(separator: " ")))</p>
+        \(lostWrites())<p class="key"><span><i class="swatch nfs"></i><b>NFS</b>: stored in \(escape(report.map.primary)) only</span>
+        <span><i class="swatch volume"></i><b>Volume</b>: replicated across regions</span></p>
+        <div class="pictures">
+        \(bars(.latency))\(bars(.throughput))\(availability())</div>
+
+        """
+    }
+
+    private func escape(_ text: String) -> String { HTMLReport.escape(text) }
+
+    private func passes(inPrimary: Bool) -> [Verdict.Pass] {
+        report.verdict.passes.filter { $0.cache == "cold" && ($0.region == report.map.primary) == inPrimary }
+    }
+
+    /// Gives a reason only if this run shows it.
+    private var thesis: String {
+        let remote = passes(inPrimary: false)
+        let isSlower = remote.count { $0.faster == .volume } * 2 > remote.count
+        let isLessAvailable = AvailabilityChart(report).map { $0.downtimeMs("nfs") > max($0.faultMs / 2, 2 * $0.downtimeMs("volume")) }
+        return switch (isSlower, isLessAvailable ?? false) {
+        case (true, true): "NFS is slow outside its region, and it goes down with that region."
+        case (true, false): "NFS is slow outside its region."
+        case (false, true): "NFS goes down with its region."
+        case (false, false):
+            remote.isEmpty ? "This run has no workload results from other regions." : "This run shows no overall advantage for the volume."
+        }
+    }
+
+    private var evidence: [String] {
+        let primary = report.map.primary
+        var out = [("Outside", false), ("In", true)].compactMap { place, inPrimary in
+            score(passes(inPrimary: inPrimary)).map { "\(place) \(primary), \($0)." }
+        }
+        if let chart = AvailabilityChart(report) {
+            let parts = [("nfs", "NFS"), ("volume", "the volume")].map { kind, name in
+                let outcome = chart.outcome(kind)
+                if chart.downtimeMs(kind) == 0 { return "\(name) kept serving" }
+                return outcome.hasPrefix("down") ? "\(name) was \(outcome)" : "\(name) \(outcome)"
+            }
+            out.append("When \(primary) failed, \(parts[0]) and \(parts[1]) (for clients in other regions).")
+        }
+        return out
+    }
+
+    /// The kind that won more passes, with the range of its wins.
+    private func score(_ passes: [Verdict.Pass]) -> String? {
+        guard !passes.isEmpty else { return nil }
+        let (nfs, volume) = (passes.filter { $0.faster == .nfs }, passes.filter { $0.faster == .volume })
+        let total = "of \(passes.count) \(passes.count == 1 ? "case" : "cases")"
+        guard nfs.count != volume.count else {
+            return nfs.isEmpty ? "the two were about equally fast" : "each was faster in \(nfs.count) \(total)"
+        }
+        let (name, won) = nfs.count > volume.count ? ("NFS", nfs) : ("the volume", volume)
+        let (low, high) = (Figure.factor(won.map(\.factor).min() ?? 1), Figure.factor(won.map(\.factor).max() ?? 1))
+        return "\(name) was \(low == high ? low : "\(low)–\(high)")× faster in \(won.count) \(total)"
+    }
+
+    /// Data loss is never folded away.
+    private func lostWrites() -> String {
+        (report.faults?.mainProofs ?? []).filter { !$0.missing.isEmpty }.map { proof in
+            "<p class=\"alert\" role=\"alert\">Data loss (\(HTMLReport.name(proof.kind))): \(proof.acknowledged - proof.found) of "
+                + "\(proof.acknowledged) files acknowledged during faults could not be read back. See Faults below.</p>\n"
+        }.joined()
+    }
+}
+
+// The pictures.
+extension HTMLOverview {
+    private func bars(_ measure: RegionChart.Measure) -> String {
+        let (id, title) = measure == .latency ? ("latency", "Latency by region") : ("throughput", "Throughput by region")
+        guard let chart = RegionChart(report, measure), let first = chart.columns.first, let far = first.pairs.last else {
+            let operation = measure == .latency ? "read or committed write" : "large read or large committed write"
+            let reason = report.workloads.isEmpty ? "this run has no workloads" : "no \(operation) has results on both NFS and the volume"
+            return missing(id, title, reason)
+        }
+        let isMean = chart.columns.contains(where: \.operation.isBulk)
+        var note = measure == .latency ? "Cold \(isMean ? "time" : "median"); lower is better." : "Cold, in MiB/s; higher is better."
+        if chart.columns.contains(where: \.operation.writes) { note += " Volume writes include the commit." }
+        if !first.operation.writes { note += " Volume reads use a snapshot." }
+        let workloads = report.workloads.map(\.name).filter { name in chart.columns.contains { $0.workload == name } }
+        note += " \(workloads.count == 1 ? "Workload" : "Workloads"): \(workloads.joined(separator: ", "))."
+        return figure(
+            id, title, nfs: measure.text(far.nfs), volume: measure.text(far.volume), subject: "\(first.title) from \(far.region)",
+            svg: chart.svg(), note: note)
+    }
+
+    private func availability() -> String {
+        let title = "Availability during a region failure"
+        guard let chart = AvailabilityChart(report) else {
+            let hasFault = report.faults?.mainRecords.contains { $0.fault == "primary-lost" } == true
+            let reason =
+                hasFault
+                ? "the two kinds did not both have clients outside the primary region"
+                : report.faults?.leftOut ?? "this run did not stop the primary region"
+            return missing("availability", title, reason)
+        }
+        func downtime(_ kind: String) -> String { chart.downtimeMs(kind) > 0 ? Figure.duration(chart.downtimeMs(kind)) : "0 s" }
+        return figure(
+            "availability", title, nfs: downtime("nfs"), volume: downtime("volume"),
+            subject: "Downtime in a \(Figure.duration(chart.faultMs)) loss of \(chart.record.region)", svg: chart.svg(),
+            note: "Height is the share of clients outside \(chart.record.region) being served. Downtime is the worst client’s. "
+                + "A slow request that succeeds is not downtime.")
+    }
+
+    private func figure(_ id: String, _ title: String, nfs: String, volume: String, subject: String, svg: String, note: String) -> String {
+        """
+        <figure id="\(id)"><figcaption><b>\(title)</b>
+        <span class="versus"><span class="nfs">\(nfs)</span> <span class="vs">vs</span> <span class="volume">\(volume)</span></span>
+        <small>\(escape(subject))</small></figcaption>
+        \(svg)
+        <p class="note">\(escape(note))</p></figure>
+
+        """
+    }
+
+    private func missing(_ id: String, _ title: String, _ reason: String) -> String {
+        "<figure id=\"\(id)\"><figcaption><b>\(title)</b></figcaption>\n<p class=\"missing\">No chart: \(escape(reason)).</p></figure>\n"
+    }
+}
