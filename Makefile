@@ -12,6 +12,8 @@ PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
     python3-setuptools-whl rsync sqlite3 flite
+# The browser that Tests/BrowserTests drives, and a font for it.
+BROWSER_PACKAGES := chromium fonts-liberation
 INPUT ?=
 REPORT ?= atoll-report
 DEMO_DIR ?= $(CURDIR)/.build-demo
@@ -51,10 +53,12 @@ docs-check:
 	./deploy/docs/cli_reference.py --check "$(TESTED_ATOLL)"
 	./deploy/docs/run_start.py "$(TESTED_ATOLL)"
 
-# The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
+# The Python SDK's tests and examples, against real clusters, and the HTML reports in Chromium. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=
 test-python: python-environment
-	ATOLL_BINARY="$(TESTED_ATOLL)" $(SCRATCH)/sdk/venv/bin/pytest --quiet --durations 10 Tests/PythonSDKTests $(PYTEST_ARGS)
+	./deploy/install-packages.sh $(BROWSER_PACKAGES)
+	ATOLL_BINARY="$(TESTED_ATOLL)" $(SCRATCH)/sdk/venv/bin/pytest --quiet --durations 10 --config-file Tests/PythonSDKTests/pytest.ini \
+	    Tests/PythonSDKTests Tests/BrowserTests $(PYTEST_ARGS)
 
 python-environment:
 	./deploy/python/environment.sh $(SCRATCH)/sdk

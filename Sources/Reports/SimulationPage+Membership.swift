@@ -1,11 +1,11 @@
 // Membership alone: how fast deaths are noticed and told, what was taken for dead and lived, and what it costs.
 extension SimulationPage {
-    func membershipTiles(_ membership: SimulationSummary.Membership) -> String {
-        var out = tile(Figure.grouped(Double(membership.members)), "members that gossip, and nothing else")
+    private func membershipTiles(_ membership: SimulationSummary.Membership) -> String {
+        var out = tile(Figure.grouped(Double(membership.members)), "members, running only gossip")
         out += tile(
             Figure.grouped(Double(membership.falsePositives)),
-            "times that a healthy member was taken for dead, after \(Figure.grouped(Double(membership.suspicions))) suspicions")
-        if let quiet = membership.quiet { out += tile("\(Figure.bytes(UInt64(quiet.mean)))/s", "sent by a member while all is quiet") }
+            "false positives (a healthy member declared dead) in \(Figure.grouped(Double(membership.suspicions))) suspicions")
+        if let quiet = membership.quiet { out += tile("\(Figure.bytes(UInt64(quiet.mean)))/s", "sent per member when idle") }
         return out
     }
 
@@ -19,19 +19,20 @@ extension SimulationPage {
             func text(_ bytes: Int?) -> String { bytes.map { "\(Figure.bytes(UInt64($0)))/s" } ?? "not measured" }
             return "<tr><td>\(name)</td><td>\(text(figure?.mean))</td><td>\(text(figure?.highest))</td></tr>\n"
         }
-        let list = run.faults.map { "<li>\(Figure.duration($0.at * 1_000)): \(escape($0.text))</li>\n" }
         return """
-            <section id="membership"><h2>Who is there</h2>
-            <p>Times from a death on, over all seeds. Healthy members took healthy ones for dead
-            \(Figure.grouped(Double(membership.falsePositivesAtHealthy))) times; starved members were taken for dead
-            \(Figure.grouped(Double(membership.starvedTakenForDead))) times while their processes lived.</p>
-            <div class="scroll"><table><thead><tr><th>time</th><th>count</th><th>p50</th><th>p90</th><th>most</th></tr></thead>
+            <div class="tiles">\(membershipTiles(membership))</div>
+            <section id="membership"><h2>Failure detection</h2>
+            <p>Times are measured from a member's failure, over all seeds. Healthy members declared a healthy member dead
+            \(Figure.grouped(Double(membership.falsePositivesAtHealthy))) times. Starved members were declared dead
+            \(Figure.grouped(Double(membership.starvedTakenForDead))) times while still running.</p>
+            <div class="scroll"><table><thead><tr><th>time</th><th>count</th><th>p50</th><th>p90</th><th>max</th></tr></thead>
             <tbody>\(times.joined())</tbody></table></div>
-            <h3>What a member sends</h3>
-            <p>Datagrams with their seals and the headers of UDP and IPv4, and exchanges. Quiet: the second half of the calm at the start.</p>
-            <div class="scroll"><table><thead><tr><th></th><th>mean</th><th>the most of one member</th></tr></thead>
-            <tbody>\(row("quiet", membership.quiet))\(row("with the faults", membership.loaded))</tbody></table></div>
-            \(faultList(list))</section>
+            <h3>Bandwidth per member</h3>
+            <p>Includes datagrams, with encryption overhead and UDP and IPv4 headers, and state exchanges. Idle bandwidth is
+            measured in the second half of the period before the faults.</p>
+            <div class="scroll"><table><thead><tr><th></th><th>mean</th><th>max</th></tr></thead>
+            <tbody>\(row("idle", membership.quiet))\(row("with faults", membership.loaded))</tbody></table></div>
+            </section>
 
             """
     }

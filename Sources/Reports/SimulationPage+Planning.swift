@@ -2,46 +2,50 @@
 // comparison of its own, without faults, with the code and the drawings of `atoll compare --simulated`.
 extension SimulationPage {
     func planning() -> String {
+        let title = "NFS and volume on this map, without faults"
         guard let report = run.planning else {
-            guard !run.planningLeftOut.isEmpty else { return "" }
-            return "<section id=\"planning\"><h2>Network file system or volume?</h2><p>\(escape(run.planningLeftOut))</p></section>\n"
+            return fold("planning", title, run.planningLeftOut.isEmpty ? "" : "<p>\(escape(run.planningLeftOut))</p>")
         }
         let page = HTMLReport(report)
-        return """
-            <section id="planning"><h2>Network file system or volume, on this map</h2>
+        let body = """
             <p>\(escape(report.verdict.headline))</p>
-            <p>Not from the run above: the same machines without faults and with nobody else at work, one workload, seed \
-            \(run.seed), by the code of <code>atoll compare --simulated</code>; local time by its table of costs.</p>
-            \(page.legend())\(report.workloads.map(page.chart).joined())</section>
-            \(page.crossover())\(page.sweep())
+            <p>These results come from a separate run of <code>atoll compare --simulated</code> on the same regions: one workload, seed \
+            \(run.seed), no faults and no other clients. Local call costs come from the built-in table.</p>
+            \(page.legend())\(report.workloads.map(page.chart).joined())\(page.crossover())\(page.sweep())
             """
+        return fold("planning", title, body)
     }
 
-    /// Of each kind of work from each region: what was done, and how much of the time it was to be had.
+    /// Operations, errors and availability for each kind of work and client region.
     func availability() -> String {
         guard !run.series.isEmpty else { return "" }
-        let order = Self.kinds.map(\.0)
-        let sorted = order.flatMap { kind in run.series.filter { $0.kind == kind } } + run.series.filter { !order.contains($0.kind) }
-        let rows = sorted.map { series in
-            let done = series.slices.reduce(0) { $0 + $1.done }
-            let failed = series.slices.reduce(0) { $0 + $1.failed }
-            let share = series.availability.map { "\(Figure.rounded($0 * 100, 1)) %" } ?? "–"
-            let medians = series.slices.compactMap(\.medianMs).sorted()
-            let median = medians.isEmpty ? nil : medians[medians.count / 2]
-            return "<tr><td>\(escape(words(series.kind)))</td><td class=\"left\">\(escape(series.region))</td>"
-                + "<td>\(Figure.grouped(Double(done)))</td><td>\(Figure.grouped(Double(failed)))</td><td>\(share)</td>"
-                + "<td>\(Figure.duration(series.longestGap * 1_000))</td><td>\(median.map { Figure.duration($0) } ?? "–")</td>"
-                + "<td>\(medians.last.map { Figure.duration($0) } ?? "–")</td></tr>\n"
-        }
-        return """
-            <h3>Availability</h3>
-            <p>A gap is a time without success in which somebody tried. Available is the share of the time outside of gaps of more than \
-            \(Figure.duration(run.outageSeconds * 1_000)): shorter ones are latency on this map. Latencies are the middle and the \
-            highest of the medians of each \(slice).</p>
-            <div class="scroll"><table><thead><tr><th>work</th><th class="left">from</th><th>done</th><th>failed</th><th>available</th>\
-            <th>longest gap</th><th>latency</th><th>highest</th></tr></thead>
-            <tbody>\(rows.joined())</tbody></table></div>
+        let tables = SimulationAvailability(run).groups.map { group in
+            """
+            <h3>Clients \(group.place)</h3>
+            <div class="scroll"><table><thead><tr><th>operations</th><th class="left">region</th><th>completed</th><th>failed</th>\
+            <th>available</th><th>longest gap</th><th>latency</th><th>peak latency</th><th>peak per \(slice)</th></tr></thead>
+            <tbody>\(group.series.map(availabilityRow).joined())</tbody></table></div>
 
             """
+        }
+        let note = """
+            <p>Availability is the share of time outside gaps of more than \(Figure.duration(run.outageSeconds * 1_000)). Latency and peak \
+            latency are the median and the maximum of the medians for each \(slice).</p>
+            """
+        return fold("availability", "Availability by region", note + tables.joined())
+    }
+
+    private func availabilityRow(_ series: SimulationSummary.Series) -> String {
+        let done = series.slices.reduce(0) { $0 + $1.done }
+        let failed = series.slices.reduce(0) { $0 + $1.failed }
+        let medians = series.slices.compactMap(\.medianMs).sorted()
+        let cells = [
+            Figure.grouped(Double(done)), Figure.grouped(Double(failed)),
+            series.availability.map { "\(Figure.rounded($0 * 100, 1)) %" } ?? "–", Figure.duration(series.longestGap * 1_000),
+            Figure.duration(medians.isEmpty ? nil : medians[medians.count / 2]), Figure.duration(medians.last),
+            Figure.grouped(Double(series.slices.map(\.done).max() ?? 0)),
+        ]
+        return "<tr><td>\(escape(words(series.kind)))</td><td class=\"left\">\(escape(series.region))</td>"
+            + cells.map { "<td>\($0)</td>" }.joined() + "</tr>\n"
     }
 }

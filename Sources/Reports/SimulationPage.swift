@@ -13,18 +13,12 @@ package struct SimulationPage: Sendable {
         <meta name="color-scheme" content="light dark">
         <title>\(escape(run.scenario)) · atoll simulate</title>
         <style>\(HTMLReport.style)
-        .fill-commit { fill: var(--soft); } .line-commit { stroke: var(--soft); } .fill-failed { fill: var(--bad); }
-        :root { --bad: #b3123f; } @media (prefers-color-scheme: dark) { :root { --bad: #ff6b8f; } }
-        .tiles { background: none; border: 0; gap: 10px; border-radius: 0; } .tile { border: 1px solid var(--line); border-radius: 10px; }
-        #checks .fairness { grid-template-columns: minmax(0, 34em) 1fr; }
-        .bad { color: var(--bad); font-weight: 650; } .open { font-weight: 650; } .found { color: var(--bad); } #membership h3 { margin-top: 26px; } #checks .soft { color: var(--soft); font-weight: 400; } ol { columns: 2; font-size: 14px; padding-left: 2em; }
-        ol li { margin-bottom: 3px; break-inside: avoid; } #timeline details { margin-top: 22px; }
-        @media (max-width: 760px) { ol { columns: 1; } #timeline td:first-child { white-space: normal; min-width: 8em; } #checks .fairness { grid-template-columns: 1fr; } }
+        \(SimulationStyle.text)
         </style>
         </head>
         <body>
         <main>
-        \(header())\(tiles())\(checkers())\(map())\(timeline())\(membership())\(traffic())\(planning())\(seeds())\(footer())</main>
+        \(header())\(timeline())\(membership())\(details())\(footer())</main>
         </body>
         </html>
 
@@ -37,43 +31,52 @@ package struct SimulationPage: Sendable {
         "<div class=\"tile\"><div class=\"figure\">\(figure)</div><p>\(words)</p></div>\n"
     }
 
-    private func tiles() -> String {
-        let done = run.series.reduce(0) { $0 + $1.slices.reduce(0) { $0 + $1.done } }
-        var out = tile("\(Figure.duration(run.simulated * 1_000))", "simulated, in \(Figure.grouped(Double(run.events))) events")
-        if let membership = run.membership {
-            out += membershipTiles(membership)
-        } else {
-            out += tile(
-                Figure.grouped(Double(done)), "jobs of clients done; \(Figure.grouped(Double(run.failedOperations))) operations failed")
-        }
-        for (kind, words) in Self.kinds {
-            guard let worst = run.series.filter({ $0.kind == kind }).max(by: { $0.longestGap < $1.longestGap }) else { continue }
-            out += tile(
-                "<span class=\"\(kind)\">\(Figure.duration(worst.longestGap * 1_000))</span>",
-                "longest time without success: \(words), from \(escape(worst.region)), beginning at "
-                    + "\(Figure.duration(worst.gapBegan * 1_000))")
-        }
-        if let recovery = run.seeds.first(where: { $0.seed == run.seed })?.recovery {
-            out += tile(
-                Figure.duration(recovery * 1_000),
-                run.membership == nil
-                    ? "from the end of the faults until all replicas agreed" : "from the end of the faults until all saw each other")
-        }
-        return "<div class=\"tiles\">\n\(out)</div>\n"
+    /// A collapsed section. Empty if `body` is.
+    func fold(_ id: String, _ title: String, _ body: String, isOpen: Bool = false) -> String {
+        guard !body.isEmpty else { return "" }
+        return "<details class=\"part\"\(isOpen ? " open" : "")><summary>\(title)</summary>\n"
+            + "<section id=\"\(id)\">\(body)</section></details>\n"
     }
 
-    static let kinds = [("nfs", "network file system"), ("volume", "volume, reads and staged writes"), ("commit", "volume, commits")]
+    private func details() -> String {
+        [checkers(), availability(), latency(), faultList(), method(), map(), traffic(), planning(), seeds()].joined()
+    }
+
+    static let kinds = [("nfs", "NFS"), ("volume", "Volume reads and staged writes"), ("commit", "Volume commits")]
+    static let laneKinds = ["nfs": "NFS", "volume": "Volume read, stage", "commit": "Volume commit"]
     static let shortKinds = ["nfs": "NFS", "volume": "volume", "commit": "commits"]
 
-    private func map() -> String {
-        """
-        <section id="map"><h2>Where things are</h2>
-        <p>Round trips of the map \(escape(run.map.title)), \(escape(run.map.date)). \
-        \(run.membership == nil ? "The ring marks the home region of the first file system." : "The ring marks the region of the first member.")</p>
-        \(RegionDrawing(run.map).html())
-        </section>
+    private func method() -> String {
+        var body = """
+            <p>The real node logic ran in virtual time, with simulated networks, disks, clocks and clients. The run covers \
+            \(Figure.duration(run.simulated * 1_000)) and \(Figure.grouped(Double(run.events))) events.</p>
+            """
+        if !run.phases.isEmpty {
+            body += "<p>Phases: \(run.phases.map { "\(escape($0.text)) at \(moment($0.at))" }.joined(separator: ", ")).</p>"
+        }
+        if let recovery = run.seeds.first(where: { $0.seed == run.seed })?.recovery {
+            let subject = run.membership == nil ? "Replicas" : "Membership"
+            body += "<p>\(subject) converged \(Figure.duration(recovery * 1_000)) after the fault phase ended.</p>"
+        }
+        if !run.series.isEmpty {
+            body += """
+                <p>A gap is a period in which clients tried but no operation succeeded. An outage is a gap of more than \
+                \(Figure.duration(run.outageSeconds * 1_000)); shorter gaps count as latency on this map. Each lane of the timeline is \
+                scaled to its own peak.</p>
+                <p>A region has failed while none of its nodes is both running and connected to a majority of the regions. Its clients \
+                count as inside a failed region for the whole run. Faults that target the current leader do not count as region failures.</p>
+                """
+        }
+        return fold("method", "Method", body)
+    }
 
-        """
+    private func map() -> String {
+        let ring = run.membership == nil ? "the home region of the first file system" : "the region of the first member"
+        let body = """
+            <p>Round-trip times: \(escape(run.map.title)), \(escape(run.map.date)). The ring marks \(ring).</p>
+            \(RegionDrawing(run.map).html())
+            """
+        return fold("map", "Regions", body)
     }
 
     private func traffic() -> String {
@@ -82,13 +85,12 @@ package struct SimulationPage: Sendable {
             "<tr><td>\(escape($0.from))</td><td class=\"left\">\(escape($0.to))</td><td>\(Figure.bytes($0.bytes))</td>"
                 + "<td>\(Figure.dollars($0.usdPerGb))</td><td>\(Figure.dollars($0.dollars))</td></tr>\n"
         }
-        return """
-            <section id="traffic"><h2>Traffic</h2>
-            <p>Bytes of messages, content and snapshots over each link, and their price where they leave a region, by the prices of the region map, which says where they are from.</p>
-            <div class="scroll"><table><thead><tr><th>from</th><th class="left">to</th><th>bytes</th><th>price of a GB</th><th>price</th></tr></thead>
-            <tbody>\(rows.joined())</tbody></table></div></section>
-
+        let body = """
+            <p>Messages, content and snapshots sent between regions, at the prices of the region map.</p>
+            <div class="scroll"><table><thead><tr><th>from</th><th class="left">to</th><th>bytes</th><th>$/GB</th><th>cost</th></tr></thead>
+            <tbody>\(rows.joined())</tbody></table></div>
             """
+        return fold("traffic", "Cross-region traffic", body)
     }
 
     private func seeds() -> String {
@@ -99,18 +101,18 @@ package struct SimulationPage: Sendable {
                 + "<td>\(seed.recovery.map { Figure.duration($0 * 1_000) } ?? "–")</td>"
                 + "<td>\(verdict(seed))</td></tr>\n"
         }
-        return """
-            <section id="seeds"><h2>All seeds</h2><div class="scroll"><table><thead><tr><th>seed</th><th class="left">trace</th>
-            <th>simulated</th><th>operations</th><th>commits</th><th>faults</th><th>agreed after</th><th>promises</th></tr></thead>
-            <tbody>\(rows.joined())</tbody></table></div></section>
-
+        let body = """
+            <div class="scroll"><table><thead><tr><th>seed</th><th class="left">trace hash</th>
+            <th>simulated</th><th>operations</th><th>commits</th><th>faults</th><th>recovery</th><th>checks</th></tr></thead>
+            <tbody>\(rows.joined())</tbody></table></div>
             """
+        return fold("seeds", "All seeds", body)
     }
 
     private func footer() -> String {
         """
         <footer><p>\(escape(run.version)). Repeat this run: <code>\(escape(run.command))</code><br>
-        \(run.stop == nil ? "Its trace hash is <code>\(run.traceHash)</code>, the same in every process and build." : "It was stopped: its trace hash says nothing.")</p></footer>
+        \(run.stop == nil ? "The trace hash is <code>\(run.traceHash)</code>, the same in every process and build." : "The run was interrupted, so it has no reproducible trace hash.")</p></footer>
 
         """
     }

@@ -40,6 +40,21 @@ package struct SimulationSummary: Sendable {
         }
     }
 
+    /// A period in which a whole region was down, or partitioned from the majority of regions.
+    package struct RegionFailure: Sendable, Equatable {
+        package enum Cause: String, Sendable { case down, partitioned }
+        package var region: String
+        package var cause: Cause
+        package var began: Double
+        package var ended: Double
+        package init(region: String, cause: Cause, began: Double, ended: Double) {
+            self.region = region
+            self.cause = cause
+            self.began = began
+            self.ended = ended
+        }
+    }
+
     package struct Link: Sendable {
         package var from: String
         package var to: String
@@ -130,6 +145,8 @@ package struct SimulationSummary: Sendable {
     package var faults: [Mark]
     /// So many came after those.
     package var moreFaults = 0
+    /// In order of their start.
+    package var regionFailures: [RegionFailure] = []
     package var links: [Link]
     package var checks: [Check]
     /// Nil where the run that is shown came to its end.

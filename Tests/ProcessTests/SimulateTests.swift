@@ -52,7 +52,7 @@ extension Processes {
         }
 
         @Test(arguments: [
-            (["swarm", "--storage", "tape"], "--storage tape: give real or stand-in"),
+            (["swarm", "--storage", "tape"], "--storage tape: expected real or stand-in"),
             (
                 ["swarm", "--seed", "9223372036854775808"],
                 "'9223372036854775808' is invalid for '--seed <seed>': give 0 to 9223372036854775807"
@@ -66,22 +66,25 @@ extension Processes {
             (["swarm", "--seed", "9223372036854775807", "--seeds", "2"], "the last seed is too large"),
             (["nowhere"], "scenario nowhere: there is none of that name"),
             (["swarm", "--map", "mars"], "map mars: there is none of that name"),
-            (["swarm", "--seeds", "0"], "--seeds 0: give 1 to 10000000"),
+            (["swarm", "--seeds", "0"], "--seeds 0: expected 1 to 10000000"),
             (["missing/file.yaml"], "missing/file.yaml:1: cannot be read"),
             (["swarm", "--mutant", "none"], "--mutant none: known: vote-not-persisted"),
             (["steady-3", "--map", "azure"], "--map azure: steady-3 names its own map, aws"),
             (["swarm-toy", "--map", "toy"], "--map toy: swarm-toy names its own map, toy"),
             (["storage", "--map", "azure"], "--map azure: storage has no regions"),
-            (["storage", "--storage", "stand-in"], "--storage stand-in: storage runs the storage's own code"),
-            (["gossip-15", "--storage", "real"], "--storage real: gossip-15 is of gossip only"),
-            (["gossip-15", "--mutant", "lost-write"], "--mutant lost-write: gossip-15 is of gossip only"),
-            (["steady-3", "--gossip", "full"], "--gossip full: steady-3 is no scenario of gossip only"),
-            (["swarm", "--mutant", "lost-write", "--storage", "real"], "--storage real: lost-write shows with stand-in alone"),
-            (["swarm", "--mutant", "log-not-synced", "--storage", "stand-in"], "--storage stand-in: log-not-synced shows with real alone"),
-            (["swarm", "--mutants", "--trace", "x"], "--trace: is of no use with --mutants"),
-            (["hashes", "--seed", "3"], "--seed: the file says what is run"),
-            (["hashes", "--hashes", "missing.txt"], "--hashes missing.txt: there is no such file"),
-            (["swarm", "--record"], "--record: belongs to `atoll simulate hashes`"),
+            (["storage", "--storage", "stand-in"], "--storage stand-in: storage always runs the real storage code"),
+            (["gossip-15", "--storage", "real"], "--storage real: gossip-15 is a gossip-only scenario"),
+            (["gossip-15", "--mutant", "lost-write"], "--mutant lost-write: gossip-15 is a gossip-only scenario"),
+            (["steady-3", "--gossip", "full"], "--gossip full: steady-3 is not a gossip-only scenario"),
+            (["swarm", "--mutant", "lost-write", "--storage", "real"], "--storage real: lost-write requires --storage stand-in"),
+            (
+                ["swarm", "--mutant", "log-not-synced", "--storage", "stand-in"],
+                "--storage stand-in: log-not-synced requires --storage real"
+            ),
+            (["swarm", "--mutants", "--trace", "x"], "--trace: cannot be combined with --mutants"),
+            (["hashes", "--seed", "3"], "--seed: the hash file specifies the runs"),
+            (["hashes", "--hashes", "missing.txt"], "--hashes missing.txt: no such file"),
+            (["swarm", "--record"], "--record: applies only to `atoll simulate hashes`"),
         ])
         func mistakesAreNamed(arguments: [String], expected: String) throws {
             let result = try run(arguments)
@@ -97,7 +100,7 @@ extension Processes {
             try "# atoll-trace 1\n# scenario swarm\n# map aws\n# seed -1\n".write(
                 to: folder.appendingPathComponent("run.log"), atomically: true, encoding: .utf8)
             let result = LocalCluster.run(["replay", "run.log"], in: folder)
-            #expect(result.status == 1 && result.errors.contains("its seed -1 is none; give 0 to 9223372036854775807"), "\(result)")
+            #expect(result.status == 1 && result.errors.contains("invalid seed -1; give 0 to 9223372036854775807"), "\(result)")
         }
 
         @Test func aReportThatCanNotBeIsRefusedBeforeTheRun() throws {
@@ -119,15 +122,15 @@ extension Processes {
             #expect(counted.output.components(separatedBy: "\n").count { $0.hasPrefix("#") } == 5, "\(counted.output)")
             let asked = replay(["run.log"], input: "at 3000\nstate 1\nchange 1\nnonsense\nquit\n")
             #expect(asked.status == 0 && asked.output.contains("\ngroup g0 role: "), "\(asked.output)")
-            #expect(asked.errors.contains("not known: nonsense"))
+            #expect(asked.errors.contains("unknown command 'nonsense'"))
             // A log that tells of another run.
             let path = folder.appendingPathComponent("run.log")
             let text = try String(contentsOf: path, encoding: .utf8)
             try Data(text.replacingOccurrences(of: "# seed 7", with: "# seed 8").utf8).write(to: path)
             let other = replay(["run.log", "--count", "1000"])
-            #expect(other.status == 1 && other.errors.contains("this build runs it otherwise"), "\(other.errors)")
+            #expect(other.status == 1 && other.errors.contains("the run diverges from the log"), "\(other.errors)")
             try Data("hello".utf8).write(to: path)
-            #expect(replay(["run.log"]).errors.contains("it is no event log"))
+            #expect(replay(["run.log"]).errors.contains("not an event log"))
             #expect(replay(["missing.log"]).errors.contains("cannot be read"))
             #expect(replay(["run.log", "--node", "0"]).status == 2)
         }
@@ -142,10 +145,10 @@ extension Processes {
             #expect(log.hasPrefix("# atoll-trace 1\n# scenario swarm-toy\n# map toy\n"), "\(log.prefix(100))")
             let refused = LocalCluster.run(["replay", "run.log", "--node", "99"], in: folder)
             #expect(refused.status == 2 && refused.output.isEmpty, "\(refused)")
-            #expect(refused.errors.contains("replay --node 99: the run has no such node; give 1 to "), "\(refused.errors)")
+            #expect(refused.errors.contains("replay --node 99: the run has no such node; expected 1 to "), "\(refused.errors)")
             let asked = LocalCluster.run(["replay", "run.log"], input: Data("node 99\nchange 99\nquit\n".utf8), in: folder)
             #expect(asked.status == 0 && asked.output.components(separatedBy: "\n#").count == 1, "\(asked.output)")
-            #expect(asked.errors.components(separatedBy: "there is no node 99; give 1 to ").count == 3, "\(asked.errors)")
+            #expect(asked.errors.components(separatedBy: "unknown node 99; expected 1 to ").count == 3, "\(asked.errors)")
         }
 
         /// The log says which protocol of membership it is of.
@@ -163,7 +166,7 @@ extension Processes {
             let path = folder.appendingPathComponent("run.log")
             let text = try String(contentsOf: path, encoding: .utf8)
             try Data(text.replacingOccurrences(of: "# gossip bare\n", with: "").utf8).write(to: path)
-            #expect(replay().errors.contains("this build runs it otherwise"))
+            #expect(replay().errors.contains("the run diverges from the log"))
         }
 
         @Test func aRunOfTheStorageCanBeSteppedThrough() throws {
@@ -179,8 +182,8 @@ extension Processes {
             #expect(counted.status == 0, "\(counted.errors)")
             #expect(counted.output.contains("#3 ") && counted.output.contains("    fdatasync"), "\(counted.output)")
             let found = replay([], input: "find VIOLATION\nquit\n")
-            #expect(found.output.contains(" VIOLATION ") && found.output.contains("1 violated"), "\(found.output)")
-            #expect(replay(["--node", "1"]).errors.contains("it is of the storage alone"))
+            #expect(found.output.contains(" VIOLATION ") && found.output.contains("violations: 1"), "\(found.output)")
+            #expect(replay(["--node", "1"]).errors.contains("a storage log has no times or nodes"))
         }
 
         @Test func worldsWithTheStoragesOwnCodeAreRepeatable() throws {
@@ -198,22 +201,24 @@ extension Processes {
             let held = try run(["swarm", "--seed", "11", "--seeds", "2", "--report", "held"], in: folder)
             #expect(held.status == 0, "\(held.errors)")
             let page = try String(contentsOf: folder.appendingPathComponent("held/simulation.html"), encoding: .utf8)
-            #expect(page.contains("All that was promised held. Of 2 seeds none failed."))
-            #expect(page.contains("<dd>held <span class=\"soft\">(") && !page.contains("not at the end"))
-            #expect(page.contains("<th>price of a GB</th>"))
+            #expect(page.contains("All checks passed. Of 2 seeds, none failed."))
+            #expect(page.contains("<dd>passed <span class=\"soft\">(") && !page.contains("not at the end"))
+            #expect(page.contains("<th>$/GB</th>"))
             #expect(page.contains("atoll simulate swarm --seed 11") && page.contains("<polyline") && page.contains("<rect class=\"fill-"))
             // One page with all of it: map, availability, both kinds on this map and where the answer flips.
             for part in ["checks", "map", "timeline", "traffic", "planning", "crossover", "sweep", "seeds"] {
                 #expect(page.contains("<section id=\"\(part)\">"), "\(part)")
             }
-            #expect(page.contains("<h3>Availability</h3>") && page.contains("aria-label=\"Time of an operation over the round trip\""))
+            #expect(
+                page.contains("<summary>Availability by region</summary>")
+                    && page.contains("aria-label=\"Latency by round-trip time\""))
             // Of several seeds the one that failed is shown, with what the checker said.
             let broken = try run(
                 ["swarm", "--seed", "1", "--seeds", "60", "--mutant", "commit-before-chunks", "--until-failure", "--report", "broken"],
                 in: folder)
             #expect(broken.status == 1)
             let other = try String(contentsOf: folder.appendingPathComponent("broken/simulation.html"), encoding: .utf8)
-            #expect(other.contains("broken.") && other.contains("<span class=\"found\">durability at "))
+            #expect(other.contains(" found.") && other.contains("<span class=\"found\">durability at "))
             #expect(other.contains("--mutant commit-before-chunks"))
         }
 
@@ -238,7 +243,7 @@ extension Processes {
             try await interrupted(["swarm", "--seeds", "1000000", "--json", "--report", "report"], when: "trace_hash") { command, folder in
                 #expect(command.output.contains("of 1000000 seeds (stopped)"), "\(command.output)")
                 let page = try String(contentsOf: folder.appendingPathComponent("report/simulation.html"), encoding: .utf8)
-                #expect(page.contains("of 1,000,000 seeds had come to their end: none failed."))
+                #expect(page.contains("of 1,000,000 seeds had finished: none failed."))
             }
         }
 
@@ -247,13 +252,13 @@ extension Processes {
             // An hour of load: it is under way as soon as the event log is.
             try await interrupted(["idle-5x3", "--report", "report", "--trace", "run.log"], when: "phase load") { command, folder in
                 #expect(command.output.contains("(load), not checked at the end"), "\(command.output)")
-                #expect(!command.output.contains("all held"))
+                #expect(!command.output.contains("all checks passed"))
                 func text(_ name: String) throws -> String {
                     try String(contentsOf: folder.appendingPathComponent("report/\(name)"), encoding: .utf8)
                 }
                 let page = try text("simulation.html")
                 #expect(page.contains("<p class=\"lead\">The run was stopped after") && page.contains("s, not at the end <span"))
-                #expect(!page.contains("<dd>held"))
+                #expect(!page.contains("<dd>passed"))
                 let record = try text("simulation.jsonl")
                 #expect(record.contains("\"stopped\":{\"at_s\":") && record.contains("\"phase\":\"load\""), "\(record)")
                 #expect(record.contains("\"verdict\":\"stopped\"") && !record.contains("\"verdict\":\"held\""))
@@ -280,10 +285,10 @@ extension Processes {
             let arguments = ["hashes", "--hashes", path.path]
             let wrong = try run(arguments)
             #expect(wrong.status == 1 && wrong.errors.contains("make record-hashes"), "\(wrong.errors)")
-            #expect(wrong.errors.contains("3 of 3 runs are not as recorded"))
+            #expect(wrong.errors.contains("3 of 3 runs differ from"))
             #expect(try run(arguments + ["--record"]).output.contains("3 runs, 3 changed"))
             let right = try run(arguments + ["--jobs", "1"])
-            #expect(right.status == 0 && right.output.contains("3 runs are as recorded"), "\(right.errors)")
+            #expect(right.status == 0 && right.output.contains("3 runs match"), "\(right.errors)")
         }
     }
 }

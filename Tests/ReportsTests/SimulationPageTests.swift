@@ -34,19 +34,19 @@ import Workloads
 
     @Test func whatHeldSaysOfHowMuch() {
         let page = SimulationPage(summary(.held)).text()
-        #expect(page.contains("<dd>held <span class=\"soft\">(12 operations)</span></dd>"))
-        #expect(lead(summary(.held)) == "All that was promised held.")
+        #expect(page.contains("<dd>passed <span class=\"soft\">(12 operations)</span></dd>"))
+        #expect(lead(summary(.held)) == "All checks passed.")
     }
 
     @Test func nothingToCheckHasNotHeld() {
         let page = SimulationPage(summary(.nothing, checked: 0)).text()
-        #expect(page.contains("nothing to check: 0 operations") && !page.contains("<dd>held"))
+        #expect(page.contains("nothing to check: 0 operations") && !page.contains("<dd>passed"))
     }
 
     @Test func whatIsUndecidedIsTold() {
         let run = summary(.undecided, undecided: 2, seeds: [seed(1, undecided: 2), seed(2)])
         #expect(SimulationPage(run).text().contains("<span class=\"open\">undecided: 2</span> <span class=\"soft\">of 12 operations"))
-        #expect(lead(run) == "Undecided: 2. All that could be decided held. Of 2 seeds none failed, 1 left something undecided.")
+        #expect(lead(run) == "Undecided: 2. All other checks passed. Of 2 seeds, none failed, 1 with undecided checks.")
     }
 
     @Test func aStoppedRunSaysSo() {
@@ -55,12 +55,12 @@ import Workloads
         run.stoppedOf = 1
         let page = SimulationPage(run).text()
         #expect(page.contains("<dd>checked up to 12.5 s, not at the end <span class=\"soft\">(12 operations)</span></dd>"))
-        #expect(!page.contains("<dd>held"))
+        #expect(!page.contains("<dd>passed"))
         #expect(!page.contains("the same in every process and build"), "a run that was stopped is not the same anywhere")
-        #expect(lead(run).hasPrefix("The run was stopped after 12.5 s of simulated time, in the phase “load”. Nothing was found broken"))
+        #expect(lead(run).hasPrefix("The run was stopped after 12.5 s of simulated time, in the phase “load”. No violation was found"))
         run.checks[0].verdict = .broken
         run.checks[0].findings = ["linearizability at 3 ms: <f>"]
-        #expect(lead(run).hasSuffix("A promise was broken by then."))
+        #expect(lead(run).hasSuffix("1 violation was found by then."))
         #expect(SimulationPage(run).text().contains("<span class=\"found\">linearizability at 3 ms: &lt;f&gt;</span>"))
     }
 
@@ -84,10 +84,10 @@ import Workloads
         #expect(isGossip || page.contains("<td>1</td><td>0</td><td>50.0 %</td><td>30.0 s</td>"))
         #expect((1...300).allSatisfy { page.contains(": fault number \($0)</li>") } && !page.contains("more faults"))
         run.moreFaults = 1_200
-        #expect(SimulationPage(run).text().contains("And 1,200 more faults after these."))
+        #expect(SimulationPage(run).text().contains("1,200 more faults are not listed."))
     }
 
-    /// The words of a lane and its highest bar stand on one line, of 360 points on a narrow page.
+    /// The words of a lane and its outage stand on one line, of 360 points on a narrow page.
     @Test func narrowLanesHaveShortWords() {
         var run = summary(.held)
         run.series = ["nfs", "volume", "commit"].map {
@@ -96,10 +96,10 @@ import Workloads
                 availability: 1)
         }
         let page = SimulationPage(run).text()
-        for words in ["volume, reads and staged writes", "NFS", "volume", "commits"] {
+        for words in ["Volume read, stage", "Volume commit", "NFS", "volume", "commits"] {
             #expect(page.contains(">\(words) · ap-northeast-1</text>"))
         }
-        #expect(page.contains(">at most 11, failed 3</text>") && page.contains(">≤ 11, failed 3</text>"))
+        #expect(page.contains(">no outage</text>") && page.contains("<td>11</td><td>3</td>") && page.contains("<td>11</td></tr>"))
         #expect(page.contains(".fill-commit { fill: var(--soft); } .line-commit { stroke: var(--soft); }"), "the legend's colour")
     }
 
@@ -112,16 +112,18 @@ import Workloads
         ]
         run.outageSeconds = 2.5
         let quiet = SimulationPage(run).text()
-        #expect(quiet.contains("Phases begin: start at 0.0 s, load at 2.82 s.") && !quiet.contains("What went wrong"))
+        #expect(quiet.contains("Phases: start at 0.0 s, load at 2.82 s.") && !quiet.contains("Injected faults"))
         #expect(quiet.contains("gaps of more than 2.50 s"))
         run.faults = [.init(at: 3, text: "n1 is killed")]
-        #expect(SimulationPage(run).text().contains("What went wrong, and when</summary><ol><li>3.0 s: n1 is killed</li>\n</ol>"))
+        #expect(
+            SimulationPage(run).text().contains("Injected faults</summary>\n<section id=\"faults\"><ol><li>3.0 s: n1 is killed</li>\n</ol>")
+        )
     }
 
     @Test func aSwarmThatWasStoppedSaysHowFarItCame() {
         var run = summary(.held, seeds: [seed(1), seed(2), seed(3, isStopped: true)])
         run.stoppedOf = 1_000
-        #expect(lead(run) == "All that was promised held. Stopped when 2 of 1,000 seeds had come to their end: none failed.")
+        #expect(lead(run) == "All checks passed. Stopped when 2 of 1,000 seeds had finished: none failed.")
         #expect(SimulationPage(run).text().contains("<span class=\"open\">stopped</span>"))
     }
 }

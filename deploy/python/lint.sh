@@ -1,11 +1,11 @@
 #!/bin/sh
-# Lints the SDK, its tests, the examples and this directory. Usage: lint.sh DIRECTORY, where environment.sh has made its environment.
+# Lints the SDK, its tests, the browser tests, the examples and this directory. Usage: lint.sh DIRECTORY, where environment.sh has made its environment.
 set -eu
 tools=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 ./deploy/install-packages.sh shellcheck
 
-set -- Sources/PythonSDK Tests/PythonSDKTests docs/examples deploy/python
+set -- Sources/PythonSDK Tests/PythonSDKTests Tests/BrowserTests docs/examples deploy/python
 "$tools/venv/bin/ruff" check --no-cache "$@"
 "$tools/venv/bin/ruff" format --no-cache --diff "$@"
 "$tools/venv/bin/mypy" --strict --config-file Sources/PythonSDK/pyproject.toml --cache-dir "$tools/mypy-cache" \

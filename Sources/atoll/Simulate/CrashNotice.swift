@@ -20,7 +20,7 @@ enum CrashNotice {
 
     /// Called on the lane's own thread.
     static func running(_ text: String, lane: Int) {
-        let bytes = text.isEmpty ? [] : Array("it crashed; one of these repeats it: \(text)\n".utf8.prefix(width - 1))
+        let bytes = text.isEmpty ? [] : Array("the simulator crashed; to reproduce, try: \(text)\n".utf8.prefix(width - 1))
         let line = lines + lane * width
         line[0] = 0
         for (place, byte) in bytes.enumerated().reversed() { line[place] = byte }

@@ -25,15 +25,16 @@ struct HashCheck {
         let wrong = zip(table.lines, results).compactMap { table.difference($0, $1) }
         for text in wrong { Terminal.error(text) }
         guard wrong.isEmpty else {
-            throw CommandFailure("simulate", "hashes", "\(wrong.count) of \(results.count) runs are not as recorded in \(path)")
+            throw CommandFailure("simulate", "hashes", "\(wrong.count) of \(results.count) runs differ from \(path)")
         }
-        Terminal.line("\(results.count) runs are as recorded in \(path)")
+        Terminal.line("\(results.count) runs match \(path)")
     }
 
     private func read() throws -> TraceHashes {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw CommandFailure.usage(
-                "simulate", "--hashes \(path)", "there is no such file", hint: "name one, or be where \(Self.usualPath) is")
+                "simulate", "--hashes \(path)", "no such file",
+                hint: "pass a hash file, or run in the directory that contains \(Self.usualPath)")
         }
         do {
             return try TraceHashes(String(decoding: data, as: UTF8.self), file: path)

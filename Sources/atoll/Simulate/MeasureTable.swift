@@ -27,8 +27,8 @@ enum MeasureTable {
         }
         return [
             "\(figures.count) runs: \(sum(\.falsePositives)) false positives (\(sum(\.falsePositivesAtHealthy)) at healthy members) after "
-                + "\(sum(\.suspicions)) suspicions, starved members taken for dead \(sum(\.starvedTakenForDead)) times; a member sends "
-                + "\(mean(\.quiet)) B/s when all is quiet, \(mean(\.loaded)) B/s under load"
+                + "\(sum(\.suspicions)) suspicions, starved members declared dead \(sum(\.starvedTakenForDead)) times; a member sends "
+                + "\(mean(\.quiet)) B/s when idle, \(mean(\.loaded)) B/s under load"
         ]
     }
 }

@@ -14,7 +14,7 @@ struct MutantTable {
     func run(_ verb: Simulate) async throws {
         var missed: [String] = []
         var strays: [String] = []
-        var rows = ["| mutant | seeds needed | must be seen as | seen as |", "|---|---|---|---|"]
+        var rows = ["| mutant | seeds needed | expected violation | detected violations |", "|---|---|---|---|"]
         for mutant in source.mutants {
             var one = verb
             one.mutant = mutant
@@ -33,7 +33,7 @@ struct MutantTable {
                 if let signal = state.signal {
                     for row in rows { Terminal.line(row) }
                     let ended = Int(next - first) + state.done
-                    Terminal.error("stopped at \(mutant): \(ended) seeds of it had ended; the mutants behind it were not run")
+                    Terminal.error("stopped at \(mutant): \(ended) of its seeds had finished; the remaining mutants were not run")
                     throw StopRequest.exitCode(signal)
                 }
                 guard let found = state.results.filter({ !findings($0).isEmpty }).min(by: { $0.seed < $1.seed }) else { break }
@@ -54,12 +54,12 @@ struct MutantTable {
         guard strays.isEmpty else {
             throw CommandFailure(
                 "simulate", "mutants",
-                "seen as another kind of violation than they must be: \(strays.joined(separator: ", "))"
-                    + (missed.isEmpty ? "" : "; not seen: \(missed.joined(separator: ", "))"),
-                hint: "see what the checker that should see them looks at (`Mutant.kind`)")
+                "detected as the wrong kind of violation: \(strays.joined(separator: ", "))"
+                    + (missed.isEmpty ? "" : "; not detected: \(missed.joined(separator: ", "))"),
+                hint: "inspect the checker that should detect them (`Mutant.kind`)")
         }
         guard missed.isEmpty else {
-            throw CommandFailure("simulate", "mutants", "not seen: \(missed.joined(separator: ", "))", hint: "give more --seeds")
+            throw CommandFailure("simulate", "mutants", "not detected: \(missed.joined(separator: ", "))", hint: "increase --seeds")
         }
     }
 

@@ -24,7 +24,7 @@ final class ReplayStepper: @unchecked Sendable {
         let replay = Replay(first) { [self] step, state in show(step, state) }
         let result = Simulation.replay(scenario, seed: seed, mutant: mutant, storage: storage, replay) { [self] line in compare(line) }
         if !replay.isStopped {
-            Terminal.line("the run has ended: \(result.violations.isEmpty ? "all held" : "\(result.violations.count) violated")")
+            Terminal.line("run finished: \(result.violations.isEmpty ? "all checks passed" : "violations: \(result.violations.count)")")
         }
     }
 
@@ -33,8 +33,8 @@ final class ReplayStepper: @unchecked Sendable {
     private func compare(_ line: String) {
         guard !differs, let next = expected.popFirst(), next != line else { return }
         differs = true
-        Terminal.error("this build runs it otherwise from here on; the log says: \(next)")
-        Terminal.error("and now: \(line)")
+        Terminal.error("the run diverges from the log here; log: \(next)")
+        Terminal.error("this build: \(line)")
     }
 
     private func show(_ step: ReplayStep, _ state: (Int) -> [String]) -> ReplayTarget? {
@@ -60,7 +60,7 @@ final class ReplayStepper: @unchecked Sendable {
             let words = line.split(separator: " ").map(String.init)
             let number = words.count > 1 ? Int64(words[1]) : nil
             if ["node", "change"].contains(words.first), let number, number < 1 || number > nodes {
-                Terminal.error("there is no node \(number); give 1 to \(nodes)")
+                Terminal.error("unknown node \(number); expected 1 to \(nodes)")
                 continue
             }
             switch (words.first, number) {
@@ -71,7 +71,7 @@ final class ReplayStepper: @unchecked Sendable {
             case ("at"?, let number?): return .time(number * 1_000_000)
             case ("state"?, let number?): for line in state(Int(clamping: number)) { Terminal.line(line) }
             case ("quit"?, _): return nil
-            default: Terminal.error("not known: \(Terminal.escaped(line)); next, node N, change [N], at MS, state N, quit")
+            default: Terminal.error("unknown command '\(Terminal.escaped(line))'; use next, node N, change [N], at MS, state N, quit")
             }
         }
     }

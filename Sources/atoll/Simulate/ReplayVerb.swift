@@ -35,14 +35,15 @@ struct ReplayVerb: AsyncParsableCommand {
     var count: Int?
 
     func validate() throws {
-        guard from >= 0, from <= 1 << 40 else { throw ValidationError("--from \(from): give milliseconds, 0 or more") }
-        if let node, node < 1 { throw ValidationError("--node \(node): node numbers begin at 1") }
-        if let count, count < 1 { throw ValidationError("--count \(count): give 1 or more") }
+        guard from >= 0, from <= 1 << 40 else { throw ValidationError("--from \(from): expected milliseconds, 0 or more") }
+        if let node, node < 1 { throw ValidationError("--node \(node): node ids start at 1") }
+        if let count, count < 1 { throw ValidationError("--count \(count): expected 1 or more") }
     }
 
     func run() async throws {
         guard let data = FileManager.default.contents(atPath: file) else {
-            throw CommandFailure("replay", file, "it cannot be read", hint: "write one: atoll simulate SCENARIO --seed N --trace FILE")
+            throw CommandFailure(
+                "replay", file, "the file cannot be read", hint: "record one: atoll simulate SCENARIO --seed N --trace FILE")
         }
         let text = String(decoding: data, as: UTF8.self)
         let header = try TraceHeader(lines: text.split(separator: "\n", omittingEmptySubsequences: false), path: file)
@@ -60,8 +61,8 @@ struct ReplayVerb: AsyncParsableCommand {
         guard !source.isStorage else {
             guard from == 0, node == nil, !changes else {
                 throw CommandFailure.usage(
-                    "replay", file, "it is of the storage alone: there is no time, and there are no nodes",
-                    hint: "leave out all but --count")
+                    "replay", file, "a storage log has no times or nodes",
+                    hint: "remove all options except --count")
             }
             try StorageReplay(log: text, count: count).run(header)
             return
@@ -69,7 +70,7 @@ struct ReplayVerb: AsyncParsableCommand {
         let scenario = source.scenario(header.seed, mutant: header.mutant)
         if let node, node > scenario.options.nodeCount {
             throw CommandFailure.usage(
-                "replay", "--node \(node)", "the run has no such node", hint: "give 1 to \(scenario.options.nodeCount)")
+                "replay", "--node \(node)", "the run has no such node", hint: "expected 1 to \(scenario.options.nodeCount)")
         }
         let maker = source.maker(mutant: header.mutant)
         let stepper = ReplayStepper(self, log: text)

@@ -46,12 +46,12 @@ struct RunRecord: Sendable {
             "  \(Show.figure(simulated)) s simulated in \(Show.figure(wall)) s, \(events) events (\(Show.figure(Double(events) / max(wall, 0.000_001) / 1e6)) million/s), "
                 + "\(statistics.operations) operations (\(statistics.failedOperations) failed), \(statistics.commits) commits, "
                 + "\(statistics.locks) locks, \(statistics.swept) chunks collected, \(statistics.faults) faults, \(statistics.restarts) starts"
-                + (statistics.refusedStarts > 0 ? " and \(statistics.refusedStarts) refused for decay" : "")
-                + (recovery.map { ", agreed \(Show.figure($0)) s after the faults" } ?? ""))
+                + (statistics.refusedStarts > 0 ? " and \(statistics.refusedStarts) refused because of corruption" : "")
+                + (recovery.map { ", converged \(Show.figure($0)) s after the faults" } ?? ""))
         if let gossip {
             lines.append(
                 "  \(gossip.falsePositives) false positives (\(gossip.falsePositivesAtHealthy) at healthy members) after \(gossip.suspicions) suspicions, "
-                    + "starved members taken for dead \(gossip.starvedTakenForDead) times; a member sends \(gossip.quiet.mean) B/s when all is quiet "
+                    + "starved members declared dead \(gossip.starvedTakenForDead) times; a member sends \(gossip.quiet.mean) B/s when idle "
                     + "(at most \(gossip.quiet.highest)), \(gossip.loaded.mean) B/s under load (at most \(gossip.loaded.highest))")
         }
         lines.append("  \(checkWords)")
@@ -66,12 +66,12 @@ struct RunRecord: Sendable {
     /// In a few words: what was not checked has not held.
     var verdict: String {
         var words: [String] = []
-        if !violations.isEmpty { words.append("\(violations.count) violated") }
+        if !violations.isEmpty { words.append("violations: \(violations.count)") }
         if undecided > 0 { words.append("undecided: \(undecided)") }
         if let stop {
             words.append("stopped after \(Show.figure(stop.at.seconds)) s of simulated time (\(stop.phase)), not checked at the end")
         } else if violations.isEmpty {
-            words.append(words.isEmpty ? "all held" : "all else held")
+            words.append(words.isEmpty ? "all checks passed" : "all other checks passed")
         }
         return words.joined(separator: ", ")
     }

@@ -186,8 +186,8 @@ final class SeedRunner: Sendable {
         let within = state.results.count { $0.stop != nil }
         let undecided = state.results.count { $0.undecided > 0 }
         let words =
-            "\(state.done) of \(count) seeds\(state.isStopped ? " (stopped)" : "")\(within > 0 ? ", \(within) stopped within" : ""), "
-            + "\(state.failed.count) failed\(undecided > 0 ? ", \(undecided) left something undecided" : ""); "
+            "\(state.done) of \(count) seeds\(state.isStopped ? " (stopped)" : "")\(within > 0 ? ", \(within) interrupted" : ""), "
+            + "\(state.failed.count) failed\(undecided > 0 ? ", \(undecided) with undecided checks" : ""); "
             + "\(Show.figure(wall)) s, \(Show.figure(simulated)) s simulated, \(Show.figure(Double(state.events) / max(wall, 0.001) / 1e6)) million events/s"
         if verb.output.json { Terminal.error(words) } else { Terminal.line(words) }
         if !verb.output.json {

@@ -50,20 +50,20 @@ struct Simulate: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
-        guard (1...10_000_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): give 1 to 10000000") }
+        guard (1...10_000_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): expected 1 to 10000000") }
         guard Seed.range.contains(seed + UInt64(seeds - 1)) else {
             throw ValidationError("--seed \(seed) --seeds \(seeds): the last seed is too large")
         }
         if let storage, WorldOptions.StorageKind(rawValue: storage) == nil {
-            throw ValidationError("--storage \(storage): give real or stand-in")
+            throw ValidationError("--storage \(storage): expected real or stand-in")
         }
-        if let jobs, !(1...256).contains(jobs) { throw ValidationError("--jobs \(jobs): give 1 to 256") }
+        if let jobs, !(1...256).contains(jobs) { throw ValidationError("--jobs \(jobs): expected 1 to 256") }
     }
 
     func run() async throws {
         if scenario == "hashes" { return try await checkHashes() }
         for (option, isGiven) in [("--hashes", hashes != nil), ("--record", record)] where isGiven {
-            throw CommandFailure.usage("simulate", option, "belongs to `atoll simulate hashes`", hint: "leave it out")
+            throw CommandFailure.usage("simulate", option, "applies only to `atoll simulate hashes`", hint: "remove the option")
         }
         let source: ScenarioSource
         do {
@@ -97,7 +97,7 @@ struct Simulate: AsyncParsableCommand {
             ("--seed", seed != 1), ("--seeds", seeds != 1),
         ]
         for (option, isGiven) in others where isGiven {
-            throw CommandFailure.usage("simulate", option, "the file says what is run", hint: "leave it out")
+            throw CommandFailure.usage("simulate", option, "the hash file specifies the runs", hint: "remove the option")
         }
         let jobs = jobs ?? ProcessInfo.processInfo.activeProcessorCount
         try await HashCheck(path: hashes ?? HashCheck.usualPath, records: record, jobs: jobs).run()
@@ -112,26 +112,26 @@ struct Simulate: AsyncParsableCommand {
             throw refuse("--map \(map)", "\(scenario) names its own map, \(own)", "copy the scenario's file and change it there")
         }
         if let map, source.isStorage {
-            throw refuse("--map \(map)", "\(scenario) has no regions: it runs the storage alone", "leave it out")
+            throw refuse("--map \(map)", "\(scenario) has no regions: it runs only the storage layer", "remove the option")
         }
         if let storage, source.isStorage {
-            throw refuse("--storage \(storage)", "\(scenario) runs the storage's own code and nothing else", "leave it out")
+            throw refuse("--storage \(storage)", "\(scenario) always runs the real storage code", "remove the option")
         }
         if let storage, source.isGossip {
-            throw refuse("--storage \(storage)", "\(scenario) is of gossip only: it has no disks", "leave it out")
+            throw refuse("--storage \(storage)", "\(scenario) is a gossip-only scenario: it has no disks", "remove the option")
         }
         if let gossip, !source.isGossip {
-            throw refuse("--gossip \(gossip.rawValue)", "\(scenario) is no scenario of gossip only", "leave it out")
+            throw refuse("--gossip \(gossip.rawValue)", "\(scenario) is not a gossip-only scenario", "remove the option")
         }
         if let mutant, source.isGossip {
-            throw refuse("--mutant \(mutant)", "\(scenario) is of gossip only: none lies there", "leave it out")
+            throw refuse("--mutant \(mutant)", "\(scenario) is a gossip-only scenario: it has no mutants", "remove the option")
         }
         if let mutant, let storage, let needed = source.storageNeeded(mutant), needed.rawValue != storage {
-            throw refuse("--storage \(storage)", "\(mutant) shows with \(needed.rawValue) alone", "leave it out")
+            throw refuse("--storage \(storage)", "\(mutant) requires --storage \(needed.rawValue)", "remove the option")
         }
         guard mutants else { return }
         let others = [("--mutant", mutant), ("--storage", storage), ("--trace", trace), ("--report", report)]
-        for (option, value) in others where value != nil { throw refuse(option, "is of no use with --mutants", "leave it out") }
+        for (option, value) in others where value != nil { throw refuse(option, "cannot be combined with --mutants", "remove the option") }
     }
 
     func traceHeader(_ source: ScenarioSource) -> TraceHeader {

@@ -26,7 +26,7 @@ struct SimulationPageMaker {
     /// The comparison of both kinds on the same machines; left out where there is nothing to compare over.
     mutating func plan() async {
         guard map.regions.count > 1 else {
-            planningLeftOut = "All machines are in one region: there is no distance over which the two kinds would differ."
+            planningLeftOut = "Not compared: all nodes are in one region."
             return
         }
         var nodes: [RegionID: Int] = [:]
@@ -38,7 +38,7 @@ struct SimulationPageMaker {
         do {
             planning = try await run.run { Terminal.error($0) }
         } catch {
-            planningLeftOut = "The comparison of both kinds on this map could not be made: \(error)"
+            planningLeftOut = "The comparison failed: \(error)"
         }
     }
 
@@ -54,6 +54,7 @@ struct SimulationPageMaker {
         summary.moreFaults = timeline.moreFaults
         summary.outageSeconds = seconds(timeline.outage)
         summary.stop = record.stop.map { .init(at: $0.at.seconds, phase: $0.phase) }
+        summary.regionFailures = ScenarioRegionFailures(scenario: scenario, timeline: timeline).find(end: record.simulated)
         summary.stoppedOf = stoppedOf
         (summary.planning, summary.planningLeftOut) = (planning, planningLeftOut)
         if scenario.gossipOnly { summary.membership = membership }
@@ -105,26 +106,26 @@ struct SimulationPageMaker {
     /// What each kind of violation is about, in the order in which checkers speak.
     private static let words: [(Violation.Kind, String)] = [
         (.answers, "Every request is answered once, by its deadline"),
-        (.election, "One leader a term in each group"),
-        (.durability, "What is acknowledged lies on as many disks as was promised"),
-        (.linearizability, "Network file system: files are linearizable, locks are held by one"),
-        (.volume, "Volumes: commits, snapshots and reloads are as promised"),
-        (.content, "Reads give what was written; every chunk that is named is there"),
-        (.convergence, "Replicas agree, members see each other after the faults"),
-        (.liveness, "Everything can be used again after the faults"),
-        (.format, "Every node can read its own disk, and what others send"),
-        (.expectation, "The scenario's own expectations"),
+        (.election, "Each Raft group has at most one leader per term"),
+        (.durability, "Acknowledged writes are stored on the required number of disks"),
+        (.linearizability, "NFS files are linearizable and locks are mutually exclusive"),
+        (.volume, "Volume commits, snapshots and reloads are consistent"),
+        (.content, "Reads return the written data and every referenced chunk exists"),
+        (.convergence, "Replicas and membership converge after the faults"),
+        (.liveness, "Every file system is available again after the faults"),
+        (.format, "Every node can decode its own disk and its peers' messages"),
+        (.expectation, "The scenario's expectations are met"),
     ]
 
     private var checks: [SimulationSummary.Check] {
         // Membership alone promises one thing.
         let known =
-            scenario.gossipOnly ? [(Violation.Kind.convergence, "Members see each other, and take no healthy one for dead")] : Self.words
+            scenario.gossipOnly ? [(Violation.Kind.convergence, "Membership converges and no healthy member is declared dead")] : Self.words
         return record.verdicts.map { verdict in
             SimulationSummary.Check(
                 name: known.first { $0.0 == verdict.kind }?.1 ?? verdict.kind.rawValue, verdict: Self.verdict(verdict.word),
                 checked: verdict.checked,
-                unit: scenario.gossipOnly ? "verdicts of members on members" : verdict.kind.unit, undecided: verdict.undecided,
+                unit: scenario.gossipOnly ? "membership states" : verdict.kind.unit, undecided: verdict.undecided,
                 findings: record.violations.filter { $0.hasPrefix("\(verdict.kind.rawValue) ") })
         }
     }

@@ -22,11 +22,11 @@ struct SimulationReport {
         let undecided = records.count { $0.undecided > 0 }
         var lines = ["# Simulation", ""]
         lines += [
-            "\(records.count) seeds, \(failed.count) failed" + (undecided > 0 ? ", \(undecided) left something undecided" : "")
+            "\(records.count) seeds, \(failed.count) failed" + (undecided > 0 ? ", \(undecided) with undecided checks" : "")
                 + (stopped > 0 ? ", \(stopped) stopped before the end" : "") + ".", "",
         ]
         lines += [
-            "| scenario | seed | trace | simulated s | wall s | events | operations | commits | agreed after s | violations | undecided | verdict |"
+            "| scenario | seed | trace | simulated s | wall s | events | operations | commits | recovery s | violations | undecided | verdict |"
         ]
         lines += ["|---|---|---|---|---|---|---|---|---|---|---|---|"]
         for record in records {

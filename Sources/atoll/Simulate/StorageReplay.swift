@@ -30,11 +30,12 @@ struct StorageReplay {
         var lines: [String] = []
         let result = StorageRun.run(seed: header.seed, mutant: header.mutant.flatMap { StorageMutant(rawValue: $0) }) { lines.append($0) }
         step(through: lines)
-        Terminal.line("the run has ended: \(result.violations.isEmpty ? "all held" : "\(result.violations.count) violated")")
+        Terminal.line("run finished: \(result.violations.isEmpty ? "all checks passed" : "violations: \(result.violations.count)")")
         guard let place = zip(expected, lines).enumerated().first(where: { $0.element.0 != $0.element.1[...] }) else { return }
-        Terminal.error("this build runs it otherwise from line \(place.offset + 1) on; the log says: \(place.element.0)")
-        Terminal.error("and now: \(place.element.1)")
-        throw CommandFailure("replay", "storage seed \(header.seed)", "the log is of another build", hint: "write it anew with this one")
+        Terminal.error("the run diverges from the log at line \(place.offset + 1); log: \(place.element.0)")
+        Terminal.error("this build: \(place.element.1)")
+        throw CommandFailure(
+            "replay", "storage seed \(header.seed)", "another build wrote the log", hint: "record it again with this build")
     }
 
     private func step(through lines: [String]) {
@@ -75,7 +76,7 @@ struct StorageReplay {
             case (nil, _), ("next"?, 1): return .next
             case ("find"?, 2): return .find(words[1])
             case ("quit"?, 1): return nil
-            default: Terminal.error("not known: \(Terminal.escaped(line)); next, find TEXT, quit")
+            default: Terminal.error("unknown command '\(Terminal.escaped(line))'; use next, find TEXT, quit")
             }
         }
     }

@@ -8,7 +8,7 @@ final class TraceFile: Sendable {
 
     init(_ path: String, header: TraceHeader) throws {
         guard FileManager.default.createFile(atPath: path, contents: nil), let handle = FileHandle(forWritingAtPath: path) else {
-            throw CommandFailure("simulate", "--trace \(path)", "it cannot be written", hint: "name a file in a folder that exists")
+            throw CommandFailure("simulate", "--trace \(path)", "cannot write the file", hint: "choose a path in an existing directory")
         }
         self.handle = handle
         for line in header.lines { write(line) }

@@ -36,17 +36,18 @@ struct TraceHeader {
             guard line.hasPrefix("# ") else { break }
             if isFirst, line != Self.magic {
                 throw CommandFailure(
-                    "replay", path, "\(line.dropFirst(2)) is of another version", hint: "write it anew: atoll simulate … --trace FILE")
+                    "replay", path, "unsupported log version '\(line.dropFirst(2))'", hint: "record it again: atoll simulate … --trace FILE"
+                )
             }
             isFirst = false
             let words = line.dropFirst(2).split(separator: " ", maxSplits: 1)
             if words.count == 2 { fields[words[0]] = String(words[1]) }
         }
         guard let scenario = fields["scenario"], let map = fields["map"], let number = fields["seed"] else {
-            throw CommandFailure("replay", path, "it is no event log", hint: "write one: atoll simulate SCENARIO --seed N --trace FILE")
+            throw CommandFailure("replay", path, "not an event log", hint: "record one: atoll simulate SCENARIO --seed N --trace FILE")
         }
         guard let seed = try? Seed.parse(number) else {
-            throw CommandFailure("replay", path, "its seed \(number) is none", hint: Seed.hint)
+            throw CommandFailure("replay", path, "invalid seed \(number)", hint: Seed.hint)
         }
         self.init(
             scenario: scenario, map: map, storage: fields["storage"], gossip: fields["gossip"], seed: seed, mutant: fields["mutant"])
