@@ -53,7 +53,7 @@ if wants compare; then
     say "the comparison"
     "$ATOLL" nfs create demo-nfs --primary us-east-1
     "$ATOLL" volume create demo-volume --region us-east-1
-    "$ATOLL" compare --live --nfs demo-nfs --volume demo-volume --seconds "$BENCH_SECONDS" --report "$REPORT"
+    "$ATOLL" compare --live --verbose --nfs demo-nfs --volume demo-volume --seconds "$BENCH_SECONDS" --report "$REPORT"
 fi
 if wants losing; then
     say "losing a node"

@@ -1,14 +1,15 @@
 #!/bin/sh
-# The demonstration: starts a cluster of three regions, compares the two kinds of file system on
-# real files, breaks and mends the cluster meanwhile, and stops it again, also when interrupted.
-# DEMO_NODES (a region), DEMO_SECONDS and DEMO_OPTIONS (of compare) make it smaller or larger.
+# The demo: starts a cluster of three regions, compares a network file system with a volume on the
+# built-in workloads and one real program, injects faults, and stops the cluster, also when interrupted.
+# DEMO_NODES (per region), DEMO_SECONDS and DEMO_OPTIONS (passed to compare) change its size.
 set -eu
 : "${ATOLL:?the program}" "${DEMO_DIR:?a data directory}" "${REPORT:=atoll-report}"
-: "${DEMO_NODES:=3}" "${DEMO_SECONDS:=190}" "${DEMO_OPTIONS:=}"
-say() { printf '\n== %s\n' "$*" >&2; }
+: "${DEMO_NODES:=3}" "${DEMO_SECONDS:=60}" "${DEMO_OPTIONS:=}"
+say() { printf '%s\n' "$*" >&2; }
 stop() {
     status=$?
     trap - EXIT INT TERM
+    "$ATOLL" unmount --lazy "$DEMO_DIR/probe" >/dev/null 2>&1 || true
     "$ATOLL" down --data-dir "$DEMO_DIR" >/dev/null 2>&1 || true
     rm -rf "$DEMO_DIR"
     exit $status
@@ -17,15 +18,33 @@ stop() {
 rm -rf "$DEMO_DIR"
 trap stop EXIT
 trap 'exit 130' INT TERM
-say "a cluster of three regions, nodes in each: $DEMO_NODES, links shaped by the map of AWS's regions"
-"$ATOLL" up --detach --regions us-east-1,eu-west-1,ap-northeast-1 --nodes-per-region "$DEMO_NODES" --map aws --data-dir "$DEMO_DIR"
-export ATOLL_CLUSTER="$DEMO_DIR"
-say "one network file system, one volume"
-"$ATOLL" nfs create demo-nfs --primary us-east-1
-"$ATOLL" volume create demo-volume --region us-east-1
-"$ATOLL" regions
-say "the comparison of the two, on real files"
+say "Starting a local cluster: 3 regions, nodes per region: $DEMO_NODES, AWS round-trip times"
+if ! output=$("$ATOLL" up --detach --regions us-east-1,eu-west-1,ap-northeast-1 --nodes-per-region "$DEMO_NODES" \
+    --map aws --data-dir "$DEMO_DIR" 2>&1); then
+    say "$output"
+    exit 1
+fi
+"$ATOLL" nfs create demo-nfs --primary us-east-1 --data-dir "$DEMO_DIR" >/dev/null
+"$ATOLL" volume create demo-volume --region us-east-1 --data-dir "$DEMO_DIR" >/dev/null
+
+set -- --data-dir "$DEMO_DIR" --nfs demo-nfs --volume demo-volume --seconds "$DEMO_SECONDS" --report "$REPORT"
+[ -z "${INPUT:-}" ] || set -- "$@" --input "$INPUT"
+case " $DEMO_OPTIONS" in *" -w"* | *" --workload"* | *" --trace"*) ;; *) set -- "$@" --workload all ;; esac
+case " $DEMO_OPTIONS" in *" --no-faults"* | *" --fault-seconds"*) ;; *) set -- "$@" --fault-seconds 5 ;; esac
 # shellcheck disable=SC2086
-"$ATOLL" compare --live --nfs demo-nfs --volume demo-volume --seconds "$DEMO_SECONDS" --report "$REPORT" \
-    ${INPUT:+--input "$INPUT"} $DEMO_OPTIONS
-say "the report: $REPORT/report.html (also report.md and report.json)"
+set -- "$@" $DEMO_OPTIONS
+
+# The real program unpacks and checksums a few files. It needs mounts, which not every machine allows.
+mkdir "$DEMO_DIR/probe"
+if [ ! -d /usr/share/common-licenses ]; then
+    say "Skipping the real program: its input, /usr/share/common-licenses, is missing"
+elif output=$("$ATOLL" mount volume/demo-volume "$DEMO_DIR/probe" --read-only --data-dir "$DEMO_DIR" 2>&1); then
+    "$ATOLL" unmount "$DEMO_DIR/probe"
+    case " $DEMO_OPTIONS " in
+    *" -- "*) ;;
+    *) set -- "$@" -- sh -c 'tar cC /usr/share/common-licenses GPL-2 GPL-3 MPL-2.0 BSD | tar xm && sha256sum *' ;;
+    esac
+else
+    say "Skipping the real program: $output"
+fi
+"$ATOLL" compare "$@"

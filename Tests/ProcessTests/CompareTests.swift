@@ -173,7 +173,7 @@ extension Processes {
             let file = try cluster.write("tiny.yaml", Self.workload)
             let seconds = moment == "are killed" ? "1" : "30"
             let command = try RunningCommand(
-                ["compare", "--live", "-w", file, "--fault-seconds", seconds], cluster: cluster.directory, in: cluster.folder)
+                ["compare", "--live", "-w", file, "--fault-seconds", seconds, "--verbose"], cluster: cluster.directory, in: cluster.folder)
             #expect(await command.says(moment, within: 90), "\(command.output)")
             command.signal(SIGINT)
             #expect(await command.ends(within: 60), "\(command.output)")
@@ -190,9 +190,9 @@ extension Processes {
             #expect(cluster.run(["fault", "slow", "a", "b", "--rtt", "5"]).status == 0)
             let result = cluster.run(["compare", "--live", "-w", file, "--report", "out", "--json"])
             #expect(result.status == 0, "\(result.errors)")
-            #expect(result.errors.contains("faults are left out: the cluster has a fault already"), "\(result.errors)")
+            #expect(result.errors.contains("skipping fault injection: the cluster already has a fault"), "\(result.errors)")
             let faults = LocalCluster.json(result)["faults"] as? [String: Any]
-            #expect((faults?["left_out"] as? String)?.contains("a fault already") == true)
+            #expect((faults?["left_out"] as? String)?.contains("already has a fault") == true)
             #expect(faultsLeft(cluster) == 1)
         }
 
@@ -228,6 +228,12 @@ extension Processes {
             #expect(
                 said.contains("Faster file system by client region") && said.contains("was lost for") && said.contains("report.html"),
                 "\(said)")
+            #expect(said.contains("Measured on a running cluster") && said.contains("report.html"), "\(said)")
+            let data = try Data(contentsOf: folder.appendingPathComponent("report/report.json"))
+            let report = try #require(try JSONSerialization.jsonObject(with: data) as? [String: Any])
+            #expect(report["verdict"] != nil && ((report["faults"] as? [String: Any])?["records"] as? [Any])?.count == 2, "\(said)")
+            let runs = (report["program"] as? [String: Any])?["runs"] as? [Any]
+            #expect(runs?.count == 6 || !LiveMount.obstacle.isEmpty, "\(said)")
             #expect(FileManager.default.fileExists(atPath: folder.path + "/report/report.html"))
             #expect(!FileManager.default.fileExists(atPath: folder.path + "/cluster"))
             #expect(LocalCluster.processes(mentioning: folder.path + "/cluster").isEmpty)

@@ -7,11 +7,13 @@ import Workloads
 /// `atoll compare --both`: the costs of local calls are measured, then the running cluster, then the same
 /// is simulated with those costs.
 struct BothWorlds: Sendable {
-    let live: LiveCluster
-    let faults: LiveFaults
-    let options: ComparisonOptions
+    let comparison: LiveComparison
     /// The region of each node.
     let nodes: [String]
+
+    private var live: LiveCluster { comparison.cluster }
+    private var options: ComparisonOptions { comparison.options }
+    private var progress: CompareProgress { comparison.progress }
 
     static let seed: UInt64 = 1
     /// Of a small message between two processes of one namespace (docs/internals/simulation.md#emulated-links-in-a-local-cluster).
@@ -22,17 +24,17 @@ struct BothWorlds: Sendable {
         let finder = InputFinder(folder: options.inputFolder)
         options.inputs = try options.workloads.map { try finder.inputs(for: $0) }
         var times = try await calibration(1)
-        let measured = try await ComparisonRunner(client: live, breaking: faults, options: options) { Terminal.error($0) }.run()
+        let measured = try await comparison.measure(options)
         times.add(try await calibration(2))
         let costs = try await costs(times)
-        Terminal.error("simulating the same")
+        progress.show("simulating the same workloads")
         var world = world(costs)
         world.wirePercent = LiveFigures.wirePercent(measured)
         options.inputs = zip(options.workloads, options.inputs ?? []).map { LiveFigures.inputs(measured, of: $0.name, among: $1) }
         // What could not be measured is not predicted.
         if measured.faults?.records.isEmpty != false { options.faults = nil }
-        let comparison = SimulatedComparison(options: options, world: world)
-        let simulated = try await comparison.run { Terminal.error("simulated: \($0)") }
+        let simulation = SimulatedComparison(options: options, world: world)
+        let simulated = try await simulation.run { progress.show("simulated: \($0)") }
         return measured.predicted(by: simulated)
     }
 
@@ -41,7 +43,7 @@ struct BothWorlds: Sendable {
         let names = options.map.regions.map(\.id.name).filter(nodes.contains)
         var map = (try? options.map.restricted(to: names)) ?? options.map
         // The router delays what leaves a region; within one there is the kernel's loopback.
-        if live.isKernelTCP { map.betweenZones = Self.loopbackRoundTrip }
+        if live.isKernelTCP, comparison.local != nil { map.betweenZones = Self.loopbackRoundTrip }
         // No two nodes of a local cluster share a zone.
         map.sameZone = map.betweenZones
         var world = SimulatedWorld.Options(map: map, seed: Self.seed, costs: costs, version: AtollVersion.text)
@@ -52,7 +54,7 @@ struct BothWorlds: Sendable {
 
     /// Before the comparison and after it: what other work the machine has differs.
     private func calibration(_ round: UInt64) async throws -> Calibration.Times {
-        Terminal.error("measuring what local calls cost in \(options.primary)")
+        progress.show("measuring the cost of local calls in \(options.primary)")
         let nonce = options.nonce &+ round
         return try await Calibration(client: live, clock: MachineClock(), primary: options.primary, nonce: nonce).run(options.kinds)
     }
@@ -63,7 +65,7 @@ struct BothWorlds: Sendable {
         return Calibration.costs(
             live: times, simulated: modelled,
             origin:
-                "medians of twice \(Calibration.roundsText) from a client in \(options.primary), less what the simulator says of the same; "
+                "medians of 2 × \(Calibration.roundsText) from a client in \(options.primary), minus the simulated time; "
                 + "\(options.created.prefix(10)), \(Self.build) build, \(options.machine)")
     }
 

@@ -14,6 +14,12 @@ final class LiveCluster: WorkloadClient {
         var name: String
         var region: RegionID
         var client: APIClient
+
+        init(name: String, region: RegionID, address: String, token: String) {
+            self.name = name
+            self.region = region
+            client = APIClient(address: address, token: token, options: APIClientOptions(timeout: .seconds(30), retryFor: .zero))
+        }
     }
 
     /// One for each node that is ready. Clients of a region use the first that is there.
@@ -22,40 +28,54 @@ final class LiveCluster: WorkloadClient {
     /// Each region has a network of its own: the kernel's TCP, which starts slowly, feels the links.
     let isKernelTCP: Bool
     let environment: String
+    let token: String
+    /// Whether the token may read the link counters.
+    let hasMetrics: Bool
+    /// Sentences about what limits the measurements.
+    let caveats: [String]
     /// What creation said of durability.
     private let durability = Mutex<[FilesystemKind: String]>([:])
 
     /// How long one operation may take; a commit that waits for all regions moves all inputs.
     static let operationBound = Duration.seconds(120)
 
-    init(_ file: ClusterFile, _ directory: ClusterDirectory, environment: String) throws {
+    init(
+        places: [Place], token: String, environment: String, shaping: String, isKernelTCP: Bool, hasMetrics: Bool = true,
+        caveats: [String] = []
+    ) {
+        self.places = places
+        self.token = token
         self.environment = environment
+        self.shaping = shaping
+        self.isKernelTCP = isKernelTCP
+        self.hasMetrics = hasMetrics
+        self.caveats = caveats
+    }
+
+    static func local(_ file: ClusterFile, _ directory: ClusterDirectory, environment: String) throws -> LiveCluster {
         _ = try LiveNetwork.require(file, directory, "compare")
         let token = try LocalFiles.text(directory.tokenFile).trimmingCharacters(in: .whitespacesAndNewlines)
-        places = file.nodes.compactMap { node in
+        let places = file.nodes.compactMap { node -> Place? in
             guard let ready = ReadyFile.read(directory.ready(node.name)), ready.process.state == .running,
                 let http = LiveNetwork.http(ready, directory)
             else { return nil }
-            let options = APIClientOptions(timeout: .seconds(30), retryFor: .zero)
-            return Place(
-                name: node.name, region: RegionID(node.region), client: APIClient(address: http, token: token, options: options))
+            return Place(name: node.name, region: RegionID(node.region), address: http, token: token)
         }
-        shaping = file.linkWords
-        isKernelTCP = file.network != .loopback
         guard !places.isEmpty else {
             throw CommandFailure("compare", "", "no node is running", hint: "see `atoll status`; start with `atoll up`")
         }
+        return LiveCluster(
+            places: places, token: token, environment: environment, shaping: file.linkWords, isKernelTCP: file.network != .loopback)
     }
 
-    /// Speaks to the last node of each region.
-    private init(preparing other: LiveCluster) {
-        places = other.places.reversed()
-        shaping = other.shaping
-        isKernelTCP = other.isKernelTCP
-        environment = other.environment
+    /// The same cluster through the last node of each region.
+    var reversed: LiveCluster {
+        LiveCluster(
+            places: places.reversed(), token: token, environment: environment, shaping: shaping, isKernelTCP: isKernelTCP,
+            hasMetrics: hasMetrics, caveats: caveats)
     }
 
-    var preparing: any WorkloadClient { LiveCluster(preparing: self) }
+    var preparing: any WorkloadClient { reversed }
 
     func shutdown() async {
         for place in places { await place.client.shutdown() }
@@ -67,17 +87,22 @@ final class LiveCluster: WorkloadClient {
         return out
     }
 
-    private func client(_ region: RegionID) throws(FileFailure) -> APIClient {
+    private func client(_ region: RegionID) throws(FileFailure) -> APIClient { try place(region).client }
+
+    func place(_ region: RegionID) throws(FileFailure) -> Place {
         guard let place = places.first(where: { $0.region == region }) else {
             throw FileFailure(
-                .unavailable, operation: "compare", object: region.name, cause: "no node runs there", hint: "see `atoll status`")
+                .unavailable, operation: "compare", object: region.name, cause: "no node is running in this region",
+                hint: "see `atoll status`")
         }
-        return place.client
+        return place
     }
 
     func createFilesystem(named name: String, kind: FilesystemKind, primary: RegionID) async throws -> FilesystemID {
-        let report = try await client(primary).createFilesystem(
-            NewFilesystem(kind: kind, name: name, environment: environment, region: primary))
+        var new = NewFilesystem(kind: kind, name: name, environment: environment, region: primary)
+        // A command writes to its mount as the current user.
+        (new.rootOwner, new.rootGroup) = (geteuid(), getegid())
+        let report = try await client(primary).createFilesystem(new)
         durability.withLock { $0[kind] = report.durability }
         return report.id
     }
@@ -91,31 +116,28 @@ final class LiveCluster: WorkloadClient {
             guard error.code == .notFound || error.code == .wrongKind else { throw error }
             throw CommandFailure(
                 "compare", "--\(kind.word) \(name)", error.cause,
-                hint: "`atoll \(kind.word) list\(environment == "main" ? "" : " -e \(environment)")` shows which there are")
+                hint: "`atoll \(kind.word) list\(environment == "main" ? "" : " -e \(environment)")` lists them")
         }
         guard report.region == primary else {
             throw CommandFailure(
-                "compare", name, "its primary region is \(report.region), not \(primary)", hint: "name it with --primary")
+                "compare", name, "its primary region is \(report.region), not \(primary)", hint: "pass --primary \(report.region)")
         }
         let session = try await openSession(report.id, in: primary, options: SessionOptions(readOnly: true))
         let list = try await perform(.list(path: .root, cookie: 0, limit: 10), session: session, in: primary, payload: nil)
         await closeSession(session, in: primary)
         guard case .entries(let entries, _) = list.outcome.value, entries.isEmpty else {
-            throw CommandFailure("compare", name, "it is not empty", hint: "name one that is, or leave the option out")
+            throw CommandFailure("compare", name, "it is not empty", hint: "choose an empty one, or omit --\(kind.word)")
         }
         durability.withLock { $0[kind] = report.durability }
         return report.id
     }
 
     /// Whether the token and the environment are right, before anything is made.
-    func check(_ directory: ClusterDirectory) async throws {
-        _ = try await telling("compare", in: directory) {
-            do {
-                _ = try await places[0].client.filesystems(kind: nil, environment: environment)
-            } catch let failure as FileFailure where failure.code == .notFound {
-                throw CommandFailure(
-                    "compare", "--env \(environment)", failure.cause, hint: "`atoll environment list` shows which there are")
-            }
+    func check() async throws {
+        do {
+            _ = try await places[0].client.filesystems(kind: nil, environment: environment)
+        } catch let failure where failure.code == .notFound {
+            throw CommandFailure("compare", "--env \(environment)", failure.cause, hint: "`atoll environment list` lists them")
         }
     }
 
@@ -158,7 +180,7 @@ extension LiveCluster {
         let said = durability.withLock { $0 }
         return ClusterDescription(
             version: status.version, regions: regions, shaping: shaping,
-            networkFileSystemDurability: said[.nfs] ?? "not told", volumeDurability: said[.volume] ?? "not told",
+            networkFileSystemDurability: said[.nfs] ?? "unknown", volumeDurability: said[.volume] ?? "unknown",
             roundTrips: pairs.map {
                 .init(from: $0.from, to: $0.to, median: .nanoseconds(Int64($0.medianMilliseconds * 1_000_000)))
             })
@@ -166,6 +188,7 @@ extension LiveCluster {
 
     /// Sums `atoll_link_bytes_out_total` of all nodes by the regions at both ends.
     func linkBytes() async throws -> [LinkBytes] {
+        guard hasMetrics else { return [] }
         var sums: [LinkBytes] = []
         for place in places {
             for (to, bytes) in Self.bytesOut(try await place.client.metrics()) where to != place.region {

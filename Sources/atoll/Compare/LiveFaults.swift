@@ -21,14 +21,16 @@ final class LiveFaults: FaultInjector {
     }
 
     /// Why this cluster is not to be disturbed; nil where it may be.
-    static func obstacle(_ file: ClusterFile, _ directory: ClusterDirectory) -> String? {
+    static func obstacle(_ local: ClusterNodes.Local?) -> String? {
+        guard let local else { return "faults are never injected through --endpoint or ATOLL_ENDPOINT" }
+        let (file, directory) = (local.file, local.directory)
         if let faults = try? LinkFaults.read(directory), let first = faults.first {
-            return "the cluster has a fault already (\(first.words)); `atoll fault heal` mends it"
+            return "the cluster already has a fault (\(first.words)); `atoll fault heal` clears it"
         }
         let missing = file.nodes.filter { ReadyFile.read(directory.ready($0.name))?.process.state ?? .gone != .running }
         if let first = missing.first {
             return "\(missing.count == 1 ? first.name : "\(missing.count) nodes") of the cluster \(missing.count == 1 ? "is" : "are") not "
-                + "running; `atoll up` starts what is missing"
+                + "running; `atoll up` starts missing nodes"
         }
         return nil
     }
@@ -49,7 +51,7 @@ final class LiveFaults: FaultInjector {
         for (_, process) in victims { process.signal(SIGKILL) }
         for (node, process) in victims {
             guard await process.waitUntilGone(.seconds(5)) else {
-                throw CommandFailure(operation, node.name, "it is still there after 5 s")
+                throw CommandFailure(operation, node.name, "still running 5 s after SIGKILL")
             }
         }
     }

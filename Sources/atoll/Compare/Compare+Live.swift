@@ -1,0 +1,108 @@
+import Comparison
+import Filesystem
+import Foundation
+import Primitives
+import Reports
+import Workloads
+
+// `atoll compare` on a running cluster.
+extension Compare {
+    func runLive() async throws {
+        let remote = try RemoteEndpoint.named(by: cluster, "compare")
+        let directory = ClusterDirectory(cluster.dataDirectory)
+        let local: ClusterNodes.Local? =
+            remote == nil ? ClusterNodes.Local(file: try ClusterFile.require(directory, "compare"), directory: directory) : nil
+        if let input, !LocalFiles.exists(input) { throw CommandFailure("compare", "--input \(input)", "no such directory") }
+        if !command.isEmpty { try MountPoint.requireFUSE() }
+        let live: LiveCluster
+        if let remote {
+            live = try await LiveCluster.discover(remote, environment: scope.name)
+        } else {
+            live = try LiveCluster.local(try ClusterFile.require(directory, "compare"), directory, environment: scope.name)
+        }
+        let options: ComparisonOptions
+        do {
+            try await telling("compare", to: remote, in: local?.directory) { try await live.check() }
+            // Fail now rather than after the measurements.
+            try Self.makeFolder(report)
+            options = try await self.options(live, local)
+        } catch {
+            await live.shutdown()
+            throw error
+        }
+        for caveat in live.caveats { progress.show("warning: \(caveat)") }
+        let comparison = LiveComparison(
+            cluster: live, local: local, options: options, predicts: both, command: command, folder: report, progress: progress)
+        let (result, signal) = await Self.interruptible("clearing faults and deleting the temporary file systems") {
+            try await comparison.run()
+        }
+        await live.shutdown()
+        progress.clear()
+        let measured = try await telling("compare", to: remote, in: local?.directory) { try Self.unwrap(result, signal) }
+        try finish(measured)
+        if let record, let recorder = options.recorder { try write(recorder, to: record) }
+        if let signal { throw StopRequest.exitCode(signal) }
+        try requireSuccess(measured.program?.runs ?? [])
+    }
+
+    private func requireSuccess(_ runs: [ProgramRuns.Run]) throws {
+        let failed = runs.filter { $0.exitCode != 0 }
+        guard let first = failed.first else { return }
+        throw CommandFailure(
+            "compare", command[0], "the command failed in \(failed.count) of \(runs.count) runs, first with exit code \(first.exitCode)",
+            hint: "see \(ProgramComparison.log(in: report, kind: first.kind, region: first.region))")
+    }
+
+    private func write(_ recorder: TraceRecorder, to path: String) throws {
+        let (trace, leftOut) = recorder.recorded
+        try LocalFiles.write(WorkloadTraceFile.text(trace), to: path)
+        if leftOut > 0 { Terminal.error("warning: \(path): the trace is full; \(leftOut) operations were not recorded") }
+        Terminal.error("wrote \(path): \(trace.events.count) operations of \(trace.clients.count) clients")
+    }
+
+    private func options(_ live: LiveCluster, _ local: ClusterNodes.Local?) async throws -> ComparisonOptions {
+        let regions = local?.file.regions ?? live.regions.map(\.name)
+        let home = primary ?? regions[0]
+        guard regions.contains(home) else {
+            throw local?.file.unknownRegion(home, "compare")
+                ?? CommandFailure.usage(
+                    "compare", "--primary \(home)", "no reachable node in this region",
+                    hint: "use one of \(regions.joined(separator: ", "))")
+        }
+        var existing: [FilesystemKind: FilesystemID] = [:]
+        for (kind, name) in [(FilesystemKind.nfs, nfs), (.volume, volume)] {
+            guard let name else { continue }
+            existing[kind] = try await live.existingFilesystem(named: name, kind: kind, primary: RegionID(home))
+        }
+        let (workloads, regionMap) = try await settings {
+            let found = try await self.regionMap(local)
+            for region in live.regions { _ = try found.region(named: region.name) }
+            return found
+        }
+        var options = ComparisonOptions(
+            workloads: try placed(workloads, in: regions, home: home), map: regionMap, primary: RegionID(home),
+            nonce: UInt64.random(in: 1...UInt64.max))
+        options.existing = existing
+        options.inputFolder = input
+        options.budget = .seconds(seconds)
+        options.keep = keep
+        if record != nil { options.recorder = TraceRecorder(name: "recorded") }
+        options.faults = runsWorkloads ? faultOptions : nil
+        if options.faults != nil, let obstacle = LiveFaults.obstacle(local) {
+            progress.show("warning: skipping fault injection: \(obstacle)")
+            options.faults = nil
+            options.faultsLeftOut = obstacle
+        }
+        describe(&options)
+        return options
+    }
+
+    /// The map from --map, else the one that the local cluster was started with, else the nodes' own measurements without prices.
+    private func regionMap(_ local: ClusterNodes.Local?) async throws -> RegionMap {
+        if let map { return try SettingsLibrary.map(map) }
+        if let local, LocalFiles.exists(local.directory.map) { return try SettingsLibrary.map(local.directory.map) }
+        progress.show("warning: no region map: using measured round trips and no prices; pass --map for costs")
+        let nodes = try await ClusterNodes.find(cluster, "compare")
+        return try await RegionMeasurements.collect(nodes, for: "compare", patience: .seconds(10)).map(of: nodes.regions)
+    }
+}
