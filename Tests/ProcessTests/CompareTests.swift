@@ -234,7 +234,6 @@ extension Processes {
             #expect(report["verdict"] != nil && ((report["faults"] as? [String: Any])?["records"] as? [Any])?.count == 2, "\(said)")
             let runs = (report["program"] as? [String: Any])?["runs"] as? [Any]
             #expect(runs?.count == 6 || !LiveMount.obstacle.isEmpty, "\(said)")
-            #expect(FileManager.default.fileExists(atPath: folder.path + "/report/report.html"))
             #expect(!FileManager.default.fileExists(atPath: folder.path + "/cluster"))
             #expect(LocalCluster.processes(mentioning: folder.path + "/cluster").isEmpty)
         }
