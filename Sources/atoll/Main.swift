@@ -6,14 +6,26 @@ import Foundation
 struct Atoll: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "atoll", abstract: "A geo-distributed storage cluster with network file systems and replicated volumes.",
+        discussion: """
+            To begin, start three regions on this machine and store a directory:
+              atoll up --detach
+              atoll volume create models
+              atoll volume put models ./weights /v1
+              atoll down
+
+            To see which kind of file system suits a workload, without a cluster:
+              atoll compare --simulated --workload dataset
+            """,
         version: AtollVersion.text,
-        subcommands: [
-            Up.self, Down.self, Status.self, Members.self, Regions.self, Fault.self, NodeVerb.self, NFS.self, Volume.self, App.self,
-            Environment.self,
-            MountVerb.self, MountStats.self, MountProfileVerb.self, Explain.self, UnmountVerb.self, Run.self, Compare.self, Simulate.self,
-            ReplayVerb.self, Check.self, Inspect.self, Doctor.self, CollectGarbage.self,
-            CA.self, Keys.self, Bench.self,
-            RouterVerb.self,
+        groupedSubcommands: [
+            CommandGroup(name: "Comparison and simulation", subcommands: [Compare.self, Builtin.self, Simulate.self, ReplayVerb.self]),
+            CommandGroup(name: "Cluster", subcommands: [Up.self, Down.self, Status.self, Members.self, Regions.self, Fault.self]),
+            CommandGroup(name: "Storage", subcommands: [NFS.self, Volume.self, App.self, Environment.self]),
+            CommandGroup(
+                name: "Mount",
+                subcommands: [MountVerb.self, UnmountVerb.self, Run.self, MountStats.self, MountProfileVerb.self, Explain.self]),
+            CommandGroup(name: "Administration", subcommands: [NodeVerb.self, CollectGarbage.self, CA.self, Keys.self, RouterVerb.self]),
+            CommandGroup(name: "Diagnostic", subcommands: [Doctor.self, Check.self, Inspect.self, Bench.self]),
         ])
 }
 
@@ -21,8 +33,10 @@ struct Atoll: AsyncParsableCommand {
 /// Errors are one line on standard error: what was asked, of what, why, and what to do next.
 @main struct Main {
     static func main() async {
+        let invocation = CommandLine.invocation
+        if let typo = invocation.typo { die(typo, 2) }
         do {
-            var command = try Atoll.parseAsRoot(CommandLine.words)
+            var command = try Atoll.parseAsRoot(invocation.words)
             if var verb = command as? any AsyncParsableCommand {
                 try await verb.run()
             } else {
@@ -56,7 +70,7 @@ struct Atoll: AsyncParsableCommand {
         }
         let message = Atoll.message(for: error)
         let isUsage = Atoll.exitCode(for: error) == .validationFailure
-        let help = "see `atoll\(CommandLine.verb.isEmpty ? "" : " " + CommandLine.verb) --help`"
+        let help = CommandLine.invocation.helpHint
         die(isUsage ? "\(message); \(help)" : "\(message.isEmpty ? "\(error)" : message)", isUsage ? 2 : 1)
     }
 
@@ -69,25 +83,8 @@ struct Atoll: AsyncParsableCommand {
 }
 
 extension CommandLine {
-    /// What was asked. `mount stats` is a verb of its own and comes as one word, since `mount` takes a source in that place,
-    /// which has a `/` in it.
-    static var words: [String] {
-        let words = Array(arguments.dropFirst())
-        guard words.count > 1, Atoll.configuration.subcommands.contains(where: { $0._commandName == words[0] + " " + words[1] }) else {
-            return words
-        }
-        return [words[0] + " " + words[1]] + words[2...]
-    }
+    static var invocation: Invocation { Invocation(Array(arguments.dropFirst())) }
 
-    /// The verb that was asked for: `status`, `volume put`; empty where there is none of that name.
-    static var verb: String {
-        var words: [String] = []
-        var commands = Atoll.configuration.subcommands
-        for word in CommandLine.words.prefix(2) {
-            guard let command = commands.first(where: { $0._commandName == word }) else { break }
-            words.append(word)
-            commands = command.configuration.subcommands
-        }
-        return words.joined(separator: " ")
-    }
+    /// The command being run, such as `status` or `volume put`; empty if the arguments name none.
+    static var verb: String { invocation.path.joined(separator: " ") }
 }

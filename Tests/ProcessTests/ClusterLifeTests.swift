@@ -53,7 +53,7 @@ extension Processes {
 
             #expect(cluster.run(["fault", "kill", cluster.nodes[1].name]).status == 0)
             let ill = cluster.run(["doctor"])
-            #expect(ill.status == 1 && ill.output.contains(cluster.nodes[1].name) && ill.output.contains("WRONG"), "\(ill)")
+            #expect(ill.status == 1 && ill.output.contains(cluster.nodes[1].name) && ill.output.contains("FAIL"), "\(ill)")
             let folder = "\(cluster.directory)/nodes/\(cluster.nodes[1].name)/data"
             let log = cluster.run(["inspect", "\(folder)/log/0000000000000001.wal"])
             #expect(log.status == 0 && log.output.contains("entry\tg16") && log.output.contains("hard state"), "\(log)")
@@ -98,6 +98,7 @@ extension Processes {
                 (["volume", "put", "data", file, "/" + String(repeating: "a", count: 256)], 2, "255"),
                 (["app", "stop", "ap-missing", "-y"], 1, "ap-missing"),
                 (["nonsense"], 2, "nonsense"),
+                (["volume", "lst"], 2, "did you mean `atoll volume list`?"),
                 (["volume", "ls"], 2, "--help"),
             ]
             for item in cases {

@@ -195,7 +195,7 @@ extension Processes {
             let ballast = "\(data(cluster, node))/ballast"
             Tmpfs.fill(ballast)
             let doctor = cluster.run(["doctor"])
-            #expect(doctor.output.contains("WRONG\tdisk space\t") && doctor.output.contains(data(cluster, node)), "\(doctor)")
+            #expect(doctor.output.contains("FAIL\tdisk space\t") && doctor.output.contains(data(cluster, node)), "\(doctor)")
             let session = try await client.openSession(share)
             var small: FileFailure?
             for index in 0..<3_000 where small == nil {

@@ -169,7 +169,7 @@ extension Processes {
                     Mistake("up --nodes-per-region 0 --data-dir \(missing)", 2, "nodes-per-region"),
                     Mistake("up --map \(missing) --data-dir \(missing)", 2, missing),
                     Mistake("up --map none --regions a --detach --data-dir \(text)", 2, "up \(text): it is no directory"),
-                    Mistake("doctor --data-dir \(text)", 1, "wrong"), Mistake("status --data-dir \(text)", 1, text),
+                    Mistake("doctor --data-dir \(text)", 1, "checks failed"), Mistake("status --data-dir \(text)", 1, text),
                     Mistake("run --region a --data-dir \(missing) -- true", 1, missing),
                     Mistake("compare --live --data-dir \(missing)", 1, missing), Mistake("node list --data-dir \(missing)", 1, missing),
                     Mistake("replay \(missing)", 1, missing), Mistake("ca issue \(missing) \(missing) --node 1", 1, missing),

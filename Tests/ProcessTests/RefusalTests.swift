@@ -61,8 +61,8 @@ extension Processes {
                 #expect(result.errors.contains("admin-token") && result.errors.split(separator: "\n").count == 1, "\(verb): \(result)")
             }
             let doctor = cluster.run(["doctor"])
-            #expect(doctor.status == 1 && doctor.output.contains("WRONG\ttoken\t"), "\(doctor)")
-            #expect(!doctor.output.contains("no majority") && !doctor.output.contains("WRONG\tnode"), "\(doctor)")
+            #expect(doctor.status == 1 && doctor.output.contains("FAIL\ttoken\t"), "\(doctor)")
+            #expect(!doctor.output.contains("no majority") && !doctor.output.contains("FAIL\tnode"), "\(doctor)")
             for left in ["\(cluster.directory)/faults.json", cluster.folder.appendingPathComponent("atoll-report").path] {
                 #expect(!FileManager.default.fileExists(atPath: left), "\(left)")
             }

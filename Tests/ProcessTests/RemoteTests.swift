@@ -30,7 +30,7 @@ extension Processes {
             let pairs = (LocalCluster.json(run(["regions", "--json"] + named, [:]))["pairs"] as? [[String: Any]]) ?? []
             #expect(pairs.count == 6 && pairs.allSatisfy { $0["map_ms"] is NSNull && $0["median_ms"] is Double }, "\(pairs)")
             let doctor = run(["doctor"], known)
-            #expect(doctor.output.contains("all 3 are ready") && doctor.output.contains("groups"), "\(doctor)")
+            #expect(doctor.output.contains("3/3 nodes are ready") && doctor.output.contains("groups"), "\(doctor)")
             #expect(run(["node", "list"] + named, [:]).output.split(separator: "\n").count == 3)
             // A node that is gone is told of as the others see it.
             #expect(cluster.run(["fault", "kill", cluster.nodes[2].name]).status == 0)

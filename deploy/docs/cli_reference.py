@@ -72,6 +72,14 @@ def wrap(text: str, indent: str = "") -> str:
     return textwrap.fill(glued, 140, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False).replace("\0", " ")
 
 
+def discussion_paragraph(text: str) -> str:
+    """A line followed by indented lines introduces examples, which become a code block."""
+    heading, _, examples = text.partition("\n")
+    if not examples.startswith("  "):
+        return wrap(escape(text))
+    return f"{wrap(escape(heading))}\n\n```sh\n{textwrap.dedent(examples)}\n```"
+
+
 def read_argument(dump: dict[str, Any]) -> Argument:
     names = sorted((("--" if name["kind"] == "long" else "-") + name["name"] for name in dump.get("names", [])), key=len)
     sentences = [escape(dump.get(key, "")) for key in ("abstract", "discussion")]
@@ -116,7 +124,7 @@ def section(command: Command, level: int, common: list[Argument]) -> Iterator[st
         required = [argument.usage() for argument in arguments if argument.names and not argument.optional]
         positional = [argument.usage() for argument in arguments if not argument.names]
         yield f"```text\n{' '.join(['atoll', command.name, *options, *required, *positional])}\n```"
-    yield from (wrap(escape(paragraph)) for paragraph in command.discussion.split("\n\n"))
+    yield from (discussion_paragraph(paragraph) for paragraph in command.discussion.split("\n\n"))
     items = [argument.item() for argument in arguments if argument not in common and (argument.names or argument.description)]
     if shared := [f"`{argument.names[-1]}`" for argument in common if argument in arguments]:
         items.append(f"- [Common options](#common-options): {', '.join(shared)}")

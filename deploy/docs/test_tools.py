@@ -111,6 +111,14 @@ class ReferenceTests(ToolTest):
         self.expect(0, "wrote", "cli_reference.py", "atoll")
         self.assertRegex(page.read_text(encoding="utf-8"), r"(?s)^# Introduction.*`--new`: Does \\\*it\\\*")
 
+    def test_examples_become_a_code_block(self) -> None:
+        page = self.write("docs/reference/cli.md", cli_reference.MARKER)
+        command = {"commandName": "get", "discussion": "Takes\na *.\n\nExamples:\n  atoll get '*.md'\n  atoll get a"}
+        dump = {"command": {"commandName": "atoll", "subcommands": [command]}}
+        self.stub(f"cat '{self.write('dump.json', json.dumps(dump))}'")
+        self.expect(0, "wrote", "cli_reference.py", "atoll")
+        self.assertIn("Takes a \\*.\n\nExamples:\n\n```sh\natoll get '*.md'\natoll get a\n```\n", page.read_text(encoding="utf-8"))
+
     def test_bad_input_fails(self) -> None:
         self.write("docs/reference/cli.md", "# No marker\n")
         self.program_with("old")

@@ -15,8 +15,10 @@ struct ClusterExamination {
     func findings() async -> [Finding] {
         let asked = await cluster.poll { client in try await client.status() }
         if asked.answers.isEmpty, !asked.refused.isEmpty {
-            let failure = cluster.refusal("doctor")
-            return faults + [Finding(.wrong, "token", "the nodes answer, and do not take it; \(failure.hint)")] + certificates
+            let advice: String =
+                cluster.local.map { "check that \($0.directory.tokenFile) belongs to this cluster" }
+                ?? "pass a valid token with ATOLL_TOKEN, ATOLL_TOKEN_FILE or --token-file"
+            return faults + [Finding(.wrong, "token", "the nodes reject the token; \(advice)")] + certificates
         }
         let reports = asked.answers
         let rows: [StatusRows.Row]
@@ -34,7 +36,7 @@ struct ClusterExamination {
     /// Links that somebody has broken with `atoll fault`.
     private var faults: [Finding] {
         (cluster.local.flatMap { try? LinkFaults.read($0.directory) } ?? []).map {
-            Finding(.doubtful, "fault", "\($0.words), as was asked for; `atoll fault heal` mends it")
+            Finding(.doubtful, "fault", "injected fault: \($0.words); clear it with `atoll fault heal`")
         }
     }
 
@@ -50,23 +52,23 @@ struct ClusterExamination {
         }
         return cluster.nodes.compactMap { node in
             blamed[node.id].map {
-                Finding(.wrong, "node \(node.name)", "runs, and is not heard by \($0.joined(separator: ", ")); see `atoll members`")
+                Finding(.wrong, "node \(node.name)", "running, but not seen as alive by \($0.joined(separator: ", ")); see `atoll members`")
             }
         }
     }
 
     private func states(_ rows: [StatusRows.Row]) -> [Finding] {
         let others = rows.filter { $0.state != "ready" }
-        guard !others.isEmpty else { return [Finding(.good, "nodes", "all \(rows.count) are ready")] }
+        guard !others.isEmpty else { return [Finding(.good, "nodes", "\(rows.count)/\(rows.count) nodes are ready")] }
         return others.map { row in
             let what = "node \(row.node.name)"
-            let log = cluster.local.map { "its log is \($0.directory.log(row.node.name))" } ?? "see its journal on its machine"
+            let log = cluster.local.map { "see \($0.directory.log(row.node.name))" } ?? "see the journal on its host"
             return switch row.state {
-            case "stopped": Finding(.wrong, what, "does not run; `atoll up` starts what is missing, \(log)")
-            case "paused": Finding(.wrong, what, "is stopped by a signal (pid \(row.pid ?? 0)); `atoll fault heal` lets it go on")
+            case "stopped": Finding(.wrong, what, "not running; start it with `atoll up`, and \(log)")
+            case "paused": Finding(.wrong, what, "paused by a signal (pid \(row.pid ?? 0)); resume it with `atoll fault heal`")
             // Its address may be one that only its own network knows.
-            case "no answer, seen alive": Finding(.doubtful, what, "is alive and can not be asked from here")
-            default: Finding(.wrong, what, "is in state \"\(row.state)\"; \(log)")
+            case "no answer, seen alive": Finding(.doubtful, what, "alive, but unreachable from this host")
+            default: Finding(.wrong, what, "not ready (\(row.state)); \(log)")
             }
         }
     }
@@ -84,9 +86,9 @@ struct ClusterExamination {
             if heard.count * 2 <= voters.count {
                 out.append(
                     Finding(
-                        .wrong, what, "\(heard.count) of its \(voters.count) voters answer: no majority; start the nodes that are missing"))
+                        .wrong, what, "no majority: \(heard.count)/\(voters.count) voters are reachable; start the missing nodes"))
             } else if members.allSatisfy({ $0.report.leader == nil }) {
-                out.append(Finding(.wrong, what, "nobody leads; wait for an election, then see the nodes' logs"))
+                out.append(Finding(.wrong, what, "no leader; wait for an election, then check the node logs"))
             }
             let digests = Dictionary(grouping: members) { $0.report.appliedIndex }.mapValues {
                 Set($0.compactMap { $0.report.digest?.hex })
@@ -95,16 +97,16 @@ struct ClusterExamination {
                 out.append(
                     Finding(
                         .wrong, what,
-                        "replicas at entry \(index) differ; stop writing, keep all data directories and compare `atoll check log` of each"))
+                        "replicas diverge at entry \(index); stop writes, keep all data directories and run `atoll check log` on each"))
             }
             if let last = members.map(\.report.appliedIndex).max() {
                 for member in members where member.report.appliedIndex + 1_000 < last {
-                    out.append(Finding(.doubtful, what, "\(member.node) is \(last - member.report.appliedIndex) entries behind"))
+                    out.append(Finding(.doubtful, what, "\(member.node) is \(last - member.report.appliedIndex) log entries behind"))
                 }
             }
         }
-        guard !views.isEmpty else { return [Finding(.wrong, "groups", "no node answers, so nothing is known of them")] }
-        return out.isEmpty ? [Finding(.good, "groups", "all \(views.count) are led, replicas agree")] : out
+        guard !views.isEmpty else { return [Finding(.wrong, "groups", "cannot check Raft groups: no node reports any")] }
+        return out.isEmpty ? [Finding(.good, "groups", "\(views.count)/\(views.count) Raft groups have a leader; replicas agree")] : out
     }
 
     private func nodeID(_ name: String) -> UInt64 { cluster.nodes.first { $0.name == name }?.id ?? 0 }
@@ -112,7 +114,9 @@ struct ClusterExamination {
     private func versions(_ seen: [(node: String, version: String)]) -> [Finding] {
         let distinct = Set(seen.map(\.version) + [AtollVersion.text])
         guard distinct.count > 1 else { return [] }
-        return [Finding(.doubtful, "versions", "of this program and of the nodes: \(distinct.sorted().joined(separator: ", "))")]
+        return [
+            Finding(.doubtful, "versions", "this program and the nodes run mixed versions: \(distinct.sorted().joined(separator: ", "))")
+        ]
     }
 
     private var certificates: [Finding] {
@@ -125,9 +129,9 @@ struct ClusterExamination {
                 guard left < Self.notice else { return nil }
                 return Finding(
                     left < 0 ? .wrong : .doubtful, "certificate of \(node.name)",
-                    "ends \(end.formatted(.iso8601)); issue another with `atoll ca issue`")
+                    "\(left < 0 ? "expired" : "expires") \(end.formatted(.iso8601)); renew it with `atoll ca issue`")
             } catch {
-                return Finding(.wrong, "certificate of \(node.name)", "\(error)")
+                return Finding(.wrong, "certificate of \(node.name)", "cannot load the certificate: \(error)")
             }
         }
     }
@@ -138,21 +142,22 @@ struct ClusterExamination {
             let map = try? RegionMapFile.read(local.directory.map)
         else { return [] }
         guard isWhole, let measured = try? await RegionMeasurements.collect(cluster, for: "doctor", patience: .seconds(5)) else {
-            return [Finding(.note, "links", "not compared with the map while nodes are missing")]
+            return [Finding(.note, "links", "not checked against the region map: some nodes are unreachable")]
         }
         var out: [Finding] = []
         for pair in measured.pairs {
             guard let wanted = map.roundTrip(RegionID(pair.from), RegionID(pair.to))?.inMilliseconds else { continue }
             guard let median = pair.medianMilliseconds else {
-                out.append(Finding(.doubtful, "link \(pair.from) – \(pair.to)", "nobody has measured it yet"))
+                out.append(Finding(.doubtful, "link \(pair.from) – \(pair.to)", "round-trip time not measured yet"))
                 continue
             }
             guard abs(median - wanted) > max(2, wanted * 0.03) else { continue }
             out.append(
                 Finding(
                     .doubtful, "link \(pair.from) – \(pair.to)",
-                    "\(Show.milliseconds(median)) ms, \(Show.milliseconds(wanted)) ms in the map; a fault, or a busy machine?"))
+                    "round-trip time is \(Show.milliseconds(median)) ms, expected \(Show.milliseconds(wanted)) ms; "
+                        + "check for injected faults or high load"))
         }
-        return out.isEmpty ? [Finding(.good, "links", "\(measured.pairs.count) are as the map says")] : out
+        return out.isEmpty ? [Finding(.good, "links", "\(measured.pairs.count)/\(measured.pairs.count) links match the region map")] : out
     }
 }

@@ -1,11 +1,17 @@
 import APISchema
 import ArgumentParser
 
-/// `atoll doctor`: what on this machine, or in its cluster, stands in the way, and what to do about it.
+/// `atoll doctor`: diagnoses problems on this machine and in its cluster, and suggests fixes.
 struct Doctor: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Diagnose problems on this machine and in its cluster.",
-        discussion: "Writes, syncs and removes one small file, and changes nothing else. Exits with 1 if a check fails.")
+        discussion: """
+            Writes, syncs and removes one small file, and changes nothing else. Exits with 1 if a check fails.
+
+            Examples:
+              atoll doctor
+              atoll doctor --json
+            """)
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 
@@ -21,29 +27,39 @@ struct Doctor: AsyncParsableCommand {
                 findings.append(Finding(.wrong, "cluster", "\(failure.object): \(failure.cause); \(failure.hint)"))
             }
         } else {
-            findings.append(Finding(.note, "cluster", "there is none at \(directory.path); start one with `atoll up`"))
+            findings.append(Finding(.note, "cluster", "no cluster at \(directory.path); start one with `atoll up`"))
         }
         if output.json { Show.json("findings", findings) } else { Self.show(findings) }
         let wrong = findings.count { $0.grade == .wrong }
-        guard wrong == 0 else { throw CommandFailure("doctor", "", "\(wrong) of \(findings.count) things are wrong", hint: "see above") }
+        guard wrong == 0 else { throw CommandFailure("doctor", "", "\(wrong) of \(findings.count) checks failed", hint: "see above") }
     }
 
     private static func show(_ findings: [Finding]) {
-        var table = Table("", "What", "Found")
-        for finding in findings { table.add(finding.grade.rawValue, finding.what, finding.text) }
+        var table = Table("Result", "Check", "Details")
+        for finding in findings { table.add(finding.grade.label, finding.what, finding.text) }
         table.show()
     }
 }
 
-/// One thing that was looked at.
+/// The result of one check.
 struct Finding: Sendable, JSONEncodable {
+    /// The raw values are those of `--json`.
     enum Grade: String, Sendable {
         case good = "ok"
-        /// Nothing to mend; to be known.
+        /// Needs no action.
         case note
-        /// It works, and worse than it could.
+        /// Works, but is degraded or at risk.
         case doubtful
-        case wrong = "WRONG"
+        case wrong
+
+        var label: String {
+            switch self {
+            case .good: "OK"
+            case .note: "NOTE"
+            case .doubtful: "WARN"
+            case .wrong: "FAIL"
+            }
+        }
     }
 
     let grade: Grade
@@ -59,7 +75,7 @@ struct Finding: Sendable, JSONEncodable {
 
     func write(to writer: inout JSONWriter) {
         writer.object {
-            $0.field("grade", grade.rawValue.lowercased())
+            $0.field("grade", grade.rawValue)
             $0.field("what", what)
             $0.field("text", text)
         }

@@ -42,9 +42,9 @@ struct HistoryExamination {
 
     private static func warning(_ entry: Measured, _ space: String) -> Finding {
         let environment = entry.volume.environment == "main" ? "" : " -e \(entry.volume.environment)"
-        let sizes = "old versions hold \(Show.bytes(entry.usage.historyBytes)) beside \(Show.bytes(entry.usage.liveBytes)) of live data"
+        let sizes = "old versions use \(Show.bytes(entry.usage.historyBytes)) and live data \(Show.bytes(entry.usage.liveBytes))"
         let advice = "run `atoll volume prune\(environment) \(entry.volume.label) --keep N`, then `atoll gc`"
-        return Finding(.doubtful, "history of volume \(entry.volume.label)", "\(sizes), and \(space); \(advice)")
+        return Finding(.doubtful, "history of volume \(entry.volume.label)", "\(sizes); \(space); \(advice)")
     }
 
     /// Whether the node's share of `history` is a fifth of its disk, or more than it has free. By default a region stores two copies.

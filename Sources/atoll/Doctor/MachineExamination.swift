@@ -40,9 +40,11 @@ struct MachineExamination {
     private var openFiles: Finding {
         var limit = rlimit()
         getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-        let found = "a process may open \(limit.rlim_cur) files, \(limit.rlim_max) if it asks"
+        let found = "soft limit \(limit.rlim_cur), hard limit \(limit.rlim_max)"
         guard limit.rlim_max >= rlim_t(Self.wantedFiles) else {
-            return Finding(.doubtful, "open files", "\(found); raise it to \(Self.wantedFiles): `ulimit -Hn`, or LimitNOFILE= of the unit")
+            return Finding(
+                .doubtful, "open files", "\(found); raise the hard limit to \(Self.wantedFiles) with `ulimit -Hn` or systemd's LimitNOFILE="
+            )
         }
         return Finding(.good, "open files", found)
     }
@@ -51,19 +53,19 @@ struct MachineExamination {
         let fields = (try? LocalFiles.text("/proc/meminfo")) ?? ""
         let line = fields.split(separator: "\n").first { $0.hasPrefix("MemAvailable:") }
         guard let kibibytes = line?.split(separator: " ").dropFirst().first.flatMap({ UInt64($0) }) else {
-            return Finding(.note, "memory", "/proc/meminfo does not say how much is available")
+            return Finding(.note, "memory", "cannot read MemAvailable from /proc/meminfo")
         }
-        let found = "\(Show.bytes(kibibytes << 10)) are available"
+        let found = "\(Show.bytes(kibibytes << 10)) available"
         guard kibibytes << 10 >= Self.wantedMemory else {
-            return Finding(.doubtful, "memory", "\(found); a node wants about 100 MiB and its cache (limits.cache_bytes)")
+            return Finding(.doubtful, "memory", "\(found); a node needs about 100 MiB plus its cache (limits.cache_bytes)")
         }
         return Finding(.good, "memory", found)
     }
 
     private var fuse: Finding {
         access("/dev/fuse", R_OK | W_OK) == 0
-            ? Finding(.good, "mounts", "/dev/fuse can be used")
-            : Finding(.note, "mounts", "/dev/fuse can not be used by this user: no mounts; everything else works")
+            ? Finding(.good, "mounts", "/dev/fuse is accessible")
+            : Finding(.note, "mounts", "this user cannot access /dev/fuse; only FUSE mounts need it")
     }
 
     /// The nearest directory that exists.
@@ -93,9 +95,9 @@ struct MachineExamination {
         var system = statvfs()
         guard statvfs(path, &system) == 0 else { return nil }
         let free = UInt64(system.f_bavail) * UInt64(system.f_frsize)
-        let whose = names.isEmpty || names.count == nodes.count ? "" : ", where the data of \(names.joined(separator: ", ")) lie"
-        let found = "\(Show.bytes(free)) are free at \(path)\(whose)"
-        let advice = "a node refuses writes below \(Show.bytes(reserve)) (limits.disk_reserve_bytes): make room"
+        let whose = names.isEmpty || names.count == nodes.count ? "" : " (used by \(names.joined(separator: ", ")))"
+        let found = "\(Show.bytes(free)) free at \(path)\(whose)"
+        let advice = "nodes reject writes below \(Show.bytes(reserve)) (limits.disk_reserve_bytes); free some space"
         if free < reserve { return Finding(.wrong, "disk space", "\(found); \(advice)") }
         if free < 2 * reserve { return Finding(.doubtful, "disk space", "\(found); \(advice)") }
         return Finding(.good, "disk space", found)
@@ -105,7 +107,7 @@ struct MachineExamination {
     private func sync(in folder: String) -> Finding {
         let path = "\(folder)/.atoll-doctor-\(getpid())"
         let file = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard file >= 0 else { return Finding(.wrong, "disk", "\(folder) can not be written: \(String(cString: strerror(errno)))") }
+        guard file >= 0 else { return Finding(.wrong, "disk", "cannot write to \(folder): \(String(cString: strerror(errno)))") }
         defer {
             close(file)
             unlink(path)
@@ -115,13 +117,13 @@ struct MachineExamination {
         for _ in 0..<Self.syncs {
             let began = ContinuousClock.now
             guard pwrite(file, block, block.count, 0) == block.count, fdatasync(file) == 0 else {
-                return Finding(.wrong, "disk", "writing at \(folder): \(String(cString: strerror(errno)))")
+                return Finding(.wrong, "disk", "cannot write to \(folder): \(String(cString: strerror(errno)))")
             }
             times.append((ContinuousClock.now - began) / .milliseconds(1))
         }
         let median = times.sorted()[times.count / 2]
         let found = "fdatasync of 4 KiB at \(folder) takes \(Show.milliseconds(median)) ms (median of \(times.count))"
         return median < 20
-            ? Finding(.good, "disk", found) : Finding(.doubtful, "disk", "\(found); each commit waits for two of them: use a faster disk")
+            ? Finding(.good, "disk", found) : Finding(.doubtful, "disk", "\(found); each commit waits for two syncs, so use a faster disk")
     }
 }

@@ -13,6 +13,10 @@ struct MountVerb: AsyncParsableCommand {
             A volume mount shows a snapshot taken at mount time, plus its own writes. Writes are staged, then committed every few \
             seconds, on `sync MOUNTPOINT` and on unmount. No commit changes what the mount sees: run `atoll volume reload` to see other \
             clients' commits. Locks on a volume hold only within one mount.
+
+            Examples:
+              atoll mount volume/models ./mnt --region ap-northeast-1
+              atoll mount nfs/share ./share --read-only
             """)
 
     enum Unreachable: String, ExpressibleByArgument, Sendable { case block, fail }

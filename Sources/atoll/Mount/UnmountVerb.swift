@@ -4,7 +4,12 @@ import Foundation
 /// `atoll unmount`: takes a mount away and waits until its process has committed what it had staged.
 struct UnmountVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "unmount", abstract: "Unmount a file system, committing a volume's staged changes.", aliases: ["umount"])
+        commandName: "unmount", abstract: "Unmount a file system, committing a volume's staged changes.",
+        discussion: """
+            Example:
+              atoll unmount ./mnt
+            """,
+        aliases: ["umount"])
 
     private static let bound = Duration.seconds(90)
     /// How long the kernel may take to tell the mount's process that it is over. It does not where another mount namespace

@@ -7,6 +7,12 @@ import NodeRuntime
 struct NodeVerb: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node", abstract: "Run, list, drain and remove nodes.",
+        discussion: """
+            Examples:
+              atoll node run --config /etc/atoll/node.yaml
+              atoll node list
+              atoll node drain eu-west-1-1
+            """,
         subcommands: [NodeRun.self, NodeList.self, NodeDrain.self, NodeRemove.self], defaultSubcommand: NodeRun.self)
 }
 

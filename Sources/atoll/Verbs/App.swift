@@ -7,7 +7,13 @@ import Primitives
 /// `atoll app …`: what is kept alive by heartbeats and owns ephemeral file systems.
 struct App: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "app", abstract: "Manage apps and the resources they own.", subcommands: [AppList.self, AppStop.self, AppHistory.self])
+        commandName: "app", abstract: "Manage apps and the resources they own.",
+        discussion: """
+            Examples:
+              atoll app list
+              atoll app stop my-app
+            """,
+        subcommands: [AppList.self, AppStop.self, AppHistory.self])
 }
 
 struct AppList: AsyncParsableCommand {

@@ -12,6 +12,10 @@ struct CollectGarbage: AsyncParsableCommand {
         discussion: """
             Safe while clients write. A volume's history keeps deleted files: run `atoll volume prune` first. \
             If a node is unreachable, recently written data stays until its grace period ends.
+
+            Examples:
+              atoll volume prune models --keep 10
+              atoll gc
             """)
     @OptionGroup var cluster: EndpointOptions
     @Option(help: ArgumentHelp("How long to wait for the nodes. They continue afterwards.", valueName: "seconds"))

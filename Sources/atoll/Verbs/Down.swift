@@ -2,7 +2,12 @@ import ArgumentParser
 
 /// `atoll down`: ends all nodes of the local cluster. Their data stays.
 struct Down: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Stop the local cluster and keep its data.")
+    static let configuration = CommandConfiguration(
+        abstract: "Stop the local cluster and keep its data.",
+        discussion: """
+            Example:
+              atoll down --data-dir ./atoll-data
+            """)
     @OptionGroup var cluster: ClusterOptions
 
     func run() async throws {

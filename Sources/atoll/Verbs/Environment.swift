@@ -7,6 +7,11 @@ import Filesystem
 struct Environment: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "environment", abstract: "Manage environments: separate namespaces for file systems and apps.",
+        discussion: """
+            Examples:
+              atoll environment create staging
+              atoll volume create models --env staging
+            """,
         subcommands: [EnvironmentCreate.self, EnvironmentList.self, EnvironmentDelete.self])
 }
 

@@ -11,6 +11,12 @@ import Workloads
 struct Fault: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Inject and clear link and node faults in the local cluster.",
+        discussion: """
+            Examples:
+              atoll fault isolate us-east-1
+              atoll fault partition eu-west-1 ap-northeast-1
+              atoll fault heal
+            """,
         subcommands: [
             FaultPartition.self, FaultIsolate.self, FaultSlow.self, FaultHeal.self, FaultKill.self, FaultRestart.self, FaultPause.self,
             FaultResume.self,

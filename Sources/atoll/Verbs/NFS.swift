@@ -8,6 +8,12 @@ import Primitives
 struct NFS: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "nfs", abstract: "Manage network file systems: one primary region, locks and close-to-open consistency.",
+        discussion: """
+            Examples:
+              atoll nfs create share
+              atoll nfs put share ./notes.txt /notes.txt
+              atoll nfs ls share
+            """,
         subcommands: [
             NFSCreate.self, NFSList.self, NFSLs.self, NFSPut.self, NFSGet.self, NFSRm.self, NFSCp.self, NFSRename.self, NFSDelete.self,
             NFSClone.self, NFSClients.self, NFSLocks.self, NFSDelegations.self,
@@ -15,7 +21,12 @@ struct NFS: AsyncParsableCommand {
 }
 
 struct NFSCreate: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "create", abstract: "Create a network file system.")
+    static let configuration = CommandConfiguration(
+        commandName: "create", abstract: "Create a network file system.",
+        discussion: """
+            Example:
+              atoll nfs create share --primary eu-west-1
+            """)
     @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
     @Option(help: "Primary region (default: the client's region; see --region).") var primary: String?
     @OptionGroup var root: RootOptions
@@ -38,7 +49,12 @@ struct NFSList: AsyncParsableCommand {
 }
 
 struct NFSLs: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "ls", abstract: "List a directory.")
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List a directory.",
+        discussion: """
+            Example:
+              atoll nfs ls share /docs
+            """)
     @Argument(help: "Network file system name.") var name: String
     @Argument(help: "Directory to list.") var path = "/"
     @OptionGroup var distance: DistanceOptions
@@ -52,7 +68,11 @@ struct NFSLs: AsyncParsableCommand {
 
 struct NFSPut: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put", abstract: "Upload a file or directory. Each file appears atomically.")
+        commandName: "put", abstract: "Upload a file or directory. Each file appears atomically.",
+        discussion: """
+            Example:
+              atoll nfs put share ./docs /docs
+            """)
     @Argument(help: "Network file system name.") var name: String
     @Argument(help: "Local file or directory, or - for standard input.") var local: String
     @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
@@ -71,7 +91,12 @@ struct NFSPut: AsyncParsableCommand {
 
 struct NFSGet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "get", abstract: "Download a file, a directory or the matches of a glob (** for everything).")
+        commandName: "get", abstract: "Download a file, a directory or the matches of a glob (** for everything).",
+        discussion: """
+            Examples:
+              atoll nfs get share /notes.txt ./copy.txt
+              atoll nfs get share '/docs/*.md' ./out/
+            """)
     @Argument(help: "Network file system name.") var name: String
     @Argument(help: "Remote path, or a glob with * and **. An exact name match takes precedence.") var remote: String
     @Argument(help: "Local file or directory, or - for standard output.") var local = "."

@@ -17,6 +17,9 @@ struct Run: AsyncParsableCommand {
 
             In a cluster created with `atoll up --network namespaces`, the program runs in the region's network namespace, and its \
             traffic uses that region's links. ATOLL_CLUSTER and ATOLL_APP identify the cluster and the app to the program.
+
+            Example:
+              atoll run --region eu-west-1 --mount volume/models:/mnt -- ls /mnt
             """)
 
     @OptionGroup var cluster: EndpointOptions

@@ -9,7 +9,13 @@ import Primitives
 struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show the status of the cluster's nodes.",
-        discussion: "With --endpoint or ATOLL_ENDPOINT, shows the nodes known to that node and queries each at its advertised address.")
+        discussion: """
+            With --endpoint or ATOLL_ENDPOINT, shows the nodes known to that node and queries each at its advertised address.
+
+            Examples:
+              atoll status
+              atoll status --json
+            """)
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions
 

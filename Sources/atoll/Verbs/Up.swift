@@ -11,6 +11,10 @@ struct Up: AsyncParsableCommand {
             The first start creates the cluster directory: identity, certificates, keys and a configuration for each node. Later starts \
             reuse the data. Without --detach, the cluster stops when this command exits. Nodes that fail to start are reported and the \
             others keep running; with --detach, the exit code is then 1.
+
+            Examples:
+              atoll up --detach
+              atoll up --regions us-east-1,eu-west-1 --nodes-per-region 3
             """)
 
     @Option(help: "Comma-separated regions (default us-east-1,eu-west-1,ap-northeast-1).")

@@ -8,6 +8,12 @@ import Primitives
 struct Volume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volume", abstract: "Manage volumes: replicated to every region, with changes published by commits.",
+        discussion: """
+            Examples:
+              atoll volume create models
+              atoll volume put models ./weights /v1
+              atoll volume ls models /v1 --region ap-northeast-1
+            """,
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeLs.self, VolumePut.self, VolumeGet.self, VolumeRm.self, VolumeCp.self,
             VolumeRename.self,
@@ -17,7 +23,13 @@ struct Volume: AsyncParsableCommand {
 }
 
 struct VolumeCreate: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "create", abstract: "Create a volume.")
+    static let configuration = CommandConfiguration(
+        commandName: "create", abstract: "Create a volume.",
+        discussion: """
+            Examples:
+              atoll volume create models
+              atoll volume create logs --home eu-west-1 --keep-for 30d
+            """)
     @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
     @Option(help: "Home region, preferred for the leader (default: the client's region; see --region).") var home: String?
     @Option(
@@ -68,7 +80,12 @@ struct VolumeList: AsyncParsableCommand {
 }
 
 struct VolumeLs: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "ls", abstract: "List a directory.")
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List a directory.",
+        discussion: """
+            Example:
+              atoll volume ls models /v1
+            """)
     @Argument(help: "Volume name.") var name: String
     @Argument(help: "Directory to list.") var path = "/"
     @Option(help: "Read from this version.") var at: String?
@@ -111,7 +128,12 @@ struct CommitArguments: ParsableArguments {
 
 struct VolumePut: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put", abstract: "Upload a file or directory and commit it; --stage defers the commit to `volume commit`.")
+        commandName: "put", abstract: "Upload a file or directory and commit it; --stage defers the commit to `volume commit`.",
+        discussion: """
+            Examples:
+              atoll volume put models ./weights /v1 --wait all
+              atoll volume put models ./notes.txt /notes.txt --stage
+            """)
     @Argument(help: "Volume name.") var name: String
     @Argument(help: "Local file or directory, or - for standard input.") var local: String
     @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
@@ -143,7 +165,12 @@ struct VolumePut: AsyncParsableCommand {
 }
 
 struct VolumeGet: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "get", abstract: "Download a file or directory.")
+    static let configuration = CommandConfiguration(
+        commandName: "get", abstract: "Download a file or directory.",
+        discussion: """
+            Example:
+              atoll volume get models /v1 ./restored
+            """)
     @Argument(help: "Volume name.") var name: String
     @Argument(help: "Path in the volume.") var remote: String
     @Argument(help: "Local file or directory, or - for standard output.") var local = "."

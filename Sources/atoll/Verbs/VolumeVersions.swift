@@ -7,7 +7,12 @@ import Primitives
 /// Verbs on a volume's session of this region and on its versions.
 struct VolumeCommit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "commit", abstract: "Commit the changes staged by a mount, or by `volume put --stage` in this region.")
+        commandName: "commit", abstract: "Commit the changes staged by a mount, or by `volume put --stage` in this region.",
+        discussion: """
+            Examples:
+              atoll volume commit models -m "Add notes"
+              atoll volume commit ./mnt --wait all
+            """)
     @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
@@ -43,7 +48,12 @@ struct VolumeCommit: AsyncParsableCommand {
 
 struct VolumeReload: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reload", abstract: "Update a mount or this region's session to a newer version.")
+        commandName: "reload", abstract: "Update a mount or this region's session to a newer version.",
+        discussion: """
+            Examples:
+              atoll volume reload ./mnt
+              atoll volume reload models --region eu-west-1 --local
+            """)
     @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
     @Flag(help: "Load the latest version (default). Takes one round trip to the leader.") var latest = false
     @Flag(help: "Load the newest version in this region, without a round trip.") var local = false
@@ -172,7 +182,12 @@ struct VolumeStatus: AsyncParsableCommand {
 }
 
 struct VolumeHistory: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "history", abstract: "List the versions of a volume, newest first.")
+    static let configuration = CommandConfiguration(
+        commandName: "history", abstract: "List the versions of a volume, newest first.",
+        discussion: """
+            Example:
+              atoll volume history models --limit 10
+            """)
     @Argument(help: "Volume name.") var name: String
     @Option(help: "Maximum number of versions to list, 1 to 10,000.") var limit: UInt32 = 50
     @OptionGroup var target: TargetOptions
