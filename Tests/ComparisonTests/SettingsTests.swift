@@ -76,7 +76,7 @@ import Workloads
         ),
         ("latitude: 1", "latitude: 91", "t.yaml:10: regions.b.latitude: 91 is out of range; -90 to 90"),
         ("flow_window: 1MiB", "flow_window: 1 XB", "t.yaml:7: flow_window: expected a size, found '1 XB'; use a form such as 4096, 64KiB"),
-        ("title: T\n", "", "t.yaml:1: title: is missing"),
+        ("rtt_ms: 10, ", "", "t.yaml:11: links: missing links[0].rtt_ms (line 12)"),
         ("schema: 1", "schema: 9", "t.yaml:1: schema: version 9 is not known; this program reads version 1"),
         ("links:", "links: {", "invalid YAML"),
     ])

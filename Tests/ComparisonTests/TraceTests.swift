@@ -116,7 +116,7 @@ import Workloads
         // The shared lock is given back by the close. Attributes, and who gives a lock back, wait for what was written.
         let expected: [(String, nfs: Int, volume: Int)] = [
             ("missing", 2, 2), ("mkdir", 1, 1), ("open", 4, 4), ("acquire-lock", 2, 0), ("write", 1, 1), ("sync", 1, 1), ("unlock", 2, 0),
-            ("setattr", 1, 1), ("close", 3, 3), ("rename", 1, 1), ("read", 3, 3), ("copy-range", 1, 1), ("list", 1, 1), ("commit", 0, 1),
+            ("setattr", 1, 1), ("close", 3, 3), ("rename", 1, 1), ("read", 3, 3), ("copy-range", 1, 1), ("list", 1, 1), ("commit", 0, 2),
             ("reload", 0, 1),
             ("reload-local", 0, 0), ("remove", 1, 1),
         ]

@@ -22,7 +22,10 @@ extension Processes {
                 """
             let done = LiveMount.shell(script, in: far.path)
             #expect(done.status == 0 && done.output == "one\n", "\(done)")
-            let isWritten = await LocalCluster.eventually(within: 10) { text(trace).contains(#""op":"setattr","path":"job/whole""#) }
+            // The kernel releases a lock after the close has returned, so the unlock may be recorded last.
+            let isWritten = await LocalCluster.eventually(within: 10) {
+ text(trace).contains(#""op":"setattr","path":"job/whole""#) && text(trace).contains(#""op":"unlock""#)
+ }
             #expect(isWritten, "\(text(trace))")
             kill(try #require(far.process), SIGKILL)
 

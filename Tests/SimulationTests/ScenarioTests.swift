@@ -70,7 +70,7 @@ import Workloads
             return try SettingsLibrary.map(at: try #require(header.mapPlace))
         }
         #expect(try map("own.yaml").name == "toy" && map("./own.yaml").name == "toy" && map("toy").name == "toy")
-        for (name, reason) in [("mars", "there is no map mars; "), ("maps/mars.yaml", "there is no file maps/mars.yaml; ")] {
+        for (name, reason) in [("mars", "unknown map 'mars'; "), ("maps/mars.yaml", "file maps/mars.yaml not found; ")] {
             let error = try #require(throws: SettingsError.self) { try map(name) }
             #expect(error.description.hasPrefix("\(file):3: map: \(reason)"), "\(error)")
         }
@@ -197,7 +197,7 @@ import Workloads
             "north: 3, south: 2}\nfilesystems:\n  - {name: data, kind: nfs, home: north}\nduration_s: 10\nfaults:\n  - {at_s: 3, replace_disk: north/1}\n  - {at_s: 2, decay: north/2}",
             "s.yaml:10: faults[0].replace_disk: may destroy the last sound copy of what has decayed elsewhere"
         ),
-        ("map: toy", "map: mars", "map mars: there is none of that name"),
+        ("map: toy", "map: mars", "unknown map 'mars'"),
     ])
     func mistakesAreNamed(old: String, new: String, expected: String) throws {
         #expect(try Self.read(Self.sound) != nil)

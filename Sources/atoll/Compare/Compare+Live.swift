@@ -62,7 +62,7 @@ extension Compare {
 
     private func options(_ live: LiveCluster, _ local: ClusterNodes.Local?) async throws -> ComparisonOptions {
         let regions = local?.file.regions ?? live.regions.map(\.name)
-        let home = primary ?? regions[0]
+        let home = try primary ?? defaultPrimary(among: regions)
         guard regions.contains(home) else {
             throw local?.file.unknownRegion(home, "compare")
                 ?? CommandFailure.usage(

@@ -9,6 +9,8 @@ import Workloads
 extension Compare {
     func runSimulated() async throws {
         let (comparison, map) = try await simulation()
+        // A sweep checks each of its points instead.
+        if planning.sweep == nil, let excess = DataLimits.excess(in: comparison) { throw CommandFailure.usage("compare", "", excess) }
         let work: @Sendable () async throws -> ComparisonReport
         if let text = planning.sweep {
             let run: SweepRun
@@ -17,12 +19,12 @@ extension Compare {
             } catch {
                 throw CommandFailure.usage("compare", "--sweep", error.description)
             }
-            work = { try await run.run { Terminal.error($0) } }
+            work = { try await run.run { progress.show($0) } }
         } else if planning.advise {
             let run = AdviceRun(comparison, clients: try planning.mix(in: comparison.world.map, of: map))
-            work = { try await run.run { Terminal.error($0) } }
+            work = { try await run.run { progress.show($0) } }
         } else {
-            work = { try await comparison.run { Terminal.error($0) } }
+            work = { try await comparison.run { progress.show($0) } }
         }
         try Self.makeFolder(report)
         let (result, signal) = await Self.interruptible("partial results follow", work)

@@ -55,7 +55,7 @@ struct Compare: AsyncParsableCommand {
             this machine's system directories; synthetic sizes when simulated).
             """)
     var input: String?
-    @Option(help: "Primary region (default: the first region, or the region of --endpoint).")
+    @Option(help: "Primary region (default: the trace's home, the first region, or the region of --endpoint).")
     var primary: String?
     @Option(help: "Region map (default: the cluster's map; aws when simulated).")
     var map: String?

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Comparison
 import Foundation
 import Primitives
 import Reports
@@ -108,9 +109,9 @@ struct PlanningOptions: ParsableArguments {
         guard let path = costs else { return .standard }
         let data: Data
         do {
-            data = try Data(contentsOf: URL(fileURLWithPath: path))
+            data = try Data(InputText.read(path, sizeMax: 256 << 20).utf8)
         } catch {
-            throw CommandFailure.usage("compare", "--costs \(path)", "cannot be read: \(error.localizedDescription)")
+            throw CommandFailure.usage("compare", "--costs \(path)", error.reason, hint: error.hint)
         }
         guard let report = try? ComparisonReport(json: data), let costs = report.costs, costs.isSound, !costs.entries.isEmpty else {
             throw CommandFailure.usage(

@@ -16,6 +16,10 @@ struct Simulate: AsyncParsableCommand {
             trace hash file and compares their hashes.
 
             Runs are deterministic: a scenario and seed give the same trace hash in every process and build.
+
+            Examples:
+              atoll simulate leader-lost --seed 7 --report ./sim
+              atoll simulate swarm --seed 1 --seeds 10
             """)
 
     @Argument(help: "Scenario name or file, `swarm`, `storage` or `hashes`.")

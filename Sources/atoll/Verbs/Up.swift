@@ -17,13 +17,13 @@ struct Up: AsyncParsableCommand {
               atoll up --regions us-east-1,eu-west-1 --nodes-per-region 3
             """)
 
-    @Option(help: "Comma-separated regions (default us-east-1,eu-west-1,ap-northeast-1).")
+    @Option(help: "Comma-separated regions (default us-east-1,eu-west-1,ap-northeast-1, or a map file's first three).")
     var regions: String?
 
     @Option(name: .customLong("nodes-per-region"), help: "Nodes per region, 1 to 9 (default 1).")
     var nodesPerRegion: Int?
 
-    @Option(help: "Region map for link shaping: a name, a file or none (default aws).")
+    @Option(help: "Region map for link shaping: a name, a YAML or CSV file, or none (default aws).")
     var map: String?
 
     @Option(help: "Network mode: loopback (default; nodes shape the links) or namespaces (one network namespace per region; needs root).")
@@ -36,8 +36,6 @@ struct Up: AsyncParsableCommand {
     var detach = false
 
     enum NetworkKind: String, ExpressibleByArgument, CaseIterable { case loopback, namespaces }
-
-    static let standardRegions = ["us-east-1", "eu-west-1", "ap-northeast-1"]
 
     func run() async throws {
         let directory = ClusterDirectory(cluster.dataDirectory, isCreating: true)
@@ -139,7 +137,7 @@ struct Up: AsyncParsableCommand {
         if let network, network.rawValue != file.network.name {
             throw CommandFailure.usage("up", directory.path, "the cluster here has the network \(file.network.name)", hint: hint)
         }
-        if let map, map == "none" ? file.map != "none" : !map.contains("/") && !map.hasSuffix(".yaml") && map != file.map {
+        if let map, map == "none" ? file.map != "none" : !RegionMapFile.isPath(map) && map != file.map {
             throw CommandFailure.usage("up", directory.path, "the cluster here has the map \(file.map)", hint: hint)
         }
         return file
@@ -200,7 +198,7 @@ struct Up: AsyncParsableCommand {
         guard (1...9).contains(count) else { throw CommandFailure.usage("up", "--nodes-per-region \(count)", "must be 1 to 9") }
         let name = map ?? "aws"
         return ClusterMaker(
-            directory: directory, regions: try regions.map(Self.names) ?? Self.standardRegions, nodesPerRegion: count,
+            directory: directory, regions: try regions.map(Self.names) ?? RegionMapFile.defaultRegions(name, "up"), nodesPerRegion: count,
             mapText: name == "none" ? nil : try RegionMapFile.text(name, "up"),
             network: network == .namespaces ? .namespaces(try LiveNetwork.freeSubnet("up")) : .loopback)
     }
