@@ -124,7 +124,7 @@ def command(record: catalog.Record, options: MountOptions, client: Client, verb:
         raise VolumeMountError(f"cannot {subject}: it is mounted read-only on {directory}")
     variables = client._child_variables(None)
     with _commands.setdefault((os.getpid(), directory), threading.Lock()):
-        result = _program.run(subject, ["volume", verb, directory, "--json", *arguments], timeout=180, env=variables)
+        result = _program.run(subject, ["volume", verb, directory, "--json", "--json-errors", *arguments], timeout=180, env=variables)
     try:
         report: JSON = json.loads(result.stdout)
     except ValueError:

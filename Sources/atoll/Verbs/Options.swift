@@ -69,13 +69,18 @@ struct DistanceOptions: ParsableArguments {
 struct OutputOptions: ParsableArguments {
     @Flag(help: "Print JSON.")
     var json = false
+}
 
-    /// With --json, also prints a node's refusal on standard output as the API's error object, so that a program can read its code.
+/// For programs that need to tell one failure from another.
+struct FailureOptions: ParsableArguments {
+    @Flag(help: "If a node refuses, also print the HTTP API's error object on standard output.")
+    var jsonErrors = false
+
     func reportingFailure(_ body: () async throws -> Void) async throws {
         do {
             try await body()
         } catch let failure as CommandFailure {
-            if json, let code = failure.code {
+            if jsonErrors, let code = failure.code {
                 let report = FileFailure(
                     code, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint)
                 Show.json { report.write(to: &$0) }

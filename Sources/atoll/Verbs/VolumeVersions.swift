@@ -17,7 +17,8 @@ struct VolumeCommit: AsyncParsableCommand {
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
-    func run() async throws { try await output.reportingFailure(publish) }
+    @OptionGroup var failures: FailureOptions
+    func run() async throws { try await failures.reportingFailure(publish) }
 
     private func publish() async throws {
         let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
@@ -67,6 +68,7 @@ struct VolumeReload: AsyncParsableCommand {
     @Flag(help: "Discard staged changes.") var discard = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
+    @OptionGroup var failures: FailureOptions
 
     private func reloadMode() throws -> ReloadMode {
         let said = [latest, local, maxStaleness != nil, minCommit != nil, strict].count { $0 }
@@ -85,7 +87,7 @@ struct VolumeReload: AsyncParsableCommand {
         return local ? .local : .latest
     }
 
-    func run() async throws { try await output.reportingFailure(reload) }
+    func run() async throws { try await failures.reportingFailure(reload) }
 
     private func reload() async throws {
         let mode = try reloadMode()
