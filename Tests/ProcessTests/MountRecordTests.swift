@@ -22,10 +22,11 @@ extension Processes {
                 """
             let done = LiveMount.shell(script, in: far.path)
             #expect(done.status == 0 && done.output == "one\n", "\(done)")
-            // The kernel releases a lock after the close has returned, so the unlock may be recorded last.
+            // The kernel releases a file, and its lock, after close(2) has returned, so that close may be recorded last.
             let isWritten = await LocalCluster.eventually(within: 10) {
- text(trace).contains(#""op":"setattr","path":"job/whole""#) && text(trace).contains(#""op":"unlock""#)
- }
+                let afterLock = text(trace).components(separatedBy: #""op":"lock""#).dropFirst().joined()
+                return afterLock.contains(#""op":"setattr","path":"job/whole""#) && afterLock.contains(#""op":"close","path":"job/whole""#)
+            }
             #expect(isWritten, "\(text(trace))")
             kill(try #require(far.process), SIGKILL)
 
