@@ -4,7 +4,7 @@
 # BENCH_PARTS (cluster losing compare chunks raft mount nfs simulator) chooses, BENCH_SECONDS bounds the comparison.
 set -eu
 : "${ATOLL:?the program}" "${BENCH_DIR:?a data directory}" "${REPORT:=atoll-report}"
-: "${BENCH_PARTS:=cluster losing compare chunks raft mount nfs simulator}" "${BENCH_SECONDS:=190}" "${REVISION:=unknown}"
+: "${BENCH_PARTS:=cluster losing compare chunks raft mount nfs simulator}" "${BENCH_SECONDS:=600}" "${REVISION:=unknown}"
 say() { printf '\n== %s\n' "$*"; }
 now() { date +%s%N; }
 ms() { echo $((($(now) - $1) / 1000000)); }

@@ -4,7 +4,7 @@
 # DEMO_NODES (per region), DEMO_SECONDS and DEMO_OPTIONS (passed to compare) change its size.
 set -eu
 : "${ATOLL:?the program}" "${DEMO_DIR:?a data directory}" "${REPORT:=atoll-report}"
-: "${DEMO_NODES:=3}" "${DEMO_SECONDS:=60}" "${DEMO_OPTIONS:=}"
+: "${DEMO_NODES:=3}" "${DEMO_SECONDS:=600}" "${DEMO_OPTIONS:=}"
 say() { printf '%s\n' "$*" >&2; }
 stop() {
     status=$?
@@ -34,15 +34,20 @@ case " $DEMO_OPTIONS" in *" --no-faults"* | *" --fault-seconds"*) ;; *) set -- "
 # shellcheck disable=SC2086
 set -- "$@" $DEMO_OPTIONS
 
-# The real program unpacks and checksums a few files. It needs mounts, which not every machine allows.
+# The real program writes and checksums a few files. Their content differs in each run, so that deduplication saves nothing.
+# It needs mounts, which not every machine allows.
+# shellcheck disable=SC2016
+program='for f in GPL-2 GPL-3 MPL-2.0 BSD; do sed "s/^/$ATOLL_COMPARE_RUN /" /usr/share/common-licenses/$f >$f; sha256sum $f; done'
 mkdir "$DEMO_DIR/probe"
-if [ ! -d /usr/share/common-licenses ]; then
+if [ -n "${INPUT:-}" ]; then
+    say "To run a program of your own on $INPUT: atoll compare --input DIR -- COMMAND"
+elif [ ! -d /usr/share/common-licenses ]; then
     say "Skipping the real program: its input, /usr/share/common-licenses, is missing"
 elif output=$("$ATOLL" mount volume/demo-volume "$DEMO_DIR/probe" --read-only --data-dir "$DEMO_DIR" 2>&1); then
     "$ATOLL" unmount "$DEMO_DIR/probe"
     case " $DEMO_OPTIONS " in
     *" -- "*) ;;
-    *) set -- "$@" -- sh -c 'tar cC /usr/share/common-licenses GPL-2 GPL-3 MPL-2.0 BSD | tar xm && sha256sum *' ;;
+    *) set -- "$@" -- sh -c "$program" ;;
     esac
 else
     say "Skipping the real program: $output"

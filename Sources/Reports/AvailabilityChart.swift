@@ -31,9 +31,8 @@ struct AvailabilityChart {
         clients.filter { $0.kind == kind && (operation == nil || $0.operation == operation) }
     }
 
-    /// A client that blocked for the whole fault had no error, but it was not served either.
     private func spans(_ client: FaultsSection.Client) -> [(from: Double, to: Double)] {
-        if client.outages.isEmpty, client.succeededMeanwhile == 0 { return [(record.brokenS, record.mendingS)] }
+        if client.wasBlocked { return [(record.brokenS, record.mendingS)] }
         return client.outages.map { ($0.fromS, $0.toS) }
     }
 

@@ -43,11 +43,7 @@ struct ComparisonOverview {
     /// The user's command as a shell would take it, with its input directory.
     var programCommand: String? {
         guard let program = report.program else { return nil }
-        let words = program.command.map { word in
-            let isBare = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=,+@%".contains($0) }
-            return isBare ? word : "'" + word.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
-        }
-        return "Command\(program.input.map { " (input \($0))" } ?? ""): \(words.joined(separator: " "))"
+        return "Command\(program.input.map { " (input \($0))" } ?? ""): \(program.commandLine)"
     }
 
     /// The regions in which the user's command ran, by distance.

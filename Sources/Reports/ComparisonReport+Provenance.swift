@@ -13,6 +13,7 @@ extension ComparisonReport {
             prediction != nil ? "Measured and simulated" : isMeasured || program != nil ? "Measured on a running cluster" : "Simulated"
         guard program != nil else { return "\(world), with a modelled NFS client." }
         return results.isEmpty
-            ? "\(world), on real mounts." : "\(world): your command on real mounts, the workloads with a modelled NFS client."
+            ? "\(world), on real FUSE mounts, without an NFS client."
+            : "\(world): your command on real FUSE mounts, the workloads with a modelled NFS client."
     }
 }

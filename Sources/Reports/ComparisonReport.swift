@@ -143,6 +143,8 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
         package var inputs: [InputSummary]
         /// True for a replayed trace, whose mix counts the events of all regions together.
         package var replayed: Bool?
+        /// Clients in each region; null for one.
+        package var clients: Int?
         package init(name: String, title: String, imitates: String, repetitions: Int, mix: [MixLine], inputs: [InputSummary]) {
             self.name = name
             self.title = title

@@ -106,6 +106,7 @@ extension FaultsSection {
             let clients = lost.clients.filter { $0.kind == kind && $0.operation == operation && $0.region != lost.region }
             guard let worst = clients.map(\.unavailableMs).max() else { return "were not tested" }
             guard clients.allSatisfy(\.hasEnded) else { return "did not recover" }
+            guard !clients.contains(where: \.wasBlocked) else { return "were blocked throughout" }
             return worst == 0 ? "had no downtime" : "were unavailable for \(Figure.duration(worst))"
         }
         func words(_ kind: String) -> String {
@@ -120,7 +121,7 @@ extension FaultsSection {
     /// A client's downtime for a table.
     static func cell(_ client: Client?) -> String {
         guard let client else { return "–" }
-        if client.outages.isEmpty { return "no downtime" }
+        if client.outages.isEmpty { return client.wasBlocked ? "blocked" : "no downtime" }
         return Figure.duration(client.unavailableMs) + (client.hasEnded ? "" : ", not recovered")
     }
 

@@ -129,3 +129,8 @@ package struct FaultsSection: Codable, Sendable, Equatable {
             .client(client.kind, client.region, client.operation)
     }
 }
+
+extension FaultsSection.Client {
+    /// It waited for the whole fault: it had no error, but it was not served either.
+    var wasBlocked: Bool { outages.isEmpty && succeededMeanwhile == 0 }
+}

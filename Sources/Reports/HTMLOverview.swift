@@ -88,7 +88,9 @@ extension HTMLOverview {
         let isMean = chart.columns.contains(where: \.operation.isBulk)
         var note = measure == .latency ? "Cold \(isMean ? "time" : "median"); lower is better." : "Cold, in MiB/s; higher is better."
         if chart.columns.contains(where: \.operation.writes) { note += " Volume writes include the commit." }
-        if !first.operation.writes { note += " Volume reads use a snapshot." }
+        if !first.operation.writes {
+            note += first.operation == .readLatest ? " Volume reads include the reload." : " Volume reads use a snapshot."
+        }
         let workloads = report.workloads.map(\.name).filter { name in chart.columns.contains { $0.workload == name } }
         note += " \(workloads.count == 1 ? "Workload" : "Workloads"): \(workloads.joined(separator: ", "))."
         return figure(

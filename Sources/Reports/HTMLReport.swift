@@ -104,18 +104,12 @@ extension HTMLReport {
         let input = program.input.map { "Each mount started with a copy of <code>\(escape($0))</code>." } ?? "Each mount started empty."
         return """
             <section id="program"><h2>Your command on real mounts</h2>
-            <p class="formula"><code>\(escape(program.command.map(Self.quoted).joined(separator: " ")))</code></p>
+            <p class="formula"><code>\(escape(program.commandLine))</code></p>
             <p class="answer">\(escape(report.programAnswer ?? ""))</p>
             \(table(columns, rows))<p class="note">\(input) Wall time includes the volume’s commit. Concurrent waits are summed, so \
             the wait can exceed the wall time.</p></section>
 
             """
-    }
-
-    /// An argument as a shell needs it.
-    private static func quoted(_ word: String) -> String {
-        if !word.isEmpty, word.allSatisfy({ $0.isLetter || $0.isNumber || "-_./=:,+@%".contains($0) }) { return word }
-        return "'" + word.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
     }
 
     private func verdict() -> String {

@@ -16,20 +16,28 @@ struct PassTimes {
         // A trace has one pass, which includes its repeated (warm) accesses.
         guard !isTrace || cache == "cold" else { return nil }
         let rows = report.mainRows.filter { $0.workload == workload.name && $0.region == region && (isTrace || $0.cache == cache) }
-        func time(_ row: ResultRow) -> Double? {
-            let line = isTrace ? nil : workload.mix.first { $0.operation == row.operation }
-            let planned = (cache == "cold" ? line?.cold : line?.warm) ?? 0
-            if planned > 0 { return row.typicalMs.map { $0 * Double(planned) } }
-            return row.meanMs.map { $0 * Double(row.samples) / Double(max(1, workload.repetitions)) }
+        let passes = Double(max(1, workload.repetitions * (workload.clients ?? 1)))
+        /// The time of `samples` operations like those of `row`, for one pass. A trace's operations differ too much for a median.
+        func time(_ row: ResultRow, _ samples: Int) -> Double? {
+            (isTrace ? row.meanMs : row.typicalMs).map { $0 * Double(samples) / passes }
+        }
+        func twin(_ row: ResultRow) -> ResultRow? {
+            rows.first { $0.kind != row.kind && $0.operation == row.operation && $0.cache == row.cache }
         }
         var hasCommonWork = false
-        for row in rows where row.kind == "volume" && WorkloadOperation(rawValue: row.operation)?.isPreparation != true {
-            if Self.consistency.contains(row.operation) {
+        for row in rows where WorkloadOperation(rawValue: row.operation)?.isPreparation != true {
+            if row.kind == "nfs" {
+                // NFS flushes a file before it unlocks it. The volume's commit does the same work.
+                if row.operation == WorkloadOperation.sync.rawValue, twin(row) == nil { nfsMs += time(row, row.samples) ?? 0 }
+            } else if Self.consistency.contains(row.operation) {
                 if row.operation == WorkloadOperation.commit.rawValue, row.samples == 0 { return nil }
-                volumeMs += time(row) ?? 0
-            } else if let other = rows.first(where: { $0.kind == "nfs" && $0.operation == row.operation && $0.cache == row.cache }),
-                let nfs = time(other), let volume = time(row)
-            {
+                volumeMs += time(row, row.samples) ?? 0
+            } else if let other = twin(row) {
+                // If one kind was cut short, both are charged for the work that the other did.
+                let most = max(row.samples, other.samples)
+                guard let nfs = time(other, isTrace ? other.samples : most), let volume = time(row, isTrace ? row.samples : most) else {
+                    continue
+                }
                 nfsMs += nfs
                 volumeMs += volume
                 hasCommonWork = true

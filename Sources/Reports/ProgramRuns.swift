@@ -40,5 +40,13 @@ package struct ProgramRuns: Codable, Sendable, Equatable {
         self.runs = runs
     }
 
+    /// The command as a shell would take it.
+    var commandLine: String {
+        command.map { word in
+            let isBare = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=,+@%".contains($0) }
+            return isBare ? word : "'" + word.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
+        }.joined(separator: " ")
+    }
+
     package func run(_ kind: String, _ region: String) -> Run? { runs.first { $0.kind == kind && $0.region == region } }
 }

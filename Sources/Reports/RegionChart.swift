@@ -12,7 +12,7 @@ struct RegionChart {
             case .latency:
                 [
                     [
-                        (.openReadClose, "Read a small file"), (.readLatest, "Read the latest file"), (.readRandom, "Read 4 KiB"),
+                        (.readLatest, "Read the latest file"), (.openReadClose, "Read a small file"), (.readRandom, "Read 4 KiB"),
                         (.stat, "Stat a file"), (.list, "List a directory"), (.poll, "Poll a directory"), (.open, "Open a file"),
                         (.read, "Read"), (.readSequential, "Read 1 MiB"), (.resume, "Load a checkpoint"),
                     ],

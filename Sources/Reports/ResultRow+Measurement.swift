@@ -34,6 +34,7 @@ extension ComparisonReport.WorkloadSummary {
                     volume: $0.operation.meaning(on: .volume))
             }, inputs: inputs)
         if workload.trace != nil { replayed = true }
+        if workload.clients > 1 { clients = workload.clients }
     }
 }
 

@@ -11,7 +11,7 @@ package enum RegionChoice {
         guard standard.allSatisfy(sorted.contains) else { return Array(listed.prefix(3)) }
         // A cloud's regions in alphabetical order, as in a copy of the built-in map, express no preference.
         if listed == sorted, listed.count > standard.count { return standard }
-        return [listed[0]] + standard.filter { $0 != listed[0] }
+        return [listed[0]] + standard.filter { $0 != listed[0] }.prefix(2)
     }
 
     /// The same, with the trace's regions that the map has if `home` is one of them.

@@ -39,6 +39,7 @@ package struct TraceCursor: ClientCursor {
     private var open: [String: Open] = [:]  // looked up only
     private var seen: Set<String> = []  // looked up only
     private var isStaged = false
+    private var hasSyncedAll = false
     private var began: Instant?
     private var samples: [Sample] = []
     /// Events that began more than a tenth of a second after their time.
@@ -86,8 +87,17 @@ package struct TraceCursor: ClientCursor {
                     queue.removeFirst()
                 }
                 guard place < events.count else {
-                    // Changes that NFS has made durable are committed, unless the trace ends in the middle of a write.
-                    if isVolume, isStaged, !events.contains(where: { open[$0.path]?.isDirty == true }) {
+                    // Both kinds end with every change durable, also in files that the trace left open.
+                    if !hasSyncedAll {
+                        hasSyncedAll = true
+                        var names: [String] = []
+                        for event in events where open[event.path]?.isDirty == true && !names.contains(event.path) {
+                            names.append(event.path)
+                        }
+                        queue = names.flatMap(syncing)
+                        continue
+                    }
+                    if isVolume, isStaged {
                         isStaged = false
                         queue = [commit()]
                         continue

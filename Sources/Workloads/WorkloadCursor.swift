@@ -184,7 +184,7 @@ extension WorkloadCursor {
         case (.dealing(let cache), .cell):
             let limit = deadline ?? now + (cache == .cold ? workload.limits.cold : workload.limits.warm)
             deadline = limit
-            return deal(cache, isLate: isLate(now, limit)) || commitRemainder(cache)
+            return deal(cache, isLate: isLate(now, limit)) || commitRemainder()
         default:
             return false
         }
@@ -192,9 +192,9 @@ extension WorkloadCursor {
 
     private func isLate(_ now: Instant, _ limit: Instant) -> Bool { limitsApplyFrom.map { now >= max($0, limit) } ?? false }
 
-    /// A mix without commits ends with a timed one, so that its writes are as durable as on NFS.
-    private mutating func commitRemainder(_ cache: CacheState) -> Bool {
-        guard isVolume, staged > 0, workload.count(.commit, cache) == 0 else { return false }
+    /// Changes that are still staged get a timed commit, so that all writes are as durable as on NFS.
+    private mutating func commitRemainder() -> Bool {
+        guard isVolume, staged > 0 else { return false }
         staged = 0
         load(timed(.commit, [.plain(.commit(CommitOptions(message: workload.name)))]))
         return true

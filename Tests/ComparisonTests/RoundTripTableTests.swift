@@ -92,7 +92,7 @@ import Workloads
         copy.fileOrder = aws.regions.map(\.id)
         #expect(RegionChoice.regions(of: aws) == RegionChoice.standard && RegionChoice.regions(of: copy) == RegionChoice.standard)
         copy.fileOrder?.reverse()
-        #expect(RegionChoice.regions(of: copy) == ["us-west-2"] + RegionChoice.standard)
+        #expect(RegionChoice.regions(of: copy) == ["us-west-2", "us-east-1", "eu-west-1"])
         #expect(RegionChoice.regions(of: try SettingsLibrary.map("toy")) == ["east", "north", "south"])
 
         let trace = Trace(name: "t", home: "sa-east-1", clients: [], events: [])

@@ -71,6 +71,10 @@ import Testing
         #expect(latency.contains("Read a small file from ap-northeast-1: NFS 302 ms, volume 1.05 ms."))
         #expect(latency.contains("Publish a file from us-east-1: NFS 10.0 ms, volume 80.0 ms."))
         #expect(!latency.contains("604 ms"))
+        let reads = [("open-read-close", 1), ("read-latest", 1)]
+        let rows = reads.flatMap { read in ["nfs", "volume"].map { ReportFixture.Cell(operation: read.0, kind: $0, medians: [9, 9, 9]) } }
+        let fresh = try part(ReportFixture.report(rows, mix: reads), "figure", "latency")
+        #expect(fresh.contains("Read the latest file from") && fresh.contains("Volume reads include the reload."))
         var bulk = ReportFixture.report(
             ["nfs", "volume"].map { .init(operation: "save-checkpoint", kind: $0, medians: [9, 9, 9]) }, mix: [("save-checkpoint", 1)])
         bulk.results[2].mibPerS = 0.25

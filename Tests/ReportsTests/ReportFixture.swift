@@ -23,7 +23,8 @@ enum ReportFixture {
             zip(regions, zip(cell.medians, cell.trips)).compactMap { region, pair -> ResultRow? in
                 guard let median = pair.0 else { return nil }
                 return ResultRow(
-                    workload: "w", kind: cell.kind, region: region, operation: cell.operation, cache: "cold", world: "live", samples: 9,
+                    workload: "w", kind: cell.kind, region: region, operation: cell.operation, cache: "cold", world: "live",
+                    samples: 3 * (mix.first { $0.0 == cell.operation }?.1 ?? 3),
                     p50Ms: median, p90Ms: median * 1.1, p99Ms: median * 1.2, mibPerS: 1, operationsPerS: 1_000 / median,
                     wanRoundTrips: pair.1, wanRoundTripsMedian: pair.1, wanBytes: 5, costUsd: 0.00001, errors: cell.errors,
                     unavailableMs: 0,

@@ -108,7 +108,9 @@ import Testing
         report.program = program()
         let text = words(summary(report))
         #expect(
-            text.hasPrefix("Measured on a running cluster, on real mounts. Your command ran 12× faster on the volume from ap-northeast-1"))
+            text.hasPrefix(
+                "Measured on a running cluster, on real FUSE mounts, without an NFS client. Your command ran 12× faster on the volume from ap-northeast-1"
+            ))
         #expect(text.contains("2.0× faster on NFS in the primary region") && text.contains("Command (input src): sh -c 'make all'"))
         #expect(text.contains("volume 500 ms 250 ms 2.00 KiB $0.500 12× faster") && !text.contains(report.verdict.headline))
         #expect(MarkdownReport(report).text().contains("| volume | 500 ms | 250 ms | 2.00 KiB | $0.500 | 12× faster |"))

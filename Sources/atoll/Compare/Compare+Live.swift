@@ -8,7 +8,8 @@ import Workloads
 // `atoll compare` on a running cluster.
 extension Compare {
     func runLive() async throws {
-        let remote = try RemoteEndpoint.named(by: cluster, "compare")
+        // ATOLL_ENDPOINT alone does not count: scripts that export it expect compare to use the local cluster.
+        let remote = cluster.endpoint == nil ? nil : try RemoteEndpoint.named(by: cluster, "compare")
         let directory = ClusterDirectory(cluster.dataDirectory)
         let local: ClusterNodes.Local? =
             remote == nil ? ClusterNodes.Local(file: try ClusterFile.require(directory, "compare"), directory: directory) : nil
@@ -102,7 +103,7 @@ extension Compare {
         if let map { return try SettingsLibrary.map(map) }
         if let local, LocalFiles.exists(local.directory.map) { return try SettingsLibrary.map(local.directory.map) }
         progress.show("warning: no region map: using measured round trips and no prices; pass --map for costs")
-        let nodes = try await ClusterNodes.find(cluster, "compare")
+        let nodes = if let local { ClusterNodes(local.file, local.directory) } else { try await ClusterNodes.find(cluster, "compare") }
         return try await RegionMeasurements.collect(nodes, for: "compare", patience: .seconds(10)).map(of: nodes.regions)
     }
 }

@@ -134,10 +134,11 @@ final class LiveCluster: WorkloadClient {
 
     /// Whether the token and the environment are right, before anything is made.
     func check() async throws {
-        do {
+        do throws(FileFailure) {
             _ = try await places[0].client.filesystems(kind: nil, environment: environment)
-        } catch let failure where failure.code == .notFound {
-            throw CommandFailure("compare", "--env \(environment)", failure.cause, hint: "`atoll environment list` lists them")
+        } catch {
+            guard error.code == .notFound else { throw error }
+            throw CommandFailure("compare", "--env \(environment)", error.cause, hint: "`atoll environment list` lists them")
         }
     }
 

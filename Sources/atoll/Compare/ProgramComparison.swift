@@ -49,8 +49,12 @@ struct ProgramComparison: Sendable {
     }
 
     /// Volumes come first: they would deduplicate against what an earlier run wrote to a network file system, and not the reverse.
+    /// The farthest region comes first, because the report leads with it and later runs may deduplicate against it.
     private func create(_ sites: inout [Site]) async throws {
-        let regions = [options.primary] + cluster.regions.filter { $0 != options.primary }.sorted()
+        func distance(_ region: RegionID) -> Duration {
+            region == options.primary ? .zero : options.map.roundTrip(options.primary, region) ?? .zero
+        }
+        let regions = cluster.regions.sorted { (distance($1), $0) < (distance($0), $1) }
         progress.show("creating \(2 * regions.count) file systems for the command")
         for kind in [FilesystemKind.volume, .nfs] {
             for (index, region) in regions.enumerated() {
@@ -88,7 +92,7 @@ struct ProgramComparison: Sendable {
             "Each run of the command has a new file system and a new mount. Mounting and copying the input are not timed. Each figure "
                 + "is from one run.",
             "Volumes deduplicate chunks across the cluster. If the command writes the same large files in every run, only the first "
-                + "volume run (from \(options.primary)) pays for replicating them.",
+                + "volume run (from \(sites[0].region)) pays for replicating them.",
         ]
         if meter.wasBusy { notes.append("The links between regions did not become idle, so the command's bytes and cost are approximate.") }
         return Outcome(program: ProgramRuns(command: command, input: options.inputFolder, runs: runs), notes: notes)

@@ -23,7 +23,7 @@ final class SupervisedProcess: Sendable {
     /// a command that waits for all its children does not wait for it.
     private static let wrapper = """
         exec 3<&0 </dev/null
-        ( (read -r _ <&3; kill -s KILL 0) & )
+        ( (trap '' HUP INT TERM; read -r _ <&3; kill -s KILL 0) & )
         cd "$1" || exit 126
         shift
         exec "$@" 3<&-
@@ -32,7 +32,7 @@ final class SupervisedProcess: Sendable {
     private let pid: pid_t
     private let state: Mutex<State>
 
-    /// Runs any command to its end, with /dev/null as input, and kills what it leaves in its process group. Cancellation kills it.
+    /// Runs any command to its end, with /dev/null as input, and kills what it leaves in its session. Cancellation kills it.
     static func run(_ command: [String], in directory: String, environment: [String: String], log: String) async throws -> Exit {
         let child = try SupervisedProcess(["/bin/sh", "-c", wrapper, "atoll", directory] + command, environment: environment, log: log)
         do {
@@ -51,21 +51,11 @@ final class SupervisedProcess: Sendable {
 
     /// The program must exit when its input ends. Its output and errors replace `log`.
     init(_ words: [String], environment: [String: String], log: String) throws {
-        var ends: [Int32] = [-1, -1]
         let began = ContinuousClock.now
         // One at a time: no other child may inherit the pipe before it is marked close-on-exec.
-        pid = try Self.spawning.withLock { _ in
-            guard pipe(&ends) == 0 else { throw LocalFiles.failure("compare", "pipe") }
-            NodeLauncher.keepDescriptors()
-            defer { close(ends[0]) }
-            do {
-                return try Self.spawn(words, environment: environment, input: ends[0], log: log)
-            } catch {
-                close(ends[1])
-                throw error
-            }
-        }
-        state = Mutex(State(pipe: ends[1]))
+        let child = try Self.spawning.withLock { _ in try Self.spawnWithPipe(words, environment: environment, log: log) }
+        pid = child.pid
+        state = Mutex(State(pipe: child.pipe))
         Thread { self.reap(since: began) }.start()
     }
 
@@ -88,6 +78,8 @@ final class SupervisedProcess: Sendable {
         }
         await wait(.seconds(5))
         await end(by: SIGKILL, within: .seconds(5))
+        // Programs such as ninja put their children in process groups of their own.
+        for process in RunProcesses.others() where getsid(process) == pid { kill(process, SIGKILL) }
     }
 
     private func wait(_ bound: Duration) async {
@@ -104,6 +96,20 @@ final class SupervisedProcess: Sendable {
             var status: Int32 = 0
             while waitpid(pid, &status, 0) < 0, errno == EINTR {}
             state.exit = Exit(code: status & 0x7f == 0 ? status >> 8 & 0xff : 128 + (status & 0x7f), elapsed: elapsed)
+        }
+    }
+
+    private static func spawnWithPipe(_ words: [String], environment: [String: String], log: String) throws -> (pid: pid_t, pipe: Int32) {
+        var ends: [Int32] = [-1, -1]
+        guard pipe(&ends) == 0 else { throw LocalFiles.failure("compare", "pipe") }
+        let (reader, writer) = (ends[0], ends[1])
+        NodeLauncher.keepDescriptors()
+        defer { close(reader) }
+        do {
+            return (try spawn(words, environment: environment, input: reader, log: log), writer)
+        } catch {
+            close(writer)
+            throw error
         }
     }
 
