@@ -122,7 +122,7 @@ struct RegionLayout {
     /// Below, above, beside and at the corners of its region.
     private func name(_ place: Place, hasTitle: Bool) -> [Label] {
         var lines = [Label.Line(text: place.region.id, size: 14, weight: 650)]
-        if hasTitle { lines.append(.init(text: place.region.title, size: 12, className: "soft")) }
+        if hasTitle, place.region.title != place.region.id { lines.append(.init(text: place.region.title, size: 12, className: "soft")) }
         let wide = (lines.map(\.width).max() ?? 0) + 4
         let tall = Self.lineHeight * Double(lines.count) + 2
         let gap = radius + (place.isPrimary ? 6 : 2)

@@ -12,11 +12,11 @@ extension MissingKeys {
         self.init()
         let isSwarm = (try? root.child("swarm")?.flag()) == true
         require(isSwarm ? ["schema"] : ["schema", "name", "title", "nodes", "duration_s"], in: root)
-        for item in root.children(of: "filesystems") { require(["name", "kind", "home"], in: item) }
-        for item in root.children(of: "clients") + root.children(of: "nfs_clients") { require(["filesystem"], in: item) }
-        for item in root.children(of: "faults") {
+        for item in root.listed(under: "filesystems") { require(["name", "kind", "home"], in: item) }
+        for item in root.listed(under: "clients") + root.listed(under: "nfs_clients") { require(["filesystem"], in: item) }
+        for item in root.listed(under: "faults") {
             require(["at_s"] + Self.faultOptions.filter { item.child($0.fault) != nil }.map(\.key), in: item)
         }
-        for item in root.child("expect")?.children(of: "gaps") ?? [] { require(["work", "regions", "max_s"], in: item) }
+        for item in root.child("expect")?.listed(under: "gaps") ?? [] { require(["work", "regions", "max_s"], in: item) }
     }
 }

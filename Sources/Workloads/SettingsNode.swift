@@ -42,7 +42,7 @@ package struct SettingsNode: Hashable, Sendable {
     }
 
     /// The items of the list, or the values of the table, under a key.
-    package func children(of key: String) -> [SettingsNode] {
+    package func listed(under key: String) -> [SettingsNode] {
         switch child(key)?.value {
         case .list(let items): items
         case .table(let entries): entries.map(\.value)

@@ -10,7 +10,7 @@ extension Workload {
         } catch {
             var missing = MissingKeys()
             missing.require(["schema", "name", "mix"], in: root)
-            for counts in root.children(of: "mix") { missing.require(["cold"], in: counts) }
+            for counts in root.listed(under: "mix") { missing.require(["cold"], in: counts) }
             throw missing.completing(error)
         }
     }

@@ -48,7 +48,9 @@ import Testing
                 let words: [String] = line.matches(of: /"[^"]*"|'[^']*'|\S+/).map {
                     String($0.output).trimmingCharacters(in: CharacterSet(charactersIn: "\"'"))
                 }
-                #expect(throws: Never.self, "\(line)") { _ = try Atoll.parseAsRoot(Invocation(Array(words.dropFirst())).words) }
+                #expect(throws: Never.self, "\(line)") {
+                    _ = try Atoll.parseAsRoot(Invocation(Array(words.dropFirst().prefix { $0 != ">" })).words)
+                }
             }
         }
         #expect(count > 40)

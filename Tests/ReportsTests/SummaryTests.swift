@@ -21,11 +21,11 @@ import Testing
         return ProgramRuns(command: ["sh", "-c", "make all"], input: "src", runs: runs)
     }
 
-    private func loss(hasEnded: Bool = true) -> FaultsSection {
+    private func loss(hasEnded: Bool = true, served: Int = 3) -> FaultsSection {
         let clients = ["nfs", "volume"].flatMap { kind in
             ["read", "write"].map { operation in
                 FaultsSection.Client(
-                    kind: kind, region: "eu-west-1", operation: operation, attempts: 9, succeeded: 5, succeededMeanwhile: 0,
+                    kind: kind, region: "eu-west-1", operation: operation, attempts: 9, succeeded: 5, succeededMeanwhile: served,
                     acknowledged: 2,
                     outages: kind == "nfs" ? [.init(fromS: 1, toS: 8.5, cause: "timeout")] : [], hasEnded: kind != "nfs" || hasEnded)
             }
@@ -130,6 +130,8 @@ import Testing
         report.faults = loss()
         #expect(
             words(summary(report)).contains("NFS reads and writes were unavailable for 7.50 s; volume reads and writes had no downtime."))
+        report.faults = loss(served: 0)
+        #expect(words(summary(report)).contains("volume reads and writes were blocked throughout"))
         report.faults = loss(hasEnded: false)
         #expect(words(summary(report)).contains("NFS reads and writes did not recover"))
     }

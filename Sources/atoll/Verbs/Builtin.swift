@@ -75,7 +75,7 @@ struct Builtin: ParsableCommand {
 
         func run() throws {
             let kind = try Kind(self.kind, command: "builtin show")
-            if let file = kind.files.first(where: { $0.name == name }) { return Terminal.line(file.text) }
+            if let file = kind.files.first(where: { $0.name == name }) { return Terminal.write(file.text.utf8) }
             if kind == .scenario, name == "swarm" || name == "storage" {
                 throw CommandFailure.usage(
                     "builtin show", "", "scenario '\(name)' is generated from the seed and has no file",
