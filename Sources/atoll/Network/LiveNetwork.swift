@@ -20,7 +20,7 @@ struct LiveNetwork: Sendable {
     static func require(_ file: ClusterFile, _ directory: ClusterDirectory, _ operation: String) throws -> LiveNetwork? {
         guard case .namespaces = file.network else { return nil }
         guard let network = running(directory) else {
-            throw CommandFailure(operation, "", "the router of this cluster does not run", hint: "`atoll down`, then `atoll up`")
+            throw CommandFailure(operation, "", "the cluster's router is not running", hint: "run `atoll down`, then `atoll up`")
         }
         return network
     }
@@ -34,7 +34,7 @@ struct LiveNetwork: Sendable {
 
     func namespace(_ region: String, _ operation: String) throws -> String {
         guard let found = namespaces.first(where: { $0.name == region }) else {
-            throw CommandFailure(operation, region, "the router has no such region", hint: "`atoll down`, then `atoll up`")
+            throw CommandFailure(operation, region, "the router has no such region", hint: "run `atoll down`, then `atoll up`")
         }
         return found.address
     }
@@ -90,7 +90,7 @@ struct LiveNetwork: Sendable {
             let answer = try ControlSocket.ask("reload", in: directory.path)
             guard answer == "ok" else { throw CommandFailure(operation, "router", answer, hint: "see \(directory.routerLog)") }
         } catch let error as RouterError {
-            throw CommandFailure(operation, "router", error.description, hint: "`atoll down`, then `atoll up`")
+            throw CommandFailure(operation, "router", error.description, hint: "run `atoll down`, then `atoll up`")
         }
     }
 

@@ -59,7 +59,7 @@ struct RouterVerb: ParsableCommand {
             return RouterSettings(
                 device: "atoll\(file.id.prefix(8))", subnet: subnet, regions: file.regions.map { RegionID($0) }, rules: rules)
         } catch let error as XDRError {
-            throw CommandFailure("router", directory.linkRules, "it is damaged: \(error)", hint: "`atoll fault heal` writes it anew")
+            throw CommandFailure("router", directory.linkRules, "it is damaged: \(error)", hint: "run `atoll fault heal` to recreate it")
         }
     }
 

@@ -65,7 +65,7 @@ struct AppStop: AsyncParsableCommand {
         try await Connection.run(target.cluster, .region(target.region), limit: target.limit, "app stop") { connection in
             if let filesystem = FilesystemID(app) { return try await stop(filesystem, connection) }
             try Terminal.confirm(
-                "Stop the app '\(app)'? What is ephemeral in it is deleted.", yes: confirm.yes, operation: "app stop", object: app)
+                "Stop the app '\(app)'? Its ephemeral file systems will be deleted.", yes: confirm.yes, operation: "app stop", object: app)
             let ended = try await connection.client.stopApp(app, environment: target.environment)
             Terminal.line("Stopped \(ended.apps.joined(separator: ", ")).")
             for filesystem in ended.filesystems { Terminal.line("Deleted \(filesystem).") }
@@ -76,7 +76,7 @@ struct AppStop: AsyncParsableCommand {
     private func stop(_ filesystem: FilesystemID, _ connection: Connection) async throws {
         guard filesystem.kind == .nfs else {
             throw CommandFailure(
-                "app stop", app, "it is a volume, which lives until it is deleted", hint: "`atoll volume delete \(app)` deletes it")
+                "app stop", app, "it is a volume, and volumes cannot be stopped", hint: "to delete it, run `atoll volume delete \(app)`")
         }
         let verb = FilesystemVerb(kind: .nfs, verb: "delete", target: target, says: "app stop")
         try await verb.delete(try await verb.find(app, connection), yes: confirm.yes, connection)

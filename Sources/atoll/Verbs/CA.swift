@@ -16,7 +16,7 @@ struct CAInit: AsyncParsableCommand {
     @Argument(help: "New directory for the CA. Keep it off the nodes: anyone with ca-key.pem can add nodes.") var directory: String
     func run() async throws {
         guard !ClusterAuthority.exists(in: directory) else {
-            throw CommandFailure.usage("ca init", directory, "there is an authority already", hint: "choose another directory")
+            throw CommandFailure.usage("ca init", directory, "a certificate authority already exists", hint: "choose another directory")
         }
         try LocalFiles.makeDirectory(directory, mode: 0o700)
         let id = Base62.encode(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
@@ -29,10 +29,10 @@ struct CAInit: AsyncParsableCommand {
         }
         Terminal.line(
             """
-            Made the cluster \(id) in \(directory):
-              ca.pem, ca-key.pem   the authority; ca-key.pem stays here
-              gossip-keys          to every node
-              admin-token          to every node, and to those who administer the cluster
+            Created cluster \(id) in \(directory):
+              ca.pem, ca-key.pem   the certificate authority; keep ca-key.pem here
+              gossip-keys          copy to every node
+              admin-token          copy to every node and to cluster administrators
             Next: atoll ca issue \(directory) --node 1 --host ADDRESS OUTPUT-DIRECTORY
             """)
     }
@@ -53,10 +53,12 @@ struct CAIssue: AsyncParsableCommand {
 
     func run() async throws {
         if let client { return try issue(client: client) }
-        guard let node else { throw CommandFailure.usage("ca issue", output, "whose certificate?", hint: "say --node N or --client NAME") }
-        guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "numbers begin with 1") }
+        guard let node else {
+            throw CommandFailure.usage("ca issue", output, "no node or client specified", hint: "specify --node N or --client NAME")
+        }
+        guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "node ids start at 1") }
         guard !TLSIdentity.exists(in: output) else {
-            throw CommandFailure.usage("ca issue", output, "there is an identity already", hint: "choose another directory")
+            throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
         }
         do {
             let identity = try ClusterAuthority.load(from: authority).issue(
@@ -65,9 +67,9 @@ struct CAIssue: AsyncParsableCommand {
             try identity.save(to: output)
             try copySecrets()
             let configuration = try writeConfiguration(node, identity.clusterID)
-            Terminal.line("Made the identity of node \(node) of cluster \(identity.clusterID) in \(output).")
+            Terminal.line("Created the identity of node \(node) of cluster \(identity.clusterID) in \(output).")
             Terminal.line(
-                "  node.pem, node-key.pem, ca.pem, gossip-keys, admin-token\(configuration ? ", node.yaml" : ""): all go to the node")
+                "  node.pem, node-key.pem, ca.pem, gossip-keys, admin-token\(configuration ? ", node.yaml" : ""): copy all to the node")
         } catch let error as TransportError {
             throw CommandFailure("ca issue", authority, error.description)
         }
@@ -76,10 +78,11 @@ struct CAIssue: AsyncParsableCommand {
     private func issue(client: String) throws {
         guard node == nil, host.isEmpty, name == nil, region == nil, seed.isEmpty else {
             throw CommandFailure.usage(
-                "ca issue", output, "--client goes with none of --node, --host, --name, --region and --seed", hint: "those are of nodes")
+                "ca issue", output, "--client cannot be combined with --node, --host, --name, --region or --seed",
+                hint: "these options apply only to nodes")
         }
         guard !ClientIdentity.exists(in: output) else {
-            throw CommandFailure.usage("ca issue", output, "there is an identity already", hint: "choose another directory")
+            throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
         }
         do {
             let identity = try ClusterAuthority.load(from: authority).issue(client: client)
@@ -88,7 +91,7 @@ struct CAIssue: AsyncParsableCommand {
         } catch let error as TransportError {
             throw CommandFailure("ca issue", authority, error.description)
         }
-        Terminal.line("Made the identity of the client \(client) in \(output): client.pem, client-key.pem and ca.pem go to its machine.")
+        Terminal.line("Created the identity of client \(client) in \(output): copy client.pem, client-key.pem and ca.pem to its host.")
     }
 
     /// What every node has: beside its own identity, so that one directory goes to the machine.

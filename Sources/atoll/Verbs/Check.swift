@@ -9,16 +9,17 @@ enum CheckedDirectory {
     static func find(_ path: String, part: String, _ operation: String, holds marker: (String) -> Bool) throws -> String {
         let candidates = [path, "\(path)/\(part)", "\(path)/data/\(part)"]
         if let found = candidates.first(where: marker) { return found }
-        guard LocalFiles.exists(path) else { throw CommandFailure(operation, path, "there is no such directory") }
+        guard LocalFiles.exists(path) else { throw CommandFailure(operation, path, "no such directory") }
         let nodes = nodes(path).filter { marker("\($0)/data/\(part)") }
         if nodes.count == 1 { return "\(nodes[0])/data/\(part)" }
         guard nodes.isEmpty else {
             throw CommandFailure(
-                operation, path, "it is a cluster's, and this looks at one node", hint: "name one of \(nodes.joined(separator: ", "))")
+                operation, path, "it is a cluster directory, but this command checks one node",
+                hint: "specify one of \(nodes.joined(separator: ", "))")
         }
         throw CommandFailure(
-            operation, path, "there is nothing to check here",
-            hint: "name the directory of a node, such as atoll-data/nodes/NAME, or its data/\(part)")
+            operation, path, "nothing to check in this directory",
+            hint: "specify a node directory, such as atoll-data/nodes/NAME, or its data/\(part)")
     }
 
     /// The directories of a local cluster's nodes, by name; none where it is no cluster's.
@@ -74,24 +75,24 @@ struct CheckStore: AsyncParsableCommand {
             }
         } else {
             Terminal.line(
-                "\(result.packs) packs, \(result.frames) sound frames, \(Show.bytes(result.bytes)), \(result.indexedChunks) chunks indexed."
+                "\(result.packs) packs, \(result.frames) valid frames, \(Show.bytes(result.bytes)), \(result.indexedChunks) chunks indexed."
             )
             for finding in result.findings { Terminal.line(Terminal.escaped("\(finding)")) }
             for chunk in result.lostChunks { Terminal.line("lost: \(chunk.hex)") }
             if result.wasRepaired {
-                let cut = result.cutBytes > 0 ? ", \(result.cutBytes) bytes of an append that was never finished are cut off" : ""
-                Terminal.line("The index is rebuilt from the sound chunks\(cut).")
+                let cut = result.cutBytes > 0 ? ", \(result.cutBytes) bytes of an incomplete append were truncated" : ""
+                Terminal.line("The index was rebuilt from the intact chunks\(cut).")
             }
-            Terminal.line(isWhole ? result.wasRepaired ? "Repaired." : "Sound." : "Damaged.")
+            Terminal.line(isWhole ? result.wasRepaired ? "Repaired." : "No damage found." : "Damaged.")
         }
         guard !isWhole else { return }
         let lost = result.lostChunks.isEmpty ? "" : ", \(result.lostChunks.count) lost chunks"
         throw CommandFailure(
             "check store", directory,
-            "\(result.findings.count) \(result.findings.count == 1 ? "finding" : "findings")\(lost)\(repair ? " that can not be mended here" : "")",
+            "\(result.findings.count) \(result.findings.count == 1 ? "finding" : "findings")\(lost)\(repair ? " that cannot be repaired locally" : "")",
             hint: repair
-                ? "lost chunks come back from other nodes when the node runs"
-                : "--repair rebuilds the index; lost chunks come back from other nodes"
+                ? "lost chunks are restored from other nodes when the node runs"
+                : "--repair rebuilds the index; lost chunks are restored from other nodes"
         )
     }
 }

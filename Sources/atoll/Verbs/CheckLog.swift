@@ -56,9 +56,9 @@ struct CheckLog: AsyncParsableCommand {
         for text in done { Terminal.line(Terminal.escaped(text)) }
         Terminal.line(
             "\(result.segments) segments, \(result.batches) batches, \(result.entries) entries of \(result.groups.count) groups.")
-        if result.hasTornTail { Terminal.line("The tail is torn, as after a crash; the next start cuts it, and so does --repair.") }
+        if result.hasTornTail { Terminal.line("The tail is torn, as after a crash; the next start or --repair truncates it.") }
         for finding in result.findings { Terminal.line(Terminal.escaped("\(finding)")) }
-        Terminal.line(result.isSound ? done.isEmpty ? "Sound." : "Repaired." : "Damaged.")
+        Terminal.line(result.isSound ? done.isEmpty ? "No damage found." : "Repaired." : "Damaged.")
     }
 
     /// What is destroyed is not dropped: the node may have promised it.
@@ -66,23 +66,25 @@ struct CheckLog: AsyncParsableCommand {
         guard repair else {
             return CommandFailure(
                 Self.operation, directory, "\(result.findings.count) findings",
-                hint: "--repair mends what can be mended, or says what to do")
+                hint: "run with --repair to fix the damage or get recovery instructions")
         }
         let finding = result.findings.first.map { "\($0)" } ?? ""
         var hint = """
-            nothing of it was dropped, since this node's votes and acknowledgements may be in it; while the other nodes run, \
-            `atoll node remove NODE --force` and a node under a new number take its place, and are filled from theirs
+            the log was left unchanged because it may hold this node's votes and acknowledgements; \
+            while the other nodes are running, \
+            run `atoll node remove NODE --force`, then join a node with a new id, which replicates from the others
             """
         if let cluster = ClusterDirectory(around: directory), let file = try? ClusterFile.read(cluster, Self.operation),
             let node = file.nodes.first(where: { directory.contains("/nodes/\($0.name)/") })
         {
             let number = file.regions.map { region in file.nodes.count { $0.region == region } }.max() ?? 1
             hint = """
-                nothing of it was dropped, since this node's votes and acknowledgements may be in it; while the other nodes run, \
-                `atoll node remove \(node.name) --force`, then `atoll up --regions \(file.regions.joined(separator: ",")) \
-                --nodes-per-region \(number)` puts a new node in its place, which they fill
+                the log was left unchanged because it may hold this node's votes and acknowledgements; \
+                while the other nodes are running, \
+                run `atoll node remove \(node.name) --force`, then `atoll up --regions \(file.regions.joined(separator: ",")) \
+                --nodes-per-region \(number)` to add a replacement node, which replicates from the others
                 """
         }
-        return CommandFailure(Self.operation, directory, "it can not be mended here: \(finding)", hint: hint)
+        return CommandFailure(Self.operation, directory, "the log cannot be repaired: \(finding)", hint: hint)
     }
 }

@@ -95,7 +95,7 @@ struct CheckNamespace: AsyncParsableCommand {
         guard findings.wrong.isEmpty else {
             throw CommandFailure(
                 Self.operation, directory, "\(findings.wrong.count) findings",
-                hint: "lost chunks come back from other nodes when the node runs; of a broken tree keep all data directories")
+                hint: "lost chunks are restored from other nodes when the node runs; if a tree is corrupt, keep all data directories")
         }
     }
 
@@ -106,12 +106,12 @@ struct CheckNamespace: AsyncParsableCommand {
         if isData("\(directory)/data") {
             return [(directory.split(separator: "/").last.map(String.init) ?? directory, "\(directory)/data")]
         }
-        guard LocalFiles.exists(directory) else { throw CommandFailure(Self.operation, directory, "there is no such directory") }
+        guard LocalFiles.exists(directory) else { throw CommandFailure(Self.operation, directory, "no such directory") }
         let nodes = CheckedDirectory.nodes(directory).filter { isData("\($0)/data") }
         guard !nodes.isEmpty else {
             throw CommandFailure(
-                Self.operation, directory, "there is nothing to check here",
-                hint: "name a cluster's directory, or that of a node, such as atoll-data/nodes/NAME")
+                Self.operation, directory, "nothing to check in this directory",
+                hint: "specify a cluster directory or a node directory, such as atoll-data/nodes/NAME")
         }
         return nodes.map { (String($0.split(separator: "/").last ?? ""), "\($0)/data") }
     }
@@ -183,6 +183,6 @@ struct CheckNamespace: AsyncParsableCommand {
         }
         table.show()
         for text in findings.wrong.prefix(1_000) { Terminal.line(Terminal.escaped(text)) }
-        Terminal.line(findings.wrong.isEmpty ? "Sound." : "Damaged.")
+        Terminal.line(findings.wrong.isEmpty ? "No damage found." : "Damaged.")
     }
 }

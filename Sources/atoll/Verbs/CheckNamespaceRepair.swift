@@ -23,14 +23,14 @@ extension CheckNamespace {
         }
         let what = repair.damages.map(label).joined(separator: ", ")
         try Terminal.confirm(
-            "Take \(what) of \(name) from another node of the cluster? What is destroyed is kept under another name.", yes: confirm.yes,
+            "Restore \(what) on \(name) from another node? The corrupt data is kept under another name.", yes: confirm.yes,
             operation: Self.operation, object: name)
         let sources = try await sources(path)
         var done: [String] = []
         for damage in repair.damages {
             let (from, kept) = try await fill(damage, label(damage), repair, sources)
             done.append(
-                "\(name): \(label(damage)) was taken from \(from)\(kept.map { "; what was destroyed is \($0)" } ?? "")")
+                "\(name): \(label(damage)) was restored from \(from)\(kept.map { "; the corrupt data is kept at \($0)" } ?? "")")
         }
         return done
     }
@@ -65,11 +65,11 @@ extension CheckNamespace {
                     causes.append("\(node.name): \(error)")
                 }
             case .failure(let failure)?: causes.append("\(node.name): \(failure.cause)")
-            case nil: causes.append("\(node.name) does not answer")
+            case nil: causes.append("\(node.name) does not respond")
             }
         }
         throw CommandFailure(
-            Self.operation, label, causes.isEmpty ? "no other node of the cluster answers" : causes.joined(separator: "; "),
-            hint: "start the others with `atoll up`, or name one by --endpoint; nothing was changed")
+            Self.operation, label, causes.isEmpty ? "no other node of the cluster responds" : causes.joined(separator: "; "),
+            hint: "start the others with `atoll up`, or specify one with --endpoint; nothing was changed")
     }
 }

@@ -15,6 +15,6 @@ struct Down: AsyncParsableCommand {
         let file = try ClusterFile.require(directory, "down")
         let (stopped, killed) = await Stopper.stop(file, directory)
         Terminal.line(stopped == 0 ? "No node was running." : "Stopped \(stopped) \(stopped == 1 ? "node" : "nodes").")
-        if !killed.isEmpty { Terminal.error("had to be killed: \(killed.joined(separator: ", "))") }
+        if !killed.isEmpty { Terminal.error("did not stop in time and had to be killed: \(killed.joined(separator: ", "))") }
     }
 }

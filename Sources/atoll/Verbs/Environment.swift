@@ -28,7 +28,7 @@ struct EnvironmentCreate: AsyncParsableCommand {
             } catch {
                 throw error.naming("'\(name)'")
             }
-            Terminal.line("Created environment '\(name)'. Verbs take it as `-e \(name)`.")
+            Terminal.line("Created environment '\(name)'. Select it with `-e \(name)`.")
         }
     }
 }

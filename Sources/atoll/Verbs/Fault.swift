@@ -51,7 +51,7 @@ struct FaultSlow: AsyncParsableCommand {
     func validate() throws {
         guard (0...10_000).contains(rtt) else { throw ValidationError("--rtt must be 0 to 10,000 milliseconds") }
         guard (0...1).contains(loss) else { throw ValidationError("--loss must be 0 to 1") }
-        guard rtt > 0 || loss > 0 else { throw ValidationError("say --rtt or --loss") }
+        guard rtt > 0 || loss > 0 else { throw ValidationError("specify --rtt or --loss") }
     }
 
     func run() async throws {
@@ -71,7 +71,7 @@ struct FaultHeal: AsyncParsableCommand {
             if let process = ReadyFile.read(directory.ready(node.name))?.process, process.state == .paused { process.signal(SIGCONT) }
         }
         try await LinkFaults.set([], file, directory, "fault heal")
-        Terminal.line("All links are as the map says.")
+        Terminal.line("All link faults cleared.")
     }
 }
 
@@ -107,7 +107,8 @@ struct LinkFaults {
             switch kind {
             case "partition": "\(places[0]) and \(places[1]) are cut off from each other"
             case "isolate": "\(places[0]) is cut off from all other regions"
-            default: "\(places[0])–\(places[1]) has \(roundTripMilliseconds) ms more round trip and loses \(loss * 100) % each way"
+            default:
+                "\(places[0])–\(places[1]) has \(roundTripMilliseconds) ms added round-trip time and \(loss * 100) % packet loss each way"
             }
         }
     }
@@ -122,7 +123,7 @@ struct LinkFaults {
         var faults = try read(directory)
         if !faults.contains(fault) { faults.append(fault) }
         try await set(faults, file, directory, operation)
-        Terminal.line("Now \(fault.words). `atoll fault heal` mends it.")
+        Terminal.line("Fault injected: \(fault.words). Run `atoll fault heal` to clear it.")
     }
 
     static func read(_ directory: ClusterDirectory) throws -> [Fault] {
@@ -164,9 +165,9 @@ struct LinkFaults {
             throw CommandFailure(
                 operation, missed.map(\.name).joined(separator: ", "),
                 isPaused
-                    ? "paused, and so not told of it; the others have the new rules"
-                    : "no answer within two seconds; the others have the new rules",
-                hint: "`atoll fault \(isPaused ? "resume" : "restart") \(missed[0].name)`, then repeat the command")
+                    ? "paused, so not notified; the other nodes have the new rules"
+                    : "no response within 2 s; the other nodes have the new rules",
+                hint: "run `atoll fault \(isPaused ? "resume" : "restart") \(missed[0].name)`, then repeat the command")
         }
     }
 }

@@ -18,7 +18,7 @@ struct FaultTarget {
 
     func running(_ operation: String) throws -> NodeProcess {
         guard let process, process.state != .gone else {
-            throw CommandFailure(operation, node.name, "it is not running", hint: "`atoll fault restart \(node.name)` starts it")
+            throw CommandFailure(operation, node.name, "it is not running", hint: "start it with `atoll fault restart \(node.name)`")
         }
         return process
     }
@@ -32,7 +32,9 @@ struct FaultKill: AsyncParsableCommand {
         let target = try FaultTarget(node, cluster, "fault kill")
         let process = try target.running("fault kill")
         process.signal(SIGKILL)
-        guard await process.waitUntilGone(.seconds(5)) else { throw CommandFailure("fault kill", node, "it is still there after 5 s") }
+        guard await process.waitUntilGone(.seconds(5)) else {
+            throw CommandFailure("fault kill", node, "the process is still running after 5 s")
+        }
         Terminal.line("\(target.node.name) was killed. `atoll fault restart \(target.node.name)` starts it again.")
     }
 }
@@ -70,7 +72,7 @@ struct FaultPause: AsyncParsableCommand {
     func run() async throws {
         let target = try FaultTarget(node, cluster, "fault pause")
         try target.running("fault pause").signal(SIGSTOP)
-        Terminal.line("\(target.node.name) is paused. `atoll fault resume \(target.node.name)` lets it go on.")
+        Terminal.line("\(target.node.name) is paused. Run `atoll fault resume \(target.node.name)` to resume it.")
     }
 }
 
@@ -81,6 +83,6 @@ struct FaultResume: AsyncParsableCommand {
     func run() async throws {
         let target = try FaultTarget(node, cluster, "fault resume")
         try target.running("fault resume").signal(SIGCONT)
-        Terminal.line("\(target.node.name) goes on.")
+        Terminal.line("\(target.node.name) resumed.")
     }
 }

@@ -31,10 +31,10 @@ struct Inspect: AsyncParsableCommand {
     func run() async throws {
         var isDirectory: ObjCBool = false
         guard FileManager.default.fileExists(atPath: file, isDirectory: &isDirectory) else {
-            throw CommandFailure("inspect", file, "there is no such file")
+            throw CommandFailure("inspect", file, "no such file")
         }
         guard !isDirectory.boolValue else {
-            throw CommandFailure("inspect", file, "it is a directory", hint: "name a file; `atoll check` takes directories")
+            throw CommandFailure("inspect", file, "it is a directory", hint: "specify a file; `atoll check` takes directories")
         }
         var rows: [Row] = []
         var isSound = true
@@ -48,7 +48,7 @@ struct Inspect: AsyncParsableCommand {
             throw CommandFailure("inspect", file, "\(error)")
         }
         if output.json { Show.json("pieces", rows) }
-        guard isSound else { throw CommandFailure("inspect", file, "not all of it is sound", hint: "see `atoll check`") }
+        guard isSound else { throw CommandFailure("inspect", file, "the file is damaged", hint: "see `atoll check`") }
     }
 
     private static func line(_ row: Row) -> String {

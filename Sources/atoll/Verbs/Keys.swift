@@ -36,12 +36,12 @@ struct KeysReload: AsyncParsableCommand {
         let missed = nodes.nodes.filter { node in !told.contains { $0.node.id == node.id } }
         guard missed.isEmpty else {
             throw CommandFailure(
-                "keys reload", missed.map(\.name).joined(separator: ", "), "it did not read its keys again",
-                hint: "see that it runs and what its log says, then repeat the command; a node reads them when it starts, too")
+                "keys reload", missed.map(\.name).joined(separator: ", "), "the keys were not reloaded",
+                hint: "check that the node is running and read its log, then repeat the command; nodes also load keys at startup")
         }
         guard Set(told.map(\.answer.opens)).count <= 1 else {
             throw CommandFailure(
-                "keys reload", "the nodes", "their files of keys are not the same",
+                "keys reload", "the nodes", "their key files differ",
                 hint: "copy the same file to every node, then repeat the command")
         }
     }
@@ -69,7 +69,7 @@ enum KeyTable {
                 }
             }
         }
-        var table = Table("Node", "Region", ">Seals with", "Opens")
+        var table = Table("Node", "Region", ">Encrypts with", "Decrypts with")
         for node in nodes.nodes {
             let report = report(node)
             let opens = report?.opens.map(String.init).joined(separator: " ")

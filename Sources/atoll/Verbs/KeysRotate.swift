@@ -17,7 +17,7 @@ struct KeysRotate: AsyncParsableCommand {
 
     func validate() throws {
         guard authority == nil || cluster.dataDirectory == nil else {
-            throw ValidationError("--authority and --data-dir name two clusters: say one of them")
+            throw ValidationError("--authority and --data-dir are mutually exclusive; specify only one")
         }
     }
 
@@ -35,7 +35,7 @@ struct KeysRotate: AsyncParsableCommand {
                 try await tell(nodes, directory)
             } while !isOver
             let after = try load(directory.gossipKey).primary.id
-            Terminal.line("Gossip is sealed with key \(after) now, and no older key opens it any more.")
+            Terminal.line("Gossip is now encrypted with key \(after). Older keys are no longer accepted.")
         }
     }
 
@@ -63,7 +63,7 @@ struct KeysRotate: AsyncParsableCommand {
         guard missed.isEmpty else {
             throw CommandFailure(
                 "keys rotate", missed.map(\.name).joined(separator: ", "),
-                "it did not read its keys again; all nodes understand each other still",
+                "the keys were not reloaded; all nodes can still communicate",
                 hint: "resume or restart it, then repeat the command")
         }
     }
@@ -72,13 +72,13 @@ struct KeysRotate: AsyncParsableCommand {
         let (step, isOver) = try advance(path)
         let (number, what) =
             switch step {
-            case .added(let id): (1, "key \(id) is added; nobody seals with it yet")
-            case .used(let id): (2, "key \(id) is the one that seals")
+            case .added(let id): (1, "key \(id) is added, but not yet used for encryption")
+            case .used(let id): (2, "key \(id) is now used for encryption")
             case .removed(let id): (3, "key \(id) is removed")
             }
         Terminal.line("Step \(number) of 3: \(what).")
-        Terminal.line("Next: copy \(path) to every node, run `atoll keys reload`, and see with `atoll keys list` that all have it.")
+        Terminal.line("Next: copy \(path) to every node, run `atoll keys reload`, and check with `atoll keys list` that all have it.")
         Terminal.line(
-            isOver ? "Then the rotation is over." : "Then repeat this command. Not before: nodes would not understand each other.")
+            isOver ? "Then the rotation is complete." : "Only then repeat this command, or nodes will be unable to communicate.")
     }
 }

@@ -34,7 +34,7 @@ struct Members: AsyncParsableCommand {
         let views = try await found.ask(for: "members", observers) { client in try await client.members() }
         let states = await found.ask { client in try await client.nodes() }.first?.answer ?? []
         func state(_ id: NodeID) -> String { states.first { $0.id == id }?.state ?? "-" }
-        guard !views.isEmpty else { throw CommandFailure("members", "", "no node answers", hint: "see `atoll status`") }
+        guard !views.isEmpty else { throw CommandFailure("members", "", "no node responds", hint: "see `atoll status`") }
         func name(_ id: UInt64) -> String {
             found.nodes.first { $0.id == id }?.name ?? states.first { $0.id.rawValue == id }?.name ?? "n\(id)"
         }

@@ -27,7 +27,7 @@ struct EndpointOptions: ParsableArguments {
 
     func validate() throws {
         guard endpoint == nil || cluster.dataDirectory == nil else {
-            throw ValidationError("--endpoint and --data-dir name two clusters: say one of them")
+            throw ValidationError("--endpoint and --data-dir are mutually exclusive; specify only one")
         }
     }
 

@@ -13,7 +13,7 @@ struct Regions: AsyncParsableCommand {
     @Option(help: "Maximum seconds to wait for region pairs that have no measurement yet.") var wait: Double = 5
 
     func validate() throws {
-        guard (0...600).contains(wait) else { throw ValidationError("--wait \(wait): give 0 to 600 seconds") }
+        guard (0...600).contains(wait) else { throw ValidationError("--wait \(wait): must be 0 to 600 seconds") }
     }
 
     private struct Row: JSONEncodable {

@@ -45,20 +45,22 @@ struct Run: AsyncParsableCommand {
     var command: [String] = []
 
     func validate() throws {
-        guard !command.isEmpty else { throw ValidationError("say what to run: atoll run [--region R] [--mount …] -- COMMAND…") }
+        guard !command.isEmpty else { throw ValidationError("specify a command to run: atoll run [--region R] [--mount …] -- COMMAND…") }
         for mount in mount { if let obstacle = mount.obstacle { throw ValidationError("--mount: \(obstacle)") } }
-        guard Set(mount.map(\.path)).count == mount.count else { throw ValidationError("--mount: two have the same path") }
+        guard Set(mount.map(\.path)).count == mount.count else { throw ValidationError("--mount: two mounts have the same path") }
         for one in mount {
             for other in mount where other.path.hasPrefix(one.path + "/") {
                 throw ValidationError("--mount: \(other.path) is below \(one.path)")
             }
         }
-        guard Set(mount.map(\.source)).count == mount.count else { throw ValidationError("--mount: a file system has one place") }
+        guard Set(mount.map(\.source)).count == mount.count else {
+            throw ValidationError("--mount: a file system can be mounted only once")
+        }
         guard locks.words.isEmpty || mount.contains(where: \.isVolume) else {
             throw ValidationError("--local-locks and --refuse-locks apply to volumes, and no --mount names one")
         }
         guard record == nil || mount.count == 1 else {
-            throw ValidationError("--record goes with one --mount: a trace is of one file system")
+            throw ValidationError("--record requires exactly one --mount: a trace covers one file system")
         }
     }
 
@@ -152,7 +154,7 @@ struct Run: AsyncParsableCommand {
                 _ = try await connection.client.stopApp(made.id.description, environment: scope.name, finished: true)
             } catch {
                 // What it owns ends when its heartbeats have stopped.
-                Terminal.error("atoll: the app \(made.id) could not be ended: \(Terminal.escaped(error.description))")
+                Terminal.error("atoll: the app \(made.id) could not be stopped: \(Terminal.escaped(error.description))")
             }
             return try result.get()
         }
@@ -170,8 +172,8 @@ struct Run: AsyncParsableCommand {
         guard let network = try LiveNetwork.require(file, directory, "run") else {
             guard isNeeded else { return nil }
             throw CommandFailure(
-                "run", place, "the links of this cluster are shaped inside its nodes, which a program does not feel",
-                hint: "make a cluster with `atoll up --network namespaces`, or give the program file systems with --mount")
+                "run", place, "this cluster shapes links inside its nodes, which does not affect other programs",
+                hint: "create a cluster with `atoll up --network namespaces`, or give the program file systems with --mount")
         }
         return try network.namespace(place, "run")
     }

@@ -88,7 +88,7 @@ struct StatusRows {
         for fault in faults {
             Terminal.line(
                 Terminal.outputIsTerminal
-                    ? "Fault in force: \(fault.words); `atoll fault heal` mends it." : "fault\t\(Terminal.escaped(fault.words))")
+                    ? "Active fault: \(fault.words); run `atoll fault heal` to clear it." : "fault\t\(Terminal.escaped(fault.words))")
         }
         guard case .namespaces(let subnet) = file.network else { return }
         let words =
@@ -123,7 +123,7 @@ struct StatusRows {
         guard json else {
             table(rows).show()
             showHalted(rows)
-            if Terminal.outputIsTerminal, let seen = found.seen { Terminal.line("Cluster \(seen.cluster), as \(seen.by) knows it.") }
+            if Terminal.outputIsTerminal, let seen = found.seen { Terminal.line("Cluster \(seen.cluster), as seen by \(seen.by).") }
             return
         }
         Show.json { writer in

@@ -126,14 +126,14 @@ struct Up: AsyncParsableCommand {
             if !(await running.process.waitUntilGone(.seconds(2))) { await LiveNetwork.stop(directory) }
         }
         let (stopped, _) = await Stopper.stop(file, directory)
-        if stopped > 0 { Terminal.error("the router had ended; \(stopped) nodes that it had left without links start anew") }
+        if stopped > 0 { Terminal.error("the router had exited; restarting \(stopped) nodes that lost their links") }
         return try await LiveNetwork.start(file, directory, launcher)
     }
 
     /// The cluster that is there; what was asked for must be what it is.
     private func existing(_ directory: ClusterDirectory) throws -> ClusterFile? {
         guard let file = try ClusterFile.read(directory, "up") else { return nil }
-        let hint = "use another --data-dir, or leave the option out"
+        let hint = "use another --data-dir, or omit the option"
         if let network, network.rawValue != file.network.name {
             throw CommandFailure.usage("up", directory.path, "the cluster here has the network \(file.network.name)", hint: hint)
         }
@@ -145,12 +145,12 @@ struct Up: AsyncParsableCommand {
 
     /// The nodes that are asked for and not there; nil where there are none. Fewer are refused.
     private func growth(of file: ClusterFile, _ directory: ClusterDirectory) throws -> ClusterGrower? {
-        let hint = "take nodes away one by one: `atoll node drain NAME --wait 600`, then `atoll node remove NAME`"
+        let hint = "remove nodes one at a time: `atoll node drain NAME --wait 600`, then `atoll node remove NAME`"
         let wanted = try regions.map(Self.names) ?? file.regions
         let missing = file.regions.filter { !wanted.contains($0) }
         guard missing.isEmpty else {
             throw CommandFailure.usage(
-                "up", "--regions", "the cluster here has the regions \(file.regions.joined(separator: ",")), and up does not take any away",
+                "up", "--regions", "the cluster here has the regions \(file.regions.joined(separator: ",")), and up cannot remove any",
                 hint: hint)
         }
         func count(_ region: String) -> Int { file.nodes.count { $0.region == region } }
@@ -162,7 +162,7 @@ struct Up: AsyncParsableCommand {
             guard nodesPerRegion >= largest else {
                 throw CommandFailure.usage(
                     "up", "--nodes-per-region \(nodesPerRegion)",
-                    "the cluster here has \(largest) nodes per region, and up does not take any away",
+                    "the cluster here has \(largest) nodes per region, and up cannot remove any",
                     hint: hint)
             }
         }
@@ -180,7 +180,7 @@ struct Up: AsyncParsableCommand {
     private func refuseForeign(_ directory: ClusterDirectory) throws {
         guard LocalFiles.exists(directory.path) else { return }
         guard FileStatus(directory.path)?.isDirectory ?? false else {
-            throw CommandFailure.usage("up", directory.path, "it is no directory", hint: "name one that is empty or not there yet")
+            throw CommandFailure.usage("up", directory.path, "not a directory", hint: "specify an empty or new directory")
         }
         let own: Set = [
             "ca", "admin-token", "gossip-keys", "map.yaml", "links.xdr", "nodes", "lock", "leash", "up.json", "faults.json",
@@ -189,8 +189,8 @@ struct Up: AsyncParsableCommand {
         let others = try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { !own.contains($0) }.sorted()
         guard let first = others.first else { return }
         throw CommandFailure.usage(
-            "up", directory.path, "it holds other things (\(first)\(others.count > 1 ? ", …" : ""))",
-            hint: "name a directory that is empty or not there yet")
+            "up", directory.path, "the directory contains unrelated files (\(first)\(others.count > 1 ? ", …" : ""))",
+            hint: "specify an empty or new directory")
     }
 
     private func maker(_ directory: ClusterDirectory) throws -> ClusterMaker {
@@ -209,11 +209,11 @@ struct Up: AsyncParsableCommand {
             let isName =
                 (1...64).contains(name.utf8.count) && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
             guard isName else {
-                throw CommandFailure.usage("up", "--regions", "\"\(name)\" is no region name", hint: "use A-Z a-z 0-9 - _ .")
+                throw CommandFailure.usage("up", "--regions", "\"\(name)\" is not a valid region name", hint: "use A-Z a-z 0-9 - _ .")
             }
         }
         guard names.count <= 32 else { throw CommandFailure.usage("up", "--regions", "at most 32 regions") }
-        guard Set(names).count == names.count else { throw CommandFailure.usage("up", "--regions", "a region is named twice") }
+        guard Set(names).count == names.count else { throw CommandFailure.usage("up", "--regions", "a region is listed twice") }
         return names
     }
 
@@ -227,8 +227,8 @@ struct Up: AsyncParsableCommand {
             Terminal.line(
                 paused.isEmpty
                     ? "The cluster is up: all \(file.nodes.count) nodes were running."
-                    : "No node is missing, but \(paused.map(\.name).joined(separator: ", ")) \(paused.count == 1 ? "is" : "are") paused: "
-                        + "`atoll fault resume \(paused[0].name)` lets it go on.")
+                    : "No node is stopped, but \(paused.map(\.name).joined(separator: ", ")) \(paused.count == 1 ? "is" : "are") paused: "
+                        + "run `atoll fault resume \(paused[0].name)` to resume it.")
         } else {
             Terminal.line(
                 "The cluster is up: \(started) of \(file.nodes.count) nodes started in \(seconds) s. Links are \(file.linkWords)."
@@ -296,16 +296,16 @@ struct Up: AsyncParsableCommand {
         }
         guard ending != .allEnded else {
             await LiveNetwork.stop(directory)
-            if !output.json { Terminal.line("All nodes have ended.") }
+            if !output.json { Terminal.line("All nodes have exited.") }
             return
         }
         if !output.json { Terminal.line("Stopping…") }
         let (_, killed) = await Stopper.stop(file, directory)
         await end(children)
-        if !killed.isEmpty { Terminal.error("had to be killed: \(killed.joined(separator: ", "))") }
+        if !killed.isEmpty { Terminal.error("did not stop in time and had to be killed: \(killed.joined(separator: ", "))") }
         if ending == .routerEnded {
             throw CommandFailure(
-                "up", "router", "it ended, and the regions with it; the nodes were stopped",
+                "up", "router", "it exited, which disconnected the regions; the nodes were stopped",
                 hint: "see \(directory.routerLog), then `atoll up`")
         }
     }
