@@ -47,7 +47,7 @@ extension APIClient {
         let observed = observe(call)
         defer { observed.end() }
         func broken(_ cause: String) -> FileFailure {
-            FileFailure(.ioError, operation: "get", object: call.object, cause: cause, hint: "get it again")
+            FileFailure(.ioError, operation: "get", object: call.object, cause: cause, hint: "retry the download")
         }
         let response: HTTPClientResponse
         do throws(FileFailure) {
@@ -57,17 +57,17 @@ extension APIClient {
         }
         guard let metadata = response.headers.first(name: APIHeader.snapshot).flatMap({ Base64.decode($0) }),
             let digest = response.headers.first(name: APIHeader.digest)
-        else { throw broken("\(address) answered without its metadata") }
+        else { throw broken("\(address) responded without its metadata") }
         var content: [UInt8] = []
         do {
             for try await buffer in response.body {
                 content += buffer.readableBytesView
-                guard content.count <= APILimits.snapshotBytes else { throw broken("it is over \(APILimits.snapshotBytes) bytes") }
+                guard content.count <= APILimits.snapshotBytes else { throw broken("it exceeds \(APILimits.snapshotBytes) bytes") }
             }
         } catch {
             throw FileFailure(error, call: call, address: address).withoutMark
         }
-        guard SHA256.hash(content).hex == digest else { throw broken("what came does not match its digest") }
+        guard SHA256.hash(content).hex == digest else { throw broken("the received data does not match its digest") }
         return (metadata, content)
     }
 

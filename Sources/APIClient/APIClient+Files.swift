@@ -61,7 +61,8 @@ package struct Download: Sendable {
         }
         guard received == length else {
             throw FileFailure(
-                .ioError, operation: "get", object: call.object, cause: "\(received) of \(length) bytes came", hint: "get it again")
+                .ioError, operation: "get", object: call.object, cause: "received only \(received) of \(length) bytes",
+                hint: "retry the download")
         }
     }
 
@@ -105,7 +106,8 @@ extension APIClient {
             response.headers.first(name: "content-type") == "application/octet-stream"
         else {
             throw FileFailure(
-                .isDirectory, operation: "get", object: path.description, cause: "it is a directory", hint: "list it, or get what is in it")
+                .isDirectory, operation: "get", object: path.description, cause: "it is a directory",
+                hint: "list it, or get the files in it")
         }
         return Download(
             length: length, permissions: response.headers.first(name: APIHeader.permissions).flatMap(UInt32.init) ?? 0o644,

@@ -139,7 +139,8 @@ package struct APIClient: Sendable {
             return try JSONParser.parse(Array(body.readableBytesView))
         } catch {
             throw FileFailure(
-                .ioError, operation: call.method.rawValue, object: call.object, cause: "the answer of \(address) is no JSON: \(error)")
+                .ioError, operation: call.method.rawValue, object: call.object,
+                cause: "invalid JSON in the response from \(address): \(error)")
         }
     }
 

@@ -31,14 +31,14 @@ extension FileFailure {
                 call.deadline != nil
                 ? make(
                     .timedOut, "not all bytes were sent to \(address) and acknowledged in time",
-                    hint: "look before you repeat it: what had come whole may be stored")
+                    hint: "check before retrying: data that arrived in full may have been stored")
                 : make(.timedOut, "\(address) did not answer in time", hint: "see `atoll status`")
         case let error as HTTPClientError where error == .cancelled: self = make(.timedOut, "cancelled")
         case let error as HTTPClientError where error == .remoteConnectionClosed || error == .uncleanShutdown:
             self = make(
-                .unavailable, "\(address) closed the connection before the answer was here",
+                .unavailable, "\(address) closed the connection before the response arrived",
                 hint: call.isRepeatable
-                    ? "see `atoll status`" : "whether it happened is not known; see `atoll status`, and look before you repeat it")
+                    ? "see `atoll status`" : "outcome unknown; see `atoll status`, and check before retrying")
         case is NIOConnectionError:
             self = make(
                 .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
@@ -47,13 +47,13 @@ extension FileFailure {
                 .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
         case is IOError, is ChannelError, is HTTPParserError:
             self = make(
-                .unavailable, "the connection to \(address) broke before the answer was here",
+                .unavailable, "the connection to \(address) broke before the response arrived",
                 hint: call.isRepeatable
-                    ? "see `atoll status`" : "whether it happened is not known; see `atoll status`, and look before you repeat it")
-        case is NIOTooManyBytesError: self = make(.tooLarge, "the answer is larger than this client takes")
+                    ? "see `atoll status`" : "outcome unknown; see `atoll status`, and check before retrying")
+        case is NIOTooManyBytesError: self = make(.tooLarge, "the response exceeds this client's size limit")
         case is CancellationError: self = make(.timedOut, "cancelled")
         case let error as HTTPClientError: self = make(.ioError, "the exchange with \(address) failed: \(error.shortDescription)")
-        case let error as XDRError: self = make(.ioError, "the answer of \(address) can not be read: \(error)")
+        case let error as XDRError: self = make(.ioError, "cannot decode the response from \(address): \(error)")
         // What the source of an upload threw has words of its own.
         default: self = make(.ioError, "\(error)")
         }

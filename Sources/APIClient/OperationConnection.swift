@@ -120,11 +120,11 @@ final class OperationConnection: ChannelInboundHandler, @unchecked Sendable {
         switch frame.kind {
         case .message:
             var reader = XDRReader(frame.header)
-            guard let number = try? reader.uint64() else { return close(Self.failure("an answer without a number")) }
+            guard let number = try? reader.uint64() else { return close(Self.failure("a response without a request number")) }
             release(number)?.end(.success(frame))
         case .pong: break
-        case .fatal: close((try? FileFailure(xdr: frame.header)) ?? Self.failure("the node ended the connection and said nothing of use"))
-        default: close(Self.failure("a frame of kind \(frame.kind.rawValue)"))
+        case .fatal: close((try? FileFailure(xdr: frame.header)) ?? Self.failure("the node closed the connection without a readable error"))
+        default: close(Self.failure("unexpected frame of kind \(frame.kind.rawValue)"))
         }
     }
 

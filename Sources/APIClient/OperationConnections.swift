@@ -60,7 +60,7 @@ final class OperationConnections: Sendable {
                 milliseconds: UInt32(clamping: max(1, within.inNanoseconds / 1_000_000))))
         guard writer.bytes.count <= APILimits.requestBytes else {
             throw FileFailure(
-                .tooLarge, operation: operation.name, object: operation.object, cause: "it is over \(APILimits.requestBytes) bytes")
+                .tooLarge, operation: operation.name, object: operation.object, cause: "it exceeds \(APILimits.requestBytes) bytes")
         }
         let content: ByteBuffer? = if case .write = operation { payload ?? ByteBuffer() } else { nil }
         var head = ByteBuffer()

@@ -85,8 +85,8 @@ struct ClusterFile: Sendable {
             guard format == Self.format else {
                 throw CommandFailure(
                     operation, directory.path,
-                    "it was made by \(format > Self.format ? "a newer" : "an older") atoll (format \(format); this one knows \(Self.format))",
-                    hint: "use that program, or another --data-dir")
+                    "it was made by \(format > Self.format ? "a newer" : "an older") atoll (format \(format); expected \(Self.format))",
+                    hint: "use that version, or another --data-dir")
             }
             return ClusterFile(
                 id: try json.string("cluster_id"), name: try json.string("name"), regions: try json.strings("regions"),

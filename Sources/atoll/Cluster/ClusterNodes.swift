@@ -127,7 +127,7 @@ struct ClusterNodes: Sendable {
     func refusal(_ operation: String) -> CommandFailure {
         CommandFailure(
             operation, local?.directory.path ?? seen?.by ?? "", "the token is not valid here",
-            hint: local.map { "is \($0.directory.tokenFile) that of this cluster?" }
+            hint: local.map { "is \($0.directory.tokenFile) this cluster's token?" }
                 ?? "give a token of this cluster: ATOLL_TOKEN, ATOLL_TOKEN_FILE or --token-file")
     }
 

@@ -63,12 +63,13 @@ struct Connection: Sendable {
     ) -> CommandFailure {
         guard let paused = candidates.first(where: { ReadyFile.read(directory.ready($0.name))?.process.state == .paused }) else {
             return CommandFailure(
-                operation, "", "no node of \(place) is running", hint: "see `atoll status`; `\(directory.upCommand)` starts what is missing"
+                operation, "", "no node of \(place) is running",
+                hint: "see `atoll status`; `\(directory.upCommand)` starts the stopped nodes"
             )
         }
         return CommandFailure(
-            operation, "", "no node of \(place) goes on: \(paused.name) is paused",
-            hint: "`atoll fault resume \(paused.name)` lets it go on")
+            operation, "", "no node of \(place) is available: \(paused.name) is paused",
+            hint: "`atoll fault resume \(paused.name)` resumes it")
     }
 
     /// A client whose waits are told on standard error.

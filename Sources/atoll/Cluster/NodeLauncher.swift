@@ -111,7 +111,7 @@ struct NodeLauncher: Sendable {
                     var status: Int32 = 0
                     waitpid(child.pid, &status, 0)
                     let why = CommandFailure(
-                        "start", child.node.name, "not ready within \(bound.components.seconds) s; it was ended",
+                        "start", child.node.name, "not ready within \(bound.components.seconds) s; it was terminated",
                         hint: "see \(directory.log(child.node.name))")
                     failed.append((child, why))
                 }

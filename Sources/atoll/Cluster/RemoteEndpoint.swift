@@ -17,7 +17,7 @@ struct RemoteEndpoint: Sendable {
         guard let text = options.endpoint ?? (options.dataDirectory == nil ? environment["ATOLL_ENDPOINT"] : nil) else { return nil }
         let address = text.hasPrefix("http://") ? String(text.dropFirst("http://".count)) : text
         guard HostPort(address) != nil else {
-            throw CommandFailure.usage(operation, source, "\"\(text)\" is no host:port", hint: "say the HTTP address of a node")
+            throw CommandFailure.usage(operation, source, "\"\(text)\" is not a valid host:port", hint: "give the HTTP address of a node")
         }
         var token = environment["ATOLL_TOKEN"] ?? ""
         if let file = options.tokenFile ?? environment["ATOLL_TOKEN_FILE"] {

@@ -68,7 +68,8 @@ struct NodeDrain: AsyncParsableCommand {
                     throw CommandFailure(
                         "node drain", node, "after \(wait) s it still holds \(report.holds ?? "something")",
                         hint:
-                            "it goes on draining: see `atoll node list`, its region may need another node to take that; `atoll node drain \(node) --undo` takes it back"
+                            "draining continues; see `atoll node list`; its region may need another node; "
+                            + "`atoll node drain \(node) --undo` cancels it"
                     )
                 }
                 try await Task.sleep(for: .milliseconds(300))
@@ -79,10 +80,10 @@ struct NodeDrain: AsyncParsableCommand {
         if output.json { return Show.json { report.write(to: &$0) } }
         let who = "\(report.name) (\(report.id))"
         switch report.state {
-        case "active": Terminal.line("\(who) takes data again.")
+        case "active": Terminal.line("\(who) accepts data again.")
         case "drained":
-            Terminal.line("\(who) is drained: nothing is left that others need. `atoll node remove \(report.name)` takes it out.")
-        default: Terminal.line("\(who) drains: \(report.holds ?? "nothing") to move. `atoll node list` shows how far it is.")
+            Terminal.line("\(who) is drained: no other node depends on it. `atoll node remove \(report.name)` removes it.")
+        default: Terminal.line("\(who) is draining: \(report.holds ?? "nothing") to move. `atoll node list` shows the progress.")
         }
     }
 }
@@ -99,7 +100,7 @@ struct NodeRemove: AsyncParsableCommand {
 
     func run() async throws {
         let question =
-            force ? "Remove \(node) as it is? What only this node holds is lost." : "Remove \(node)? Its number is never used again."
+            force ? "Force removal of \(node)? Data stored only on this node will be lost." : "Remove \(node)? Its id cannot be reused."
         try Terminal.confirm(question, yes: confirm.yes, operation: "node remove", object: node)
         let (report, directory) = try await Connection.run(cluster, .any, "node remove") { connection in
             (try await connection.client.removeNode(node, force: force), connection.directory)

@@ -19,7 +19,7 @@ enum ReadConfig {
         } catch {
             throw ConfigError(file: path, key: "", reason: "no YAML: \("\(error)".split(separator: "\n").first.map(String.init) ?? "")")
         }
-        guard let root, let mapping = root.mapping else { throw ConfigError(file: path, key: "", reason: "it is no table of settings") }
+        guard let root, let mapping = root.mapping else { throw ConfigError(file: path, key: "", reason: "expected a mapping of settings") }
         try checkKeys(mapping, Self.known, file: path, prefix: "")
         var config: NodeConfig
         do {
@@ -49,14 +49,14 @@ enum ReadConfig {
     private static func checkKeys(_ mapping: Node.Mapping, _ known: [String: [String]], file: String, prefix: String) throws {
         for (key, value) in mapping {
             guard let name = key.scalar?.string else {
-                throw ConfigError(file: file, key: prefix, reason: "line \(key.mark?.line ?? 1): a key is no text")
+                throw ConfigError(file: file, key: prefix, reason: "line \(key.mark?.line ?? 1): keys must be strings")
             }
             let allowed = known[prefix] ?? []
             let place = prefix.isEmpty ? name : "\(prefix).\(name)"
             guard allowed.contains(name) else {
                 throw ConfigError(
                     file: file, key: place,
-                    reason: "line \(key.mark?.line ?? 1): there is no such setting; there are \(allowed.sorted().joined(separator: ", "))")
+                    reason: "line \(key.mark?.line ?? 1): unknown setting; valid settings are \(allowed.sorted().joined(separator: ", "))")
             }
             guard known[place] != nil else { continue }
             if let inner = value.mapping { try checkKeys(inner, known, file: file, prefix: place) }
@@ -85,7 +85,7 @@ enum ReadConfig {
         case is Int.Type, is UInt64.Type, is UInt32.Type: "a whole number"
         case is Bool.Type: "true or false"
         case is String.Type: "text"
-        default: "a table or list"
+        default: "a mapping or list"
         }
     }
 }

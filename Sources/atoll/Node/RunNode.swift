@@ -91,11 +91,12 @@ private func readToken(_ path: String) throws -> String {
     guard stat(path, &status) == 0 else { throw LocalFiles.failure("read", path) }
     guard status.st_mode & 0o077 == 0 else {
         throw CommandFailure(
-            "read", path, "its mode lets others read this secret", hint: "run chmod 600 on it, and make a new one if it may have been read")
+            "read", path, "this secret is readable by other users", hint: "run chmod 600 on it, and make a new one if it may have been read"
+        )
     }
     let token = try LocalFiles.text(path).trimmingCharacters(in: .whitespacesAndNewlines)
     guard token.utf8.count >= 16, token.utf8.count <= 256 else {
-        throw CommandFailure("read", path, "a token has 16 to 256 characters", hint: "make one with `atoll ca init`")
+        throw CommandFailure("read", path, "a token must have 16 to 256 characters", hint: "make one with `atoll ca init`")
     }
     return token
 }

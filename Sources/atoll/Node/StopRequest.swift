@@ -34,7 +34,7 @@ final class StopRequest: Sendable {
         let names: [Int32: String] = [SIGTERM: "SIGTERM", SIGINT: "SIGINT", SIGHUP: "SIGHUP"]
         Signals.watch([SIGTERM, SIGINT, SIGHUP]) { shared.tell(names[$0] ?? "signal \($0)") }
         guard endsWithInput else { return }
-        StandardInput.whenEnded { shared.tell("the process that started it is gone") }
+        StandardInput.whenEnded { shared.tell("the parent process exited") }
     }
 
     /// What a command ends with that was stopped by a signal and told what it knew: 130 after Ctrl-C, as shells have it.

@@ -74,7 +74,7 @@ func telling<Result>(
         if failure.isAboutToken {
             told.object = remote?.address ?? directory?.path ?? ""
             told.hint = "give a token of this cluster: ATOLL_TOKEN, ATOLL_TOKEN_FILE or --token-file"
-            if remote == nil, let directory { told.hint = "is \(directory.tokenFile) that of this cluster?" }
+            if remote == nil, let directory { told.hint = "is \(directory.tokenFile) this cluster's token?" }
         }
         throw told
     }

@@ -41,7 +41,7 @@ enum LocalFiles {
             if count == 0 { return bytes }
             bytes += buffer[..<count]
             guard bytes.count <= limit else {
-                throw CommandFailure(CommandLine.verb, path, "it is over \(limit) bytes", hint: "name another file")
+                throw CommandFailure(CommandLine.verb, path, "it exceeds \(limit) bytes", hint: "name another file")
             }
         }
     }
@@ -64,7 +64,7 @@ enum LocalFiles {
             guard let name = String(validating: bytes, as: UTF8.self) else {
                 throw CommandFailure(
                     operation, "\(folder)/\(Terminal.escaped(bytes))", "its name is not UTF-8",
-                    hint: "nothing was stored; rename it first, or store it by the HTTP API")
+                    hint: "nothing was stored; rename it first, or upload it through the HTTP API")
             }
             if name != ".", name != ".." { names.append(name) }
         }
@@ -81,7 +81,7 @@ enum LocalFiles {
         }
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
-            throw CommandFailure(CommandLine.verb, path, "it is no directory", hint: "name another place")
+            throw CommandFailure(CommandLine.verb, path, "it is not a directory", hint: "choose another path")
         }
     }
 
@@ -105,16 +105,16 @@ enum LocalFiles {
     static func failure(_ operation: String, _ path: String) -> CommandFailure {
         let (problem, words) = (errno, String(cString: strerror(errno)))
         guard let done = participles[operation] else { return CommandFailure(operation, path, words, hint: hint(problem)) }
-        return CommandFailure(CommandLine.verb, path, "it can not be \(done): \(words)", hint: hint(problem))
+        return CommandFailure(CommandLine.verb, path, "it cannot be \(done): \(words)", hint: hint(problem))
     }
 
-    private static let participles = ["read": "read", "write": "written", "create": "made", "open": "opened"]
+    private static let participles = ["read": "read", "write": "written", "create": "created", "open": "opened"]
 
     private static func hint(_ problem: Int32) -> String {
         switch problem {
-        case EACCES, EPERM: "check who may use it"
-        case ENOSPC, EDQUOT: "free some space on that disk, or name another place"
-        case ENOENT, ENOTDIR, EISDIR, ENAMETOOLONG, EROFS: "name another place"
+        case EACCES, EPERM: "check its permissions"
+        case ENOSPC, EDQUOT: "free some space on that disk, or choose another path"
+        case ENOENT, ENOTDIR, EISDIR, ENAMETOOLONG, EROFS: "choose another path"
         case EMFILE, ENFILE: "raise the limit of open files (`ulimit -n`)"
         default: "see `atoll doctor`"
         }

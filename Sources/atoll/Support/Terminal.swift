@@ -76,7 +76,8 @@ enum Terminal {
     static func confirm(_ question: String, yes: Bool, operation: String, object: String) throws {
         if yes { return }
         guard inputIsTerminal, errorIsTerminal else {
-            throw CommandFailure.usage(operation, object, "it needs a confirmation and there is no terminal to ask", hint: "add --yes")
+            throw CommandFailure.usage(
+                operation, object, "confirmation is required, but there is no terminal to prompt on", hint: "add --yes")
         }
         errorPart("\(escaped(question)) [y/N] ")
         let answer = readLine()?.lowercased() ?? ""

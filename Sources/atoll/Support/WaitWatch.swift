@@ -85,10 +85,10 @@ final class WaitWatch: CallObserver {
         var left = pending.call.longest - waited
         let words: String
         if let found {
-            words = "waits for \(found.waitsFor)"
+            words = "waiting for \(found.waitsFor)"
             left = min(left, .milliseconds(Int64(max(0, found.leftSeconds) * 1_000)))
         } else if let refusal = pending.refusal {
-            words = "\(node) refuses for now: \(refusal); it is asked again"
+            words = "\(node) rejected the request: \(refusal); retrying"
             left = pending.call.repeatsFor - waited
         } else {
             guard !pending.call.isUpload else { return }

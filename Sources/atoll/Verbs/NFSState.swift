@@ -95,7 +95,7 @@ struct NFSDelegations: AsyncParsableCommand {
         try await verb.run { connection in
             let state = try await connection.client.nfsState(try await verb.find(name, connection).id)
             if output.json { return Show.json("delegations", state.delegations) }
-            var table = Table("File", "Kind", "Holder", "Address", "Region", "Node", "Since", "Wanted back", ">Lease left")
+            var table = Table("File", "Kind", "Holder", "Address", "Region", "Node", "Since", "Recalled", ">Lease left")
             for held in state.delegations {
                 let client = state.clients.first { $0.number == held.client && $0.node == held.node }
                 table.add(

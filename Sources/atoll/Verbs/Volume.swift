@@ -50,18 +50,18 @@ struct VolumeCreate: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
     func run() async throws {
         if let maxLag, !(0.1...86_400).contains(maxLag) {
-            throw CommandFailure.usage("volume create", "--max-lag \(maxLag)", "it takes 0.1 to 86400 seconds")
+            throw CommandFailure.usage("volume create", "--max-lag \(maxLag)", "must be 0.1 to 86400 seconds")
         }
         guard durability.map({ ["region", "majority", "all", "bounded"].contains($0) }) ?? true else {
-            throw CommandFailure.usage("volume create", "--durability \(durability ?? "")", "it is region, majority, all or bounded")
+            throw CommandFailure.usage("volume create", "--durability \(durability ?? "")", "expected region, majority, all or bounded")
         }
         guard (durability == "bounded") == (maxLag != nil || maxLagBytes != nil) else {
             throw CommandFailure.usage(
                 "volume create", "--durability \(durability ?? "majority")",
-                "bounded goes with --max-lag or --max-lag-bytes, and they with it")
+                "bounded requires --max-lag or --max-lag-bytes, and those flags require bounded")
         }
         if let voterRegions, ![1, 3, 5].contains(voterRegions) {
-            throw CommandFailure.usage("volume create", "--voter-regions \(voterRegions)", "it is 1, 3 or 5")
+            throw CommandFailure.usage("volume create", "--voter-regions \(voterRegions)", "must be 1, 3 or 5")
         }
         try await FilesystemVerb(kind: .volume, verb: "create", target: target).create(
             name, region: home, durability: durability, maximumLag: maxLag, maximumLagBytes: maxLagBytes, voterRegions: voterRegions,
@@ -118,7 +118,8 @@ struct CommitArguments: ParsableArguments {
         case let text?:
             let names = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
             guard names.allSatisfy({ !["", "local", "majority", "all"].contains($0) }) else {
-                throw CommandFailure.usage(operation, "--wait \(text)", "say local, majority, all, or regions with commas between")
+                throw CommandFailure.usage(
+                    operation, "--wait \(text)", "expected local, majority, all, or a comma-separated list of regions")
             }
             waiting = .regions(names.map { RegionID($0) })
         }

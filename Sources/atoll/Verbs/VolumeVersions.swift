@@ -74,11 +74,11 @@ struct VolumeReload: AsyncParsableCommand {
         let said = [latest, local, maxStaleness != nil, minCommit != nil, strict].count { $0 }
         guard said <= 1 else {
             throw CommandFailure.usage(
-                "volume reload", name, "one of --latest, --local, --max-staleness, --min-commit and --strict goes at a time")
+                "volume reload", name, "--latest, --local, --max-staleness, --min-commit and --strict are mutually exclusive")
         }
         if let seconds = maxStaleness {
             guard (0...86_400).contains(seconds) else {
-                throw CommandFailure.usage("volume reload", "--max-staleness \(seconds)", "0 to 86400 seconds")
+                throw CommandFailure.usage("volume reload", "--max-staleness \(seconds)", "must be 0 to 86400 seconds")
             }
             return .maxStaleness(.milliseconds(Int64(seconds * 1_000)))
         }
@@ -171,12 +171,12 @@ struct VolumeStatus: AsyncParsableCommand {
             Terminal.line("Live data: \(Show.bytes(usage.liveBytes)). History: \(history).")
             Terminal.line("It keeps \(usage.retention.summary).")
         }
-        var table = Table("Region", ">Has", ">Lag s", ">Commits", ">Bytes", "In touch")
+        var table = Table("Region", ">Has", ">Lag s", ">Commits", ">Bytes", "Reachable")
         for region in status.lag {
             let tenths = region.time.inNanoseconds / 100_000_000
             table.add(
                 region.region.name, "\(region.version)", "\(tenths / 10).\(tenths % 10)", "\(region.commits)", "\(region.bytes)",
-                region.isInTouch ? "yes" : "no: as it was when heard last")
+                region.isInTouch ? "yes" : "no: last known state")
         }
         Terminal.line("")
         table.show()
@@ -238,7 +238,7 @@ struct VolumeDiff: AsyncParsableCommand {
                     let from = change.from.map { "\(Terminal.escaped($0.description)) → " } ?? ""
                     Terminal.line("\(change.kind.rawValue)\t\(from)\(Terminal.escaped(change.path.description))")
                 }
-                if truncated { Terminal.error("more changed than was asked for; raise --limit") }
+                if truncated { Terminal.error("the list of changes is truncated; raise --limit") }
             }
         }
     }
@@ -307,14 +307,16 @@ enum VersionText {
     static func receipt(_ text: String, _ operation: String) throws -> VersionID {
         guard text.contains("{") else { return try read(text, operation) }
         guard let json = try? JSONParser.parse(Array(text.utf8)), let number = try? json.unsigned("version") else {
-            throw CommandFailure.usage(operation, "--min-commit", "it is no receipt", hint: "say what `atoll volume commit --json` printed")
+            throw CommandFailure.usage(
+                operation, "--min-commit", "invalid receipt", hint: "pass the output of `atoll volume commit --json`")
         }
         return VersionID(number)
     }
 
     static func read(_ text: String, _ operation: String) throws -> VersionID {
         guard let number = UInt64(text.hasPrefix("v") ? String(text.dropFirst()) : text) else {
-            throw CommandFailure.usage(operation, text, "it is no version", hint: "say a number of `atoll volume history`, such as 3 or v3")
+            throw CommandFailure.usage(
+                operation, text, "invalid version", hint: "give a version number from `atoll volume history`, such as 3 or v3")
         }
         return VersionID(number)
     }

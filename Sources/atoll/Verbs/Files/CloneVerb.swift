@@ -46,7 +46,7 @@ struct CloneArguments: ParsableArguments {
 extension FilesystemVerb {
     func clone(_ source: String, _ name: String, version: VersionID?, _ wanted: CloneArguments, json: Bool) async throws {
         guard let to = wanted.kind.map({ word in FilesystemKind.allCases.first { $0.word == word } }) ?? kind else {
-            throw CommandFailure.usage(operation, "--to \(wanted.kind ?? "")", "say nfs or volume")
+            throw CommandFailure.usage(operation, "--to \(wanted.kind ?? "")", "expected nfs or volume")
         }
         let retention = try wanted.retention.change(operation)
         guard to == .volume || retention.isEmpty else {
@@ -69,7 +69,7 @@ extension FilesystemVerb {
             guard !json else { return Show.json { report.write(to: &$0) } }
             let what = version.map { " at \($0)" } ?? ""
             Terminal.line("Cloned \(kind.noun) '\(source)'\(what) into \(to.noun) '\(name)' (\(report.id)).")
-            Terminal.line("It is kept in \(report.location): \(report.durability).")
+            Terminal.line("It is stored in \(report.location): \(report.durability).")
             if to == .volume { showRetention(kept) }
         }
     }

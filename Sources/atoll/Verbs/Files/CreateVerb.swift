@@ -17,13 +17,13 @@ struct RootOptions: ParsableArguments {
         if let owner {
             let parts = owner.split(separator: ":", omittingEmptySubsequences: false).map { UInt32($0) }
             guard parts.count == 2, let first = parts[0], let second = parts[1], first != .max, second != .max else {
-                throw CommandFailure.usage(operation, "--owner \(owner)", "it takes the numbers of a user and a group, such as 1000:1000")
+                throw CommandFailure.usage(operation, "--owner \(owner)", "expected numeric user and group ids, such as 1000:1000")
             }
             (user, group) = (first, second)
         }
         if let mode {
             guard let bits = UInt32(mode, radix: 8), bits <= 0o7777 else {
-                throw CommandFailure.usage(operation, "--mode \(mode)", "it takes permissions in octal, such as 1777")
+                throw CommandFailure.usage(operation, "--mode \(mode)", "expected octal permissions, such as 1777")
             }
             new.rootMode = bits
         }
@@ -57,7 +57,8 @@ extension FilesystemVerb {
             Terminal.line("Created \(kind.noun) '\(name)' (\(report.id)) in environment '\(report.environment)'.")
             Terminal.line(
                 kind == .nfs
-                    ? "It lives in \(report.location): \(report.durability)." : "It is kept in \(report.location); \(report.durability).")
+                    ? "It is stored in \(report.location): \(report.durability)."
+                    : "It is stored in \(report.location); \(report.durability).")
             if kind == .volume { showRetention(kept) }
             Terminal.line("")
             Terminal.line(snippet(name))
@@ -95,7 +96,8 @@ extension FilesystemVerb {
         try await run { connection in
             let report = try await find(old, connection)
             guard report.name != new else {
-                throw CommandFailure.usage(operation, "'\(old)'", "this is its name already", hint: "say another one; nothing was changed")
+                throw CommandFailure.usage(
+                    operation, "'\(old)'", "it already has this name", hint: "choose a different name; nothing was changed")
             }
             try Terminal.confirm(
                 "Rename \(kind.noun) '\(old)' to '\(new)'? Programs that use the old name will not find it.", yes: yes,

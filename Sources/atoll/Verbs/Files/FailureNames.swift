@@ -22,7 +22,7 @@ struct FailureNames: Sendable {
     func shown(_ path: FilePath) -> String { "\(label):\(path)" }
 
     /// Where to look for what there is.
-    var lookHint: String { "`atoll \(filesystem.kind.word) ls \(name)` lists what there is" }
+    var lookHint: String { "`atoll \(filesystem.kind.word) ls \(name)` lists the existing files" }
 
     /// Runs `body`; `path` is what it is about, where a node may not say so.
     @discardableResult func run<Result>(_ path: FilePath? = nil, _ body: () async throws -> Result) async throws -> Result {

@@ -39,7 +39,7 @@ struct FilesystemVerb: Sendable {
         guard !requireLocal else {
             throw CommandFailure(
                 operation, "'\(found.label)'", "it lives in \(found.region.name), and this client is in \(here)",
-                hint: "say --region \(found.region.name), or leave --require-local out")
+                hint: "use --region \(found.region.name), or omit --require-local")
         }
         let pair = try await connection.client.regions().first {
             ($0.from.name == here && $0.to == found.region) || ($0.to.name == here && $0.from == found.region)
@@ -62,7 +62,7 @@ struct FilesystemVerb: Sendable {
             let isEnvironment = failure.object.hasPrefix("environment ")
             throw CommandFailure(
                 operation, isEnvironment ? failure.object : "'\(name)'", failure.cause,
-                hint: isEnvironment ? "`atoll environment list` shows which there are" : failure.hint)
+                hint: isEnvironment ? "`atoll environment list` lists the environments" : failure.hint)
         } catch let failure as FileFailure where failure.code == .wrongKind {
             // Of what is there already; verbs that make something tell the same of a name that is taken.
             var told = CommandFailure(failure, "\(kind.word) ls")
@@ -73,7 +73,7 @@ struct FilesystemVerb: Sendable {
 
     func path(_ text: String) throws -> FilePath {
         guard let path = FilePath(text) else {
-            throw CommandFailure.usage(operation, text, "a path holds no \"..\" and at most 4,096 bytes")
+            throw CommandFailure.usage(operation, text, "a path cannot contain \"..\" or exceed 4,096 bytes")
         }
         return path
     }

@@ -41,7 +41,7 @@ struct GetVerb: Sendable {
 
     func run(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
         if local == "-" { return try await toOutput(files) }
-        Interruption.watch(operation, left: "files that came whole are there, of the others nothing")
+        Interruption.watch(operation, left: "completed downloads were kept; partial files were discarded")
         let items = try await collect(files)
         for item in items where !force && item.attributes.type != .directory && item.local.exists {
             throw CommandFailure.usage(operation, item.local.shown, "it exists", hint: "add --force to replace it")
@@ -64,9 +64,9 @@ struct GetVerb: Sendable {
         let hint = "name another local directory"
         guard path.makeDirectories() else {
             let reason = String(cString: strerror(errno))
-            throw CommandFailure(operation, path.shown, "it can not be made: \(reason)", hint: hint)
+            throw CommandFailure(operation, path.shown, "it cannot be created: \(reason)", hint: hint)
         }
-        guard path.isDirectory else { throw CommandFailure(operation, path.shown, "it is no directory", hint: hint) }
+        guard path.isDirectory else { throw CommandFailure(operation, path.shown, "it is not a directory", hint: hint) }
     }
 
     // MARK: What to get
@@ -150,7 +150,7 @@ struct GetVerb: Sendable {
     private static func localName(_ name: [UInt8]) throws -> [UInt8] {
         let isSpecial = name.isEmpty || name.elementsEqual(".".utf8) || name.elementsEqual("..".utf8)
         guard !isSpecial, !name.contains(LocalPath.separator), !name.contains(0) else {
-            throw CommandFailure("get", Terminal.escaped(name), "it can not be a local name")
+            throw CommandFailure("get", Terminal.escaped(name), "it is not a valid local file name")
         }
         return name
     }
@@ -169,7 +169,7 @@ struct GetVerb: Sendable {
             return LocalAttributes.setModified(destination, item.attributes.modified)
         }
         guard item.attributes.type == .file else {
-            return Terminal.error("\(item.remote): skipped, it is neither file, directory nor link")
+            return Terminal.error("\(item.remote): skipped, it is not a file, directory or symlink")
         }
         // Asked at the same time: far away it is a round trip more.
         async let names = files.perform(.listXattrs(path: item.address))
@@ -213,14 +213,14 @@ struct GetVerb: Sendable {
         }
         // The file routes take only paths from the root.
         guard case .opened(let handle, let attributes) = try await files.perform(.open(path: relative, mode: .read)) else {
-            throw CommandFailure(operation, files.shown(item.remote), "the node did not open it", hint: "get it again")
+            throw CommandFailure(operation, files.shown(item.remote), "the node did not open it", hint: "retry the download")
         }
         var offset: UInt64 = 0
         while offset < attributes.size {
             let length = UInt32(min(attributes.size - offset, UInt64(APILimits.windowBytes)))
             let answer = try await files.client.perform(.read(handle: handle, offset: offset, length: length), session: files.session)
             guard let data = answer.data, data.readableBytes > 0 else {
-                throw CommandFailure(operation, files.shown(item.remote), "it became shorter while it was read", hint: "get it again")
+                throw CommandFailure(operation, files.shown(item.remote), "it was truncated while being read", hint: "retry the download")
             }
             try body(data)
             offset += UInt64(data.readableBytes)
@@ -256,7 +256,7 @@ struct GetVerb: Sendable {
         errno = code
         guard code == ENOENT else { return LocalFiles.failure(operation, shown) }
         return CommandFailure(
-            operation, shown, "there is no local directory \(path.parent.shown)", hint: "make it first, or name another place")
+            operation, shown, "there is no local directory \(path.parent.shown)", hint: "create it first, or choose another path")
     }
 
     private func toOutput(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
@@ -265,7 +265,7 @@ struct GetVerb: Sendable {
             found = try await glob(files).filter { $0.attributes.type == .file }.sorted { $0.remote < $1.remote }
             guard !found.isEmpty else {
                 throw CommandFailure(
-                    operation, "\(files.label):\(remote)", "it matches directories without a file in them",
+                    operation, "\(files.label):\(remote)", "it matches only directories that contain no files",
                     hint: "name a local directory instead of -")
             }
         } else {
@@ -313,6 +313,6 @@ private final class Notes: Sendable {
 
     func dropped(_ what: String, _ path: String) {
         guard told.withLock({ $0.insert(what).inserted }) else { return }
-        Terminal.error("\(operation): \(Terminal.escaped(path)): \(what) can not be kept here; told once")
+        Terminal.error("\(operation): \(Terminal.escaped(path)): cannot preserve \(what); further warnings of this kind are suppressed")
     }
 }

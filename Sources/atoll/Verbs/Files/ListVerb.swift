@@ -50,7 +50,7 @@ extension FilesystemVerb {
         let path = try path(text)
         guard !path.isRoot else {
             throw CommandFailure.usage(
-                operation, text, "the root can not be removed", hint: "`atoll \(kind.word) delete \(name)` deletes it all")
+                operation, text, "the root cannot be removed", hint: "`atoll \(kind.word) delete \(name)` deletes it all")
         }
         try await run { connection in
             let filesystem = try await find(name, connection)
@@ -59,7 +59,7 @@ extension FilesystemVerb {
                 let attributes = try await files.existing(path, followLinks: false)
                 guard attributes.type != .directory || recursive else {
                     throw CommandFailure(
-                        operation, files.shown(path), "it is a directory", hint: "add -r to remove it with all that is in it")
+                        operation, files.shown(path), "it is a directory", hint: "add -r to remove it and its contents")
                 }
                 try await files.names.run(path) {
                     try await files.perform(.remove(path: path, recursive: recursive), within: .seconds(600))
@@ -74,7 +74,9 @@ extension FilesystemVerb {
 
     /// The last of `texts` is where to; it must be a directory where there are several others.
     func copy(_ name: String, _ texts: [String], recursive: Bool, commit: CommitOptions, json: Bool = false) async throws {
-        guard texts.count >= 2, let last = texts.last else { throw CommandFailure.usage(operation, name, "say what to copy, and where to") }
+        guard texts.count >= 2, let last = texts.last else {
+            throw CommandFailure.usage(operation, name, "a source and a destination are required")
+        }
         let sources = try texts.dropLast().map(path)
         let destination = try path(last)
         try await run { connection in
@@ -84,7 +86,8 @@ extension FilesystemVerb {
                 let found = try await files.stat(destination)
                 let isDirectory = found?.type == .directory || last.hasSuffix("/")
                 guard sources.count == 1 || isDirectory else {
-                    throw CommandFailure.usage(operation, files.shown(destination), "it must be a directory to copy several things there")
+                    throw CommandFailure.usage(
+                        operation, files.shown(destination), "the destination must be a directory when copying multiple sources")
                 }
                 if isDirectory, found == nil {
                     try await files.perform(.makeDirectory(path: destination, mode: 0o755, parents: true))
@@ -93,7 +96,7 @@ extension FilesystemVerb {
                     let attributes = try await files.existing(source)
                     guard attributes.type != .directory || recursive else {
                         throw CommandFailure(
-                            operation, files.shown(source), "it is a directory", hint: "add -r to copy it with all that is in it")
+                            operation, files.shown(source), "it is a directory", hint: "add -r to copy it and its contents")
                     }
                     let to = isDirectory ? destination.appending(source.name ?? []) : destination
                     try await files.names.run(to) {

@@ -95,7 +95,7 @@ final class LocalReader: Sendable {
                     let buffer = try await reader.read(
                         left < UInt64(LocalReader.pieceBytes) ? Int(left) : LocalReader.pieceBytes, at: offset)
                 else {
-                    throw CommandFailure(reader.operation, reader.name, "it became shorter while it was read", hint: "store it again")
+                    throw CommandFailure(reader.operation, reader.name, "it was truncated while being read", hint: "retry the upload")
                 }
                 offset += UInt64(buffer.readableBytes)
                 left -= UInt64(buffer.readableBytes)

@@ -28,7 +28,7 @@ struct PutVerb: Sendable {
 
     func check() throws {
         guard !local.contains("*") else {
-            throw CommandFailure.usage(operation, local, "globs are not taken", hint: "let the shell expand it, or name a directory")
+            throw CommandFailure.usage(operation, local, "globs are not supported", hint: "let the shell expand it, or name a directory")
         }
         guard local != "-" || !remote.hasSuffix("/") else {
             throw CommandFailure.usage(operation, remote, "the standard input has no name", hint: "name the remote file")
@@ -36,7 +36,7 @@ struct PutVerb: Sendable {
         guard local != "-" else { return }
         guard let status = FileStatus(local) else { throw CommandFailure(operation, local, "there is no such local file or directory") }
         guard status.isFile || status.isDirectory || status.isStream else {
-            throw CommandFailure(operation, local, "it is neither file, directory nor pipe")
+            throw CommandFailure(operation, local, "it is not a file, directory or pipe")
         }
     }
 
@@ -57,8 +57,8 @@ struct PutVerb: Sendable {
 
     /// What there is after an interruption.
     private var left: String {
-        if verb.kind == .nfs { return "files that were stored whole are there, of the others nothing" }
-        return stage == nil ? "nothing was committed" : "files that were staged whole stay staged"
+        if verb.kind == .nfs { return "completed uploads were kept; partial files were discarded" }
+        return stage == nil ? "nothing was committed" : "fully uploaded files remain staged"
     }
 
     private func store(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
@@ -110,7 +110,7 @@ struct PutVerb: Sendable {
                 } else if status.isFile || status.isLink {
                     items.append(Item(local: path, remote: target, status: status))
                 } else {
-                    Terminal.error("\(operation) \(Terminal.escaped(path)): skipped, it is neither file, directory nor link")
+                    Terminal.error("\(operation) \(Terminal.escaped(path)): skipped, it is not a file, directory or symlink")
                 }
             }
         }

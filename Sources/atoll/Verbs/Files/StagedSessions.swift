@@ -38,7 +38,7 @@ struct StagedSessions {
     private func directory() throws -> ClusterDirectory {
         guard let directory = connection.directory else {
             throw CommandFailure(
-                operation, "ATOLL_ENDPOINT", "sessions between commands are for local clusters",
+                operation, "ATOLL_ENDPOINT", "sessions that span commands require a local cluster",
                 hint: "`atoll volume put` commits at once; the HTTP API has sessions")
         }
         return directory
@@ -83,7 +83,7 @@ struct StagedSessions {
 
     private func lost(_ volume: FilesystemReport) -> CommandFailure {
         CommandFailure(
-            operation, "'\(volume.label)'", "the session has ended and what was staged in it is gone",
+            operation, "'\(volume.label)'", "the session has ended and its staged changes are lost",
             hint: "stage it again with `atoll volume put --stage`")
     }
 
@@ -129,7 +129,7 @@ struct StagedSessions {
         if case .failure(let failure) = result, failure.code == .badHandle, failure.object.contains("session") {
             guard connection.directory != nil else {
                 throw CommandFailure(
-                    self.operation, volume.label, "the mount's session has just ended", hint: "try again: the mount begins another one")
+                    self.operation, volume.label, "the mount's session has just ended", hint: "try again: the mount starts a new session")
             }
             try write(try read().filter { $0.session != session.rawValue || $0.node != connection.node })
             throw lost(volume)
