@@ -39,13 +39,13 @@ final class ChunkFolder: Sendable {
         for part in path.split(separator: "/") {
             at += "/" + part
             guard mkdir(at, 0o700) == 0 || errno == EEXIST else {
-                throw MountFailure("\(at) can not be made: \(String(cString: strerror(errno)))")
+                throw MountFailure("cannot create \(at): \(String(cString: strerror(errno)))")
             }
         }
         var status = stat()
-        guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { throw MountFailure("\(path) is no directory") }
+        guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else { throw MountFailure("\(path) is not a directory") }
         guard status.st_uid == geteuid(), status.st_mode & 0o077 == 0 else {
-            throw MountFailure("\(path) is another user's, or others may look into it")
+            throw MountFailure("\(path) is owned by another user or accessible to others")
         }
     }
 

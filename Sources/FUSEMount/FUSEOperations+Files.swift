@@ -69,7 +69,7 @@ extension FUSEOperations {
         table.lseek = { request, number, offset, whence, _ in
             FUSESession.of(request!).carryOut(request!, .init(.lseek, UInt64(number))) { asked throws(FileFailure) in
                 // SEEK_DATA 3, SEEK_HOLE 4; the kernel does the others itself.
-                guard offset >= 0 else { throw .refused(.noSuchPlace, "seek", "it is before the file") }
+                guard offset >= 0 else { throw .refused(.noSuchPlace, "seek", "negative offset") }
                 asked.reply(place: try await asked.session.files.seek(UInt64(number), from: UInt64(offset), hole: whence == 4))
             }
         }
@@ -84,7 +84,7 @@ extension FUSEOperations {
             let copy = RangeCopy(source: UInt64(max(0, offset)), target: UInt64(max(0, place)), length: UInt64(min(length, 1 << 30)))
             let subject = RequestSubject(.copy, UInt64(target), detail: .copies(UInt64(source), copy))
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
-                guard offset >= 0, place >= 0 else { throw .refused(.invalid, "copy", "it is before the file") }
+                guard offset >= 0, place >= 0 else { throw .refused(.invalid, "copy", "negative offset") }
                 asked.reply(copied: try await asked.session.files.copy(UInt64(source), to: UInt64(target), copy))
             }
         }

@@ -20,7 +20,7 @@ final class LineFile: Sendable {
     /// Goes on behind what the file holds already; a new one is refused where there is one of that name. `what` is it for people.
     init(_ what: String, path: String, isNew: Bool = false) throws(MountFailure) {
         file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (isNew ? O_EXCL : 0), 0o600)
-        guard file >= 0 else { throw MountFailure("\(what) \(path) can not be opened: \(String(cString: strerror(errno)))") }
+        guard file >= 0 else { throw MountFailure("cannot open \(what) \(path): \(String(cString: strerror(errno)))") }
     }
 
     deinit { close(file) }

@@ -9,9 +9,9 @@ import Synchronization
 extension MountedFiles {
     /// What nothing is kept of.
     private func refused(_ name: [UInt8]) -> FileFailure? {
-        if name.starts(with: "security.".utf8) { return .refused(.noData, "get xattr", "no such attributes are kept") }
+        if name.starts(with: "security.".utf8) { return .refused(.noData, "get xattr", "unsupported attribute namespace") }
         if isList(name) || ["user.", "trusted."].contains(where: { name.starts(with: $0.utf8) }) { return nil }
-        return .refused(.notSupported, "get xattr", "no such attributes are kept")
+        return .refused(.notSupported, "get xattr", "unsupported attribute namespace")
     }
 
     private func isList(_ name: [UInt8]) -> Bool { name == AccessControlList.accessName || name == AccessControlList.defaultName }
@@ -31,14 +31,14 @@ extension MountedFiles {
     }
 
     func setExtendedAttribute(_ number: UInt64, _ name: [UInt8], _ value: [UInt8], flags: Int32) async throws(FileFailure) {
-        guard refused(name) == nil else { throw .refused(.notSupported, "set xattr", "no such attributes are kept") }
+        guard refused(name) == nil else { throw .refused(.notSupported, "set xattr", "unsupported attribute namespace") }
         // XATTR_CREATE, XATTR_REPLACE.
         let rule: XattrRule
         switch flags {
         case 0: rule = .either
         case 1: rule = .create
         case 2: rule = .replace
-        default: throw .refused(.invalid, "set xattr", "it takes no such flags")
+        default: throw .refused(.invalid, "set xattr", "unsupported flags")
         }
         defer { if isList(name) { forgetLists(number) } }
         try await ask(.setXattr(path: try path(number), name: name, value: value, rule: rule))
@@ -51,9 +51,9 @@ extension MountedFiles {
     }
 
     func removeExtendedAttribute(_ number: UInt64, _ name: [UInt8]) async throws(FileFailure) {
-        guard refused(name) == nil else { throw .refused(.notSupported, "remove xattr", "no such attributes are kept") }
+        guard refused(name) == nil else { throw .refused(.notSupported, "remove xattr", "unsupported attribute namespace") }
         // As programs do it with every directory that they copy.
-        if isWithoutList(number, name) { throw .refused(.noData, "remove xattr", "it has no such list") }
+        if isWithoutList(number, name) { throw .refused(.noData, "remove xattr", "it has no such ACL") }
         defer { if isList(name) { forgetLists(number) } }
         try await ask(.removeXattr(path: try path(number), name: name))
     }

@@ -203,7 +203,7 @@ extension MountedFiles {
         let (keepSize, punch, zero): (Int32, Int32, Int32) = (0x01, 0x02, 0x10)
         let (what, extends) = (mode & ~keepSize, mode & keepSize == 0)
         guard what == 0 || what == zero || what == punch && !extends else {
-            throw .refused(.notSupported, "allocate", "it makes room, holes and zeros only")
+            throw .refused(.notSupported, "allocate", "only preallocation, hole punching and zeroing are supported")
         }
         try await flush(number)
         let path = try path(number)

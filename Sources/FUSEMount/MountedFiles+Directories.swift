@@ -38,7 +38,7 @@ extension MountedFiles {
     func openDirectory(_ number: UInt64) throws(FileFailure) -> UInt64 {
         try state.withLock { state throws(FileFailure) in
             guard state.nodes[number] != nil else {
-                throw .refused(.stale, "open", "the kernel's number \(number) is not known to this mount")
+                throw .refused(.stale, "open", "unknown FUSE node id \(number)")
             }
             let id = state.nextOpen
             state.nextOpen += 1

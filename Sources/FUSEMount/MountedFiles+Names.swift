@@ -44,7 +44,7 @@ extension MountedFiles {
     }
 
     func makeNode(_ parent: UInt64, _ name: [UInt8], mode: UInt32, device: UInt64, by caller: Caller) async throws(FileFailure) -> Entry {
-        guard let type = FileType(bits: mode) else { throw .refused(.invalid, "make node", "no such type of file") }
+        guard let type = FileType(bits: mode) else { throw .refused(.invalid, "make node", "unknown file type") }
         guard type == .file else { return try await makeEntry(parent, name, .node(type, device: device), mode: mode, by: caller) }
         let (handle, made) = try await makeFile(parent, name, mode: mode, by: caller)
         try await ask(.close(handle: handle, abandon: false))
@@ -53,7 +53,7 @@ extension MountedFiles {
 
     func link(_ number: UInt64, _ parent: UInt64, _ name: [UInt8]) async throws(FileFailure) -> Entry {
         if options.kind == .volume, !options.localLocks, isLockClaim(number, name) {
-            throw .refused(.notSupported, "link", "a volume has no locks that hold between hosts, and this link is one")
+            throw .refused(.notSupported, "link", "a volume has no locks that hold between hosts, and this link is a lock file")
         }
         try await flush(number)
         // A network file system tells what it linked; a volume does not, and is near.
@@ -119,7 +119,7 @@ extension MountedFiles {
         guard place.name.starts(with: Self.hiddenPrefix) else { return }
         let directory = try inode(place.parent)
         guard try await awaitCloses(operation, while: { $0.keeps(place.name, in: directory) }) else {
-            throw .refused(.busy, operation, "it is the name of a file that was removed and is still open")
+            throw .refused(.busy, operation, "the name belongs to a removed file that is still open")
         }
     }
 
@@ -203,7 +203,7 @@ extension MountedFiles {
     func rename(_ from: Place, to: Place, flags: UInt32) async throws(FileFailure) {
         let (noReplace, exchange): (UInt32, UInt32) = (1, 2)
         guard flags == 0 || flags == noReplace || flags == exchange else {
-            throw .refused(.invalid, "rename", "it takes no such flag")
+            throw .refused(.invalid, "rename", "unsupported flag")
         }
         for place in [from, to] { try await requireUnkept(place, "rename") }
         let (source, target) = (try path(from.parent, from.name), try path(to.parent, to.name))

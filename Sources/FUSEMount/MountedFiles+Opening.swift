@@ -74,7 +74,7 @@ extension MountedFiles {
 
     private func begin(_ number: UInt64) throws(FileFailure) {
         guard state.withLock({ $0.nodes.update(number) { $0.use.opens += 1 } }) != nil else {
-            throw .refused(.stale, "open", "the kernel's number \(number) is not known to this mount")
+            throw .refused(.stale, "open", "unknown FUSE node id \(number)")
         }
     }
 
@@ -124,7 +124,7 @@ extension MountedFiles {
         let made: (handle: HandleID, attributes: FileAttributes)
         do throws(FileFailure) { made = try await makeFile(parent, name, mode: mode, by: caller) } catch {
             guard error.code == .exists, flags & O_EXCL == 0 else { throw error }
-            throw .refused(.stale, "create", "it was made by another meanwhile")
+            throw .refused(.stale, "create", "another client created it concurrently")
         }
         let (handle, attributes) = made
         let entry = give(attributes, at: Place(parent: parent, name: name))

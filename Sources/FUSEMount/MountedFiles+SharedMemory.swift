@@ -81,7 +81,7 @@ extension MountedFiles {
 
     private static var isElsewhere: FileFailure {
         .refused(
-            .busy, "open", "another host shares memory through this file, as SQLite does in WAL mode, and that holds within a host only")
+            .busy, "open", "another host shares memory through this file, as SQLite does in WAL mode, which works only within one host")
     }
 
     func hasMemory(_ number: UInt64) -> Bool { state.withLock { $0.hasMemory(number) } }

@@ -122,14 +122,14 @@ package final class MountedFiles: Sendable {
     }
 
     func unexpected(_ operation: FileOperation) -> FileFailure {
-        FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "the node gave another answer")
+        FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "unexpected reply from the node")
     }
 
     // MARK: Numbers
 
     func inode(_ number: UInt64) throws(FileFailure) -> InodeID {
         guard let node = state.withLock({ $0.nodes[number] }) else {
-            throw .refused(.stale, "use", "the kernel's number \(number) is not known to this mount")
+            throw .refused(.stale, "use", "unknown FUSE node id \(number)")
         }
         return node.inode
     }

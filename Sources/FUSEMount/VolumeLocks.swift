@@ -133,6 +133,6 @@ final class VolumeLocks: Sendable {
 
     private static func owner(_ key: LockKey) -> LockOwner { LockOwner(node: NodeID(1), session: SessionID(1), owner: key.owner) }
 
-    private static var held: FileFailure { .refused(.wouldBlock, "lock", "another program of this mount holds a conflicting lock") }
+    private static var held: FileFailure { .refused(.wouldBlock, "lock", "another process on this mount holds a conflicting lock") }
     private static var tooMany: FileFailure { .refused(.noSpace, "lock", "the file has \(LockTable.capacity) locked ranges") }
 }

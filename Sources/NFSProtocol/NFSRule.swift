@@ -45,7 +45,7 @@ extension NFSState {
         guard ruled[connection]?.access == NFSRule.Access.none,
             ruled.values.count(where: { $0.access == .none }) > limits.refusedConnections
         else { return }
-        effects.append(.close(connection, why: "too many of machines that may see nothing"))
+        effects.append(.close(connection, why: "too many connections from hosts without access"))
     }
 
     /// Operations that change a file system, whatever their arguments; OPEN looks by itself.

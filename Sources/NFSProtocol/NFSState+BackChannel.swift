@@ -110,7 +110,7 @@ extension NFSState {
     mutating func calledBack(_ record: [UInt8], on connection: ConnectionID) {
         let transaction = record.prefix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
         guard let callback = delegations.callbacks[transaction], callback.connection == connection else {
-            effects.append(.close(connection, why: "an answer to no call"))
+            effects.append(.close(connection, why: "unexpected RPC reply"))
             return
         }
         delegations.callbacks[transaction] = nil

@@ -60,7 +60,7 @@ extension NFSState {
     /// SETCLIENTID_CONFIRM.
     mutating func takeNextPath(of client: ClientID) {
         guard let record = clients[client] else { return }
-        if let connection = record.path?.connection { hangUp(connection, why: "its client is to be called elsewhere") }
+        if let connection = record.path?.connection { hangUp(connection, why: "the client's callback address changed") }
         clients[client]!.path = record.nextPath
     }
 
@@ -91,7 +91,7 @@ extension NFSState {
 
     mutating func reached(_ connection: ConnectionID) {
         guard let client = delegations.dialled[connection] else {
-            return effects.append(.close(connection, why: "nobody wants it any more"))
+            return effects.append(.close(connection, why: "no longer needed"))
         }
         call(client, .probe, of: nil)
     }
@@ -119,7 +119,7 @@ extension NFSState {
 
     mutating func answeredOverPath(_ connection: ConnectionID, _ answer: CallbackAnswer) {
         guard let client = delegations.dialled[connection] else { return }
-        guard answer.isAccepted else { return giveUp(connection, why: "its client takes no calls") }
+        guard answer.isAccepted else { return giveUp(connection, why: "the client rejects callbacks") }
         clients[client]?.path?.health = .up
         clients[client]?.path?.isReady = true
     }
@@ -148,6 +148,6 @@ extension NFSState {
     mutating func tendPaths() {
         guard !delegations.dialled.isEmpty else { return }
         let late = Set(delegations.callbacks.values.filter { $0.slot == nil && $0.sent + Self.callPatience < now }.map(\.connection))
-        for connection in late.sorted() { giveUp(connection, why: "its client does not answer") }
+        for connection in late.sorted() { giveUp(connection, why: "the client is not responding") }
     }
 }

@@ -169,7 +169,7 @@ extension NFSState {
         }
         endRegistrations(of: client)
         for session in client.sessions { end(session) }
-        if let connection = client.path?.connection { hangUp(connection, why: "its client has ended") }
+        if let connection = client.path?.connection { hangUp(connection, why: "the client was removed") }
         clients[id] = nil
         forgetOwners(of: id)
         if owners[client.owner]?.confirmed == id { owners[client.owner]?.confirmed = nil }

@@ -130,13 +130,13 @@ package struct NFSState: Sendable {
 
     private mutating func received(_ bytes: [UInt8], on connection: ConnectionID) {
         if RPCCall.isAnswer(bytes) { return calledBack(bytes, on: connection) }
-        guard !connection.isDialled else { return effects.append(.close(connection, why: "a call where an answer is due")) }
+        guard !connection.isDialled else { return effects.append(.close(connection, why: "expected an RPC reply, got a call")) }
         let call: RPCCall
         do throws(RPCRefusal) { call = try RPCCall(record: bytes) } catch {
             if let reply = RPCReply.denied(error) {
                 effects.append(.reply(connection, [reply]))
             } else {
-                effects.append(.close(connection, why: "bytes that are no call"))
+                effects.append(.close(connection, why: "malformed RPC call"))
             }
             return
         }

@@ -76,7 +76,7 @@ final class NFSLoop: @unchecked Sendable {
 
     func start() async {
         do { try await poller?.start(on: loop) } catch {
-            logger.warning("the NFS server does not poll; near clients wait a little longer", metadata: ["cause": "\(error)"])
+            logger.warning("NFS busy polling is unavailable; nearby clients see slightly higher latency", metadata: ["cause": "\(error)"])
         }
         loop.execute {
             self.tick = self.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in self.handle(.tick) }
@@ -114,7 +114,8 @@ final class NFSLoop: @unchecked Sendable {
             let (id, handler) = handlers.filter({ $0.value.address == most.key }).min(by: { $0.value.goesBefore($1.value) })
         else { return false }
         logger.debug(
-            "an NFS connection was closed", metadata: ["cause": "\(handler.address) has most of \(limit), and another machine wants one"])
+            "an NFS connection was closed",
+            metadata: ["cause": "\(handler.address) holds the largest share of \(limit), and another host needs one"])
         forget(id)
         handler.close()
         return true
@@ -140,7 +141,7 @@ final class NFSLoop: @unchecked Sendable {
     /// `client`: what its certificate says. Which connections are secured is for the log to keep (RFC 9289 §7.1).
     func secured(_ id: ConnectionID, address: String, by client: String?) {
         secured.insert(id)
-        logger.info("an NFS client speaks inside TLS", metadata: ["address": "\(address)", "certificate": "\(client ?? "none")"])
+        logger.info("an NFS client connected with TLS", metadata: ["address": "\(address)", "certificate": "\(client ?? "none")"])
     }
 
     func refused(_ address: String, _ error: any Error) {

@@ -14,19 +14,21 @@ extension NFSServer {
             NodeStatus.Metric(name: "atoll_nfs_\(name)", help: help, kind: .counter, value: Double(value))
         }
         var metrics = [
-            gauge("connections", "Connections of NFS clients.", counts.connections),
-            gauge("tls_connections", "Those of them that are inside TLS.", counts.secured),
-            gauge("reply_bytes", "Bytes of replies that their clients have not taken yet.", counts.replyBytes),
-            gauge("clients", "NFS clients that have established themselves.", counts.clients),
-            gauge("sessions", "Their sessions.", counts.sessions),
-            gauge("states", "Their opens, lock owners with their files, and delegations.", counts.states),
-            gauge("delegations", "Files that clients may open and read without asking.", counts.delegations.held),
-            counter("delegations_granted_total", "Delegations that were given.", counts.delegations.granted),
-            counter("delegations_recalled_total", "Those that others wanted the file of.", counts.delegations.recalled),
-            counter("delegations_revoked_total", "Those that a client did not give back in time.", counts.delegations.revoked),
-            NodeStatus.Metric(name: "atoll_nfs_calls_total", help: "Records received.", kind: .counter, value: Double(counts.calls)),
+            gauge("connections", "NFS client connections.", counts.connections),
+            gauge("tls_connections", "NFS client connections that use TLS.", counts.secured),
+            gauge("reply_bytes", "Reply bytes that clients have not read yet.", counts.replyBytes),
+            gauge("clients", "Established NFS clients.", counts.clients),
+            gauge("sessions", "NFS sessions.", counts.sessions),
+            gauge("states", "NFS states: opens, lock owners per file, and delegations.", counts.states),
+            gauge("delegations", "Delegations currently held by clients.", counts.delegations.held),
+            counter("delegations_granted_total", "Delegations granted.", counts.delegations.granted),
+            counter("delegations_recalled_total", "Delegations recalled because of conflicting access.", counts.delegations.recalled),
+            counter(
+                "delegations_revoked_total", "Delegations revoked because the client did not return them in time.",
+                counts.delegations.revoked),
+            NodeStatus.Metric(name: "atoll_nfs_calls_total", help: "RPC records received.", kind: .counter, value: Double(counts.calls)),
             NodeStatus.Metric(
-                name: "atoll_nfs_poll_seconds_total", help: "Time for which the server's thread stayed awake for near clients.",
+                name: "atoll_nfs_poll_seconds_total", help: "Time the server thread spent busy polling for nearby clients.",
                 kind: .counter,
                 value: Self.seconds(polled)),
         ]
@@ -39,13 +41,14 @@ extension NFSServer {
     private static func metrics(_ name: String, _ figures: NFSOperationFigures) -> [NodeStatus.Metric] {
         let label = ("operation", name)
         let time = "atoll_nfs_operation_seconds"
-        let help = "Time that operations of NFS compounds took, waits for the cluster among it."
+        let help = "Duration of NFS COMPOUND operations, including waits for the cluster."
         var metrics = [
             NodeStatus.Metric(
-                name: "atoll_nfs_operations_total", help: "Operations of NFS compounds.", kind: .counter, labels: [label],
+                name: "atoll_nfs_operations_total", help: "NFS COMPOUND operations.", kind: .counter, labels: [label],
                 value: Double(figures.count)),
             NodeStatus.Metric(
-                name: "atoll_nfs_operation_errors_total", help: "Those that were answered with an error.", kind: .counter, labels: [label],
+                name: "atoll_nfs_operation_errors_total", help: "NFS COMPOUND operations that returned an error.", kind: .counter,
+                labels: [label],
                 value: Double(figures.errors)),
         ]
         var sum: UInt64 = 0

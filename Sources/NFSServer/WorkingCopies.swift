@@ -47,7 +47,7 @@ final class WorkingCopies: Sendable {
     func takeUp() {
         let names: [String]
         do { names = try RecordFile.names(in: directory) } catch {
-            return logger.error("what was changed in volumes over NFS can not be read", metadata: ["cause": "\(error)"])
+            return logger.error("cannot read the journals of volume changes made over NFS", metadata: ["cause": "\(error)"])
         }
         let volumes = names.compactMap { FilesystemID($0) }
         guard !volumes.isEmpty else { return }

@@ -73,7 +73,7 @@ actor WorkingCopy {
         if let open { return open }
         guard !isOver else { throw ended }
         guard !isGone else {
-            throw FileFailure(.stale, operation: "change", object: "\(volume)", cause: "there is no such volume any more").withoutSession
+            throw FileFailure(.stale, operation: "change", object: "\(volume)", cause: "the volume no longer exists").withoutSession
         }
         let task = opening ?? Task { try await self.begin() }
         opening = task
@@ -86,7 +86,7 @@ actor WorkingCopy {
     }
 
     private var ended: FileFailure {
-        FileFailure(.unavailable, operation: "change", object: "\(volume)", cause: "the server ends", hint: "ask again")
+        FileFailure(.unavailable, operation: "change", object: "\(volume)", cause: "the server is shutting down", hint: "try again")
     }
 
     /// Goes on with what is in the journal.
@@ -106,8 +106,8 @@ actor WorkingCopy {
             if error.code == .notFound { throw await deleted(error) }
             // Nothing is served rather than less than what was acknowledged.
             let isDamaged = error.code == .corrupt || error.code == .ioError
-            let hint = "move \(journal.path) elsewhere to begin anew, without the changes that it holds"
-            tell(error, "changes of a volume are not served", hint: isDamaged ? hint : "")
+            let hint = "move \(journal.path) elsewhere to start over without the changes in it"
+            tell(error, "cannot serve a volume's writable export", hint: isDamaged ? hint : "")
             throw error
         }
         place = nil
@@ -130,7 +130,7 @@ actor WorkingCopy {
         isGone = true
         let journal = journal
         do throws(FileFailure) { try await onDisk { () throws(StorageError) in try journal.remove() } } catch {
-            tell(error, "a journal could not be removed")
+            tell(error, "cannot remove a journal")
         }
         return failure.withoutSession
     }
@@ -157,7 +157,7 @@ actor WorkingCopy {
 
     private func write(_ session: SessionID) async -> FileFailure? {
         guard let part = await service.journal(of: session, after: place) else {
-            return FileFailure(.badHandle, operation: "change", object: "\(volume)", cause: "the session has ended", hint: "ask again")
+            return FileFailure(.badHandle, operation: "change", object: "\(volume)", cause: "the session has ended", hint: "try again")
         }
         guard part.beginsAnew || !part.entries.isEmpty else { return nil }
         do throws(FileFailure) {
@@ -169,7 +169,7 @@ actor WorkingCopy {
             return nil
         } catch {
             place = nil
-            tell(error, "changes of a volume are not written down")
+            tell(error, "cannot write a volume's changes to the journal")
             return error
         }
     }
@@ -223,7 +223,7 @@ actor WorkingCopy {
         do throws(FileFailure) {
             if case .receipt(let receipt) = try await ask(.commit(options), session, limit), !receipt.conflicts.isEmpty {
                 logger.notice(
-                    "changes over NFS met those of others, which are kept",
+                    "changes over NFS conflicted with other commits, which were kept",
                     metadata: [
                         "volume": "\(volume)", "version": "\(receipt.version)", "conflicts": "\(receipt.conflicts.count)",
                         "hint": "see `atoll volume conflicts`",

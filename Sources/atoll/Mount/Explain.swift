@@ -23,11 +23,11 @@ struct Explain: AsyncParsableCommand {
             encoder.outputFormatting = [.sortedKeys, .prettyPrinted, .withoutEscapingSlashes]
             return Terminal.line(String(decoding: try encoder.encode(told), as: UTF8.self))
         }
-        let home = told.home.map { "; it lives in \($0)" } ?? ""
+        let home = told.home.map { "; its primary region is \($0)" } ?? ""
         Terminal.line(Terminal.escaped("\(path) of \(told.source), seen from \(told.region)\(home)"))
         guard !told.requests.isEmpty else {
             return Terminal.line(
-                "nothing is remembered of it: nobody here has asked for it, the kernel answered from its own cache, or others were busier since"
+                "no recent requests recorded: it was not accessed here, the kernel served it from its cache, or busier files displaced it"
             )
         }
         for request in told.requests { show(request, told) }
@@ -50,16 +50,16 @@ struct Explain: AsyncParsableCommand {
         }
         if request.operations > request.steps.count {
             let isLock = ["setlk", "flock"].contains(request.request)
-            let why = isLock ? "; another held the lock" : ""
+            let why = isLock ? "; another client held the lock" : ""
             Terminal.line("    and \(request.operations - request.steps.count) more\(why)")
         }
         if let chunks = request.chunksFound {
             Terminal.line("    \(chunks) \(chunks == 1 ? "chunk" : "chunks") from this machine's disk")
         }
-        if request.operations == 0, request.repeats == 0, request.chunksFound == nil { Terminal.line("    answered by the mount itself") }
+        if request.operations == 0, request.repeats == 0, request.chunksFound == nil { Terminal.line("    served by the mount itself") }
         if request.repeats > 0 {
             let why = request.refusals.isEmpty ? "" : ": " + request.refusals.joined(separator: "; ")
-            Terminal.line(Terminal.escaped("    asked again \(request.repeats) \(request.repeats == 1 ? "time" : "times")\(why)"))
+            Terminal.line(Terminal.escaped("    retried \(request.repeats) \(request.repeats == 1 ? "time" : "times")\(why)"))
         }
     }
 
@@ -76,12 +76,12 @@ struct Explain: AsyncParsableCommand {
         if let refusal = step.refusal { return ": " + refusal }
         var parts: [String] = []
         if step.roundTrips > 0 {
-            let what = step.operation == "commit" ? " for the majority of the voters and for copies of the content" : ""
+            let what = step.operation == "commit" ? " for a quorum of voters and for data replication" : ""
             parts.append("\(step.roundTrips) \(step.roundTrips == 1 ? "wait" : "waits") for another region\(what)")
         }
         if step.wideAreaBytes > 0 { parts.append("\(Show.bytes(step.wideAreaBytes)) between regions") }
-        if step.chunksFromRegion > 0 { parts.append("\(step.chunksFromRegion) chunks from other nodes of the region") }
-        if step.chunksFromAfar > 0 { parts.append("\(step.chunksFromAfar) chunks from afar") }
+        if step.chunksFromRegion > 0 { parts.append("\(step.chunksFromRegion) chunks from other nodes in the region") }
+        if step.chunksFromAfar > 0 { parts.append("\(step.chunksFromAfar) chunks from other regions") }
         return parts.isEmpty ? "" : ": " + parts.joined(separator: ", ")
     }
 }

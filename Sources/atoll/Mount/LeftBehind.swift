@@ -39,10 +39,10 @@ extension MountRun {
         guard left.region == nodes.region else {
             throw CommandFailure(
                 "mount", point.path,
-                "the last mount here has left \(changes) with a node of \(left.region), and this one is in \(nodes.region)",
-                hint: "--region \(left.region) takes them up; at another place it begins without them")
+                "the previous mount here left \(changes) on a node in \(left.region), but this mount is in \(nodes.region)",
+                hint: "--region \(left.region) recovers them; use another mount point to start without them")
         }
-        Terminal.error("takes up \(changes) that the last mount here had not committed")
+        Terminal.error("recovered \(changes) that the previous mount here had not committed")
         return (status.session, node)
     }
 
@@ -64,7 +64,7 @@ extension MountRun {
             }
             guard isThere else {
                 Terminal.error(
-                    "the node at \(node.address) is gone, as the others see it, and what the last mount here had staged with it, if anything"
+                    "the node at \(node.address) is reported down; any changes that the previous mount here staged on it are lost"
                 )
                 return nil
             }
@@ -84,7 +84,7 @@ extension MountRun {
                 // None is left, or the node's program is older and knows no such handle.
                 case .badHandle: return
                 case .unavailable, .timedOut: throw silent(node, error)
-                default: Terminal.error("what was written last to a file is lost: \(Terminal.escaped(error.description))")
+                default: Terminal.error("the latest writes to a file were lost: \(Terminal.escaped(error.description))")
                 }
             }
         }
@@ -93,7 +93,7 @@ extension MountRun {
     private func silent(_ node: RegionNodes.Node, _ failure: FileFailure) -> CommandFailure {
         CommandFailure(
             "mount", point.path,
-            "the node at \(node.address) may keep what the last mount here had staged, and does not answer: \(failure.cause)",
-            hint: "try again; at another place it begins without that")
+            "the node at \(node.address) may hold staged changes of the previous mount here, but is not responding: \(failure.cause)",
+            hint: "try again, or use another mount point to start without them")
     }
 }

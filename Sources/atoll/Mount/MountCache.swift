@@ -35,7 +35,7 @@ struct CacheOptions: ParsableArguments {
         guard let limit = try? spoolLimit(), limit > 0 else { return nil }
         let directories = [ProcessInfo.processInfo.environment["TMPDIR"], "/var/tmp"].compactMap { $0 }
         for directory in directories { if let spool = JournalSpool(in: directory, limit: limit) { return spool } }
-        Terminal.error("warning: no spool in /var/tmp (\(MountPoint.words)): large changes do not outlive their node; set TMPDIR")
+        Terminal.error("warning: no spool in /var/tmp (\(MountPoint.words)): large changes will not survive a node failure; set TMPDIR")
         return nil
     }
 
@@ -70,11 +70,11 @@ struct CacheOptions: ParsableArguments {
         let directory = directory
         // Its own mount would wait for itself.
         guard !(MountPoint(directory).path + "/").hasPrefix(point.path + "/") else {
-            Terminal.error("warning: nothing is kept of what is read: \(Terminal.escaped(directory)) lies in the mount")
+            Terminal.error("warning: the disk cache is disabled: \(Terminal.escaped(directory)) is inside the mount")
             return nil
         }
         do throws(MountFailure) { return try ChunkCache(directory: directory, limit: limit) } catch {
-            Terminal.error("warning: nothing is kept of what is read: \(Terminal.escaped(error.description))")
+            Terminal.error("warning: the disk cache is disabled: \(Terminal.escaped(error.description))")
             return nil
         }
     }

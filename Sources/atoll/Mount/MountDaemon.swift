@@ -28,14 +28,14 @@ struct MountDaemon {
             try await Task.sleep(for: .milliseconds(10))
         }
         kill(pid, SIGTERM)
-        throw CommandFailure("mount", point.path, "it is not mounted within 60 s", hint: "see \(log)")
+        throw CommandFailure("mount", point.path, "the mount was not ready within 60 s", hint: "see \(log)")
     }
 
     /// The child has told why, in this program's own words.
     private func failed(_ status: Int32, _ log: String) throws -> Never {
         let said = ((try? LocalFiles.text(log)) ?? "").trimmingCharacters(in: .newlines)
         unlink(log)
-        Terminal.error(said.isEmpty ? "atoll: mount \(point.path): the mount's process ended" : said)
+        Terminal.error(said.isEmpty ? "atoll: mount \(point.path): the mount process exited" : said)
         let code = status & 0x7f == 0 ? (status >> 8) & 0xff : 1
         Main.end(code == 0 ? 1 : code)
     }

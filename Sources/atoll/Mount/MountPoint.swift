@@ -130,28 +130,29 @@ struct MountPoint: Sendable {
             guard there.isOurs, isStale else {
                 throw CommandFailure(
                     "mount", path, "something is mounted there: \(there.source) (\(there.type))",
-                    hint: there.isOurs ? "`atoll unmount \(path)` takes it away" : "choose another place")
+                    hint: there.isOurs ? "`atoll unmount \(path)` unmounts it" : "choose another mount point")
             }
-            guard unmount(lazily: true) else { throw CommandFailure("mount", path, "a stale mount can not be taken away: \(Self.words)") }
-            Terminal.error("took away a stale mount of \(there.source) at \(path): its process had ended")
+            guard unmount(lazily: true) else { throw CommandFailure("mount", path, "cannot remove a stale mount: \(Self.words)") }
+            Terminal.error("removed a stale mount of \(there.source) at \(path): its process had exited")
         }
         var status = stat()
         guard stat(path, &status) == 0 else {
-            throw CommandFailure("mount", path, Self.words, hint: errno == ENOENT ? "make it: mkdir -p \(path)" : "choose another place")
+            throw CommandFailure(
+                "mount", path, Self.words, hint: errno == ENOENT ? "create it: mkdir -p \(path)" : "choose another mount point")
         }
         guard status.st_mode & S_IFMT == S_IFDIR else {
-            throw CommandFailure("mount", path, "it is no directory", hint: "choose an empty directory")
+            throw CommandFailure("mount", path, "not a directory", hint: "choose an empty directory")
         }
         guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
-            throw CommandFailure("mount", path, "it can not be read", hint: "choose a directory of your own")
+            throw CommandFailure("mount", path, "cannot read the directory", hint: "choose a directory that you own")
         }
         guard names.isEmpty else {
             throw CommandFailure(
                 "mount", path, "it is not empty: \(names.count) \(names.count == 1 ? "entry" : "entries")",
-                hint: "choose an empty directory; what is there would be hidden")
+                hint: "choose an empty directory; the mount would hide its contents")
         }
         guard ["/", "/root", "/tmp"].contains(path) == false else {
-            throw CommandFailure("mount", path, "that is no place for a mount", hint: "choose a directory of its own")
+            throw CommandFailure("mount", path, "not allowed as a mount point", hint: "choose a dedicated directory")
         }
     }
 
@@ -163,7 +164,7 @@ struct MountPoint: Sendable {
             close(device)
             guard geteuid() == 0 || !helper || isInstalled("fusermount3") else {
                 throw CommandFailure(
-                    "mount", "fusermount3", "it is not here, and without it this user may not mount",
+                    "mount", "fusermount3", "not found, and this user cannot mount without it",
                     hint: "install the package fuse3, or run it as root (sudo)")
             }
             return
@@ -171,7 +172,7 @@ struct MountPoint: Sendable {
         switch errno {
         case ENOENT, ENODEV, ENXIO:
             throw CommandFailure(
-                "mount", "/dev/fuse", "there is no FUSE on this machine",
+                "mount", "/dev/fuse", "FUSE is not available on this machine",
                 hint: "modprobe fuse; in a container, give it the device /dev/fuse")
         default:
             throw CommandFailure(
@@ -183,7 +184,7 @@ struct MountPoint: Sendable {
     /// What to do where a mount is refused.
     static var hint: String {
         geteuid() == 0
-            ? "in a container, give it the device /dev/fuse and CAP_SYS_ADMIN" : "choose a directory of your own, or run it as root (sudo)"
+            ? "in a container, give it the device /dev/fuse and CAP_SYS_ADMIN" : "choose a directory that you own, or run it as root (sudo)"
     }
 
     private static func isInstalled(_ program: String) -> Bool {

@@ -49,7 +49,7 @@ struct MountProfileVerb: AsyncParsableCommand {
                 "\(row.process)", row.name, row.request, "\(row.requests)", Show.figure(milliseconds) + " ms",
                 Show.figure(milliseconds / Double(row.requests)) + " ms", Show.bytes(row.bytes), "\(row.roundTrips)")
         }
-        guard !table.rows.isEmpty else { return Terminal.error("nothing was asked of the mount") }
+        guard !table.rows.isEmpty else { return Terminal.error("the mount received no requests") }
         table.show()
     }
 

@@ -65,12 +65,13 @@ struct MountRecord: Codable, Sendable {
             try FileManager.default.createDirectory(
                 atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         } catch {
-            throw CommandFailure("mount", folder, "the directory for what is mounted can not be made: \(error.localizedDescription)")
+            throw CommandFailure("mount", folder, "cannot create the directory for mount records: \(error.localizedDescription)")
         }
         var status = stat()
         guard stat(folder, &status) == 0, status.st_uid == geteuid(), status.st_mode & 0o022 == 0 else {
             throw CommandFailure(
-                "mount", folder, "it is another user's, or others may write there", hint: "set XDG_RUNTIME_DIR to a directory of yours")
+                "mount", folder, "it is owned by another user or writable by others",
+                hint: "set XDG_RUNTIME_DIR to a directory that you own")
         }
     }
 

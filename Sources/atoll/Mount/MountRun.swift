@@ -103,7 +103,7 @@ struct MountRun {
             mount = FUSESession(files: files, mountPoint: point.path, accessLog: accessLog, recorder: recorder)
         } catch {
             await endpoint.end(closes: !endpoint.isAdopted)
-            throw CommandFailure("mount", point.path, error.description, hint: "choose a file that you may write")
+            throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
         }
         if let refusal = attach(mount, isGuarded: isGuarded) {
             // What the last mount had staged stays for the next attempt.
@@ -169,7 +169,7 @@ struct MountRun {
     private func endLogs(_ served: Served) {
         served.mount.endFiles()
         if let path = verb.record, let leftOut = served.recorder?.end(), leftOut > 0 {
-            Terminal.error("warning: \(leftOut) operations are not in \(path): it is full, or its disk was too slow")
+            Terminal.error("warning: \(leftOut) operations were dropped from \(path): it is full, or its disk was too slow")
         }
     }
 
@@ -186,7 +186,7 @@ struct MountRun {
             await nodes.learn(from: node)
             let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await client.status().node, session: session)
             guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
-                throw CommandFailure("mount", point.path, "the node says nothing of its session")
+                throw CommandFailure("mount", point.path, "the node did not report the session's status")
             }
             let spool = found.id.kind == .volume && !begun.readOnly ? verb.cache.spool() : nil
             let endpoint = SessionEndpoint(
@@ -237,10 +237,12 @@ struct MountRun {
     }
 
     private func directory(_ text: String, _ endpoint: SessionEndpoint) async throws -> InodeID {
-        guard let path = FilePath(text) else { throw CommandFailure.usage("mount", text, "a path holds no \"..\" and at most 4,096 bytes") }
+        guard let path = FilePath(text) else {
+            throw CommandFailure.usage("mount", text, "a path must not contain \"..\" or exceed 4,096 bytes")
+        }
         guard case .attributes(let attributes) = try await endpoint.perform(.stat(path: path, followLinks: true), payload: nil).value,
             attributes.type == .directory
-        else { throw CommandFailure("mount", "\(path)", "it is no directory", hint: "--sub-path names a directory") }
+        else { throw CommandFailure("mount", "\(path)", "not a directory", hint: "--sub-path must name a directory") }
         return attributes.inode
     }
 
@@ -272,7 +274,8 @@ struct MountRun {
             group.addTask { try await body() }
             group.addTask {
                 try await Task.sleep(for: limit)
-                throw FileFailure(.timedOut, operation: "commit", object: "mount", cause: "not done within \(limit.components.seconds) s")
+                throw FileFailure(
+                    .timedOut, operation: "commit", object: "mount", cause: "did not finish within \(limit.components.seconds) s")
             }
             defer { group.cancelAll() }
             return try await group.next()!

@@ -28,7 +28,7 @@ struct MountStats: AsyncParsableCommand {
     func validate() throws {
         guard (0.1...3_600).contains(every) else { throw ValidationError("--every takes 0.1 to 3600 seconds") }
         guard (count ?? 1) >= 1 else { throw ValidationError("--count takes 1 or more") }
-        guard total || !json else { throw ValidationError("--json goes with --total") }
+        guard total || !json else { throw ValidationError("--json requires --total") }
     }
 
     func run() async throws {
@@ -52,7 +52,7 @@ struct MountStats: AsyncParsableCommand {
     }
 
     private static let titles = [
-        "requests/s", "median", "99 %", "read/s", "written/s", "hits", "far", "wide area/s", "failed", "repeated", "under way", "from disk",
+        "requests/s", "median", "99 %", "read/s", "written/s", "hits", "far", "wide area/s", "failed", "repeated", "in flight", "from disk",
     ]
 
     private static func line(_ cells: [String]) -> String {
@@ -108,7 +108,7 @@ struct MountStats: AsyncParsableCommand {
         guard let chunks = told.chunks else { return }
         let (found, fetched) = (Show.bytes(chunks.foundBytes), Show.bytes(chunks.fetchedBytes))
         Terminal.line(
-            Terminal.escaped("\(chunks.directory), at most \(Show.bytes(chunks.limit)): \(chunks.found) chunks (\(found)) were there, ")
-                + "\(chunks.fetched) (\(fetched)) were not; \(chunks.notKept) not kept, \(chunks.damaged) damaged")
+            Terminal.escaped("\(chunks.directory), at most \(Show.bytes(chunks.limit)): \(chunks.found) chunk hits (\(found)), ")
+                + "\(chunks.fetched) misses (\(fetched)); \(chunks.notKept) not cached, \(chunks.damaged) corrupt")
     }
 }

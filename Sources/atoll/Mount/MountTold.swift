@@ -17,11 +17,11 @@ enum MountTold {
         guard count >= 0 else {
             let isElsewhere = [ENODATA, ENOTSUP].contains(errno)
             throw CommandFailure(
-                operation, path, isElsewhere ? "it is not in a mount of this program" : MountPoint.words,
+                operation, path, isElsewhere ? "it is not in an Atoll mount" : MountPoint.words,
                 hint: isElsewhere ? "`findmnt -t fuse.atoll` shows what is mounted" : "")
         }
         do { return try JSONDecoder().decode(type, from: Data(buffer.prefix(count))) } catch {
-            throw CommandFailure(operation, path, "the mount's answer can not be read", hint: "it may be of another version: mount it anew")
+            throw CommandFailure(operation, path, "cannot parse the mount's reply", hint: "it may run another version; remount it")
         }
     }
 

@@ -57,12 +57,12 @@ struct MountVerb: AsyncParsableCommand {
 
     func validate() throws {
         if let timeout {
-            guard onUnreachable == .fail else { throw ValidationError("--timeout goes with --on-unreachable fail") }
+            guard onUnreachable == .fail else { throw ValidationError("--timeout requires --on-unreachable fail") }
             guard (0.1...600).contains(timeout) else { throw ValidationError("--timeout takes 0.1 to 600 seconds") }
         }
         if let commitEvery, commitEvery > 3_600 { throw ValidationError("--commit-every takes 0 to 3600 seconds") }
         if let attributeCache, !(0...3_600).contains(attributeCache) { throw ValidationError("--attribute-cache takes 0 to 3600 seconds") }
-        guard foreground || !endWithInput else { throw ValidationError("--end-with-input goes with --foreground") }
+        guard foreground || !endWithInput else { throw ValidationError("--end-with-input requires --foreground") }
         let (kind, _) = try parts()
         guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
             throw ValidationError("--at, --commit-every and --local-locks are for volumes")
@@ -74,7 +74,7 @@ struct MountVerb: AsyncParsableCommand {
     func parts() throws -> (kind: FilesystemKind, name: String) {
         let words = source.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         guard words.count == 2, !words[1].isEmpty, let kind = [FilesystemKind.nfs, .volume].first(where: { $0.word == words[0] }) else {
-            throw ValidationError("say what to mount as volume/NAME or nfs/NAME, not \"\(source)\"")
+            throw ValidationError("the source must be volume/NAME or nfs/NAME, not \"\(source)\"")
         }
         return (kind, words[1])
     }

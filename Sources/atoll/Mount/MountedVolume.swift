@@ -21,7 +21,8 @@ struct MountedVolume {
         }
         guard record.source.hasPrefix("volume/") else {
             throw CommandFailure(
-                operation, point.path, "it is a network file system: it has no commits or versions, and every change is visible at once")
+                operation, point.path, "it is a network file system: it has no commits or versions, and every change is visible immediately"
+            )
         }
         self.record = record
     }
@@ -53,7 +54,7 @@ struct MountedVolume {
         var refusal = [UInt8](repeating: 0, count: MountedFiles.refusalLimit)
         let length = getxattr(point.path, MountedFiles.settlingAttribute, &refusal, refusal.count)
         guard length >= 0 else {
-            throw CommandFailure(operation, point.path, "the mount does not answer: \(MountPoint.words)", hint: "try again")
+            throw CommandFailure(operation, point.path, "the mount is not responding: \(MountPoint.words)", hint: "try again")
         }
         guard length == 0 else {
             throw CommandFailure(operation, point.path, String(decoding: refusal[..<length], as: UTF8.self))
@@ -70,8 +71,8 @@ struct MountedVolume {
     func session(_ connection: Connection, _ operation: String) throws -> SessionID {
         guard connection.client.address == record.address, let number = UInt64(record.session) else {
             throw CommandFailure(
-                operation, point.path, "its session is on the node at \(record.address), and \(connection.client.address) is asked",
-                hint: "name that node by --endpoint")
+                operation, point.path, "its session is on the node at \(record.address), not on \(connection.client.address)",
+                hint: "select that node with --endpoint")
         }
         return SessionID(number)
     }

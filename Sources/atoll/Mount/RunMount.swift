@@ -30,8 +30,8 @@ struct RunMount: ExpressibleByArgument, Sendable {
 
     /// As mounts are given to programs: canonical, absolute, and not where the system has its own.
     var obstacle: String? {
-        guard path.hasPrefix("/"), path == (path as NSString).standardizingPath else { return "\(path) is no canonical absolute path" }
-        guard !["/", "/root", "/tmp"].contains(path) else { return "\(path) is no place for a mount" }
+        guard path.hasPrefix("/"), path == (path as NSString).standardizingPath else { return "\(path) is not a canonical absolute path" }
+        guard !["/", "/root", "/tmp"].contains(path) else { return "\(path) is not allowed as a mount point" }
         return nil
     }
 }

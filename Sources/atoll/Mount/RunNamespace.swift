@@ -21,20 +21,20 @@ enum RunNamespace {
         var list: [UnsafeMutablePointer<CChar>?] = (words + ["--", program] + CommandLine.arguments.dropFirst()).map { strdup($0) } + [nil]
         execvp(words[0], &list)
         throw CommandFailure(
-            "run", words[0], String(cString: strerror(errno)), hint: "install the package util-linux, which has it")
+            "run", words[0], String(cString: strerror(errno)), hint: "install the util-linux package")
     }
 
     private static func check(_ words: [String]) throws {
         guard let status = MountPoint.run(words + ["--", "true"]) else {
-            throw CommandFailure("run", words[0], MountPoint.words, hint: "install the package util-linux, which has it")
+            throw CommandFailure("run", words[0], MountPoint.words, hint: "install the util-linux package")
         }
         guard status != 0 else { return }
         guard geteuid() != 0 else {
             throw CommandFailure(
-                "run", "--mount", "this process may not make a mount namespace", hint: "in a container, give it CAP_SYS_ADMIN")
+                "run", "--mount", "not permitted to create a mount namespace", hint: "in a container, give it CAP_SYS_ADMIN")
         }
         throw CommandFailure(
-            "run", "--mount", "this machine gives users no namespaces of their own",
+            "run", "--mount", "unprivileged user namespaces are disabled",
             hint: "run it as root (sudo), or allow them: sysctl kernel.unprivileged_userns_clone=1, "
                 + "kernel.apparmor_restrict_unprivileged_userns=0, user.max_user_namespaces above 0")
     }

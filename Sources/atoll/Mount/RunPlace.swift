@@ -46,7 +46,7 @@ struct RunPlace {
                 let problem = errno
                 if problem == ENOENT { continue }
                 if problem == EACCES { return -1 }
-                let cause = problem == ENOTDIR ? "it is no directory" : String(cString: strerror(problem))
+                let cause = problem == ENOTDIR ? "not a directory" : String(cString: strerror(problem))
                 throw CommandFailure("run", path, cause, hint: "choose a directory")
             }
             let deadline = ContinuousClock.now + lockTimeout
@@ -69,7 +69,7 @@ struct RunPlace {
             } else if errno == ENOENT {
                 return
             } else if errno != EEXIST {
-                throw CommandFailure("run", folder, MountPoint.words, hint: "make it, or choose another place")
+                throw CommandFailure("run", folder, MountPoint.words, hint: "create it, or choose another directory")
             }
         }
     }

@@ -33,16 +33,16 @@ struct UnmountVerb: AsyncParsableCommand {
         }
         guard there.isOurs else {
             throw CommandFailure(
-                "unmount", point.path, "\(there.source) (\(there.type)) is mounted there, which is not this program's", hint: "use umount")
+                "unmount", point.path, "\(there.source) (\(there.type)) is mounted there and is not an Atoll mount", hint: "use umount")
         }
         let isStale = point.isStale
         guard point.unmount(lazily: lazy || isStale) else {
             let isBusy = errno == EBUSY
             throw CommandFailure(
                 "unmount", point.path, isBusy ? "it is busy: a program has a file or its working directory there" : MountPoint.words,
-                hint: isBusy ? "end it (`fuser -vm \(point.path)` shows it), or say --lazy" : "run it as the user who mounted it")
+                hint: isBusy ? "stop it (`fuser -vm \(point.path)` shows it), or use --lazy" : "run it as the user who mounted it")
         }
-        if isStale { Terminal.error("took away a stale mount of \(there.source) at \(point.path): its process had ended") }
+        if isStale { Terminal.error("removed a stale mount of \(there.source) at \(point.path): its process had exited") }
         guard let record else { return }
         try await finish(point, record)
     }
@@ -50,17 +50,17 @@ struct UnmountVerb: AsyncParsableCommand {
     /// What is waited for, and what becomes of it for whoever does not want to.
     static func patience(_ record: MountRecord, said log: String?) -> String {
         let waits = log?.split(separator: "\n").last { $0.hasPrefix("waits: ") }
-        let loss = record.source.hasPrefix("volume/") ? "the node keeps what was staged for 15 minutes" : "what was written last is lost"
+        let loss = record.source.hasPrefix("volume/") ? "the node keeps staged changes for 15 minutes" : "the latest writes are lost"
         return
-            "its process (\(record.owner.pid)) hands over what was written to \(record.source), for \(Int(MountRun.lastCommit.components.seconds)) s"
-            + " at most\(waits.map { "; it \($0)" } ?? ""); `kill -9 \(record.owner.pid)` gives that up: \(loss)"
+            "the mount process (\(record.owner.pid)) flushes writes to \(record.source) for \(Int(MountRun.lastCommit.components.seconds)) s"
+            + " at most\(waits.map { "; it \($0)" } ?? ""); `kill -9 \(record.owner.pid)` aborts the flush: \(loss)"
     }
 
     private func finish(_ point: MountPoint, _ record: MountRecord) async throws {
         if let warning = record.warning { Terminal.error(warning) }
         if await !record.process.waitUntilGone(Self.notice) {
             if lazy {
-                return Terminal.error("its process (\(record.owner.pid)) ends, and commits, when the last file there is closed")
+                return Terminal.error("the mount process (\(record.owner.pid)) will commit and exit when the last open file is closed")
             }
             record.process.signal(SIGTERM)
         }
@@ -69,7 +69,7 @@ struct UnmountVerb: AsyncParsableCommand {
         while await !record.process.waitUntilGone(.milliseconds(500)) {
             guard .now < end else {
                 throw CommandFailure(
-                    "unmount", point.path, "its process (\(record.owner.pid)) has not ended within 90 s", hint: "see `atoll status`")
+                    "unmount", point.path, "the mount process (\(record.owner.pid)) did not exit within 90 s", hint: "see `atoll status`")
             }
             // One that has nothing left to write only takes its leave.
             guard !isTold, MountRecord.read(point)?.state == "finishing" else { continue }
@@ -79,15 +79,15 @@ struct UnmountVerb: AsyncParsableCommand {
         guard let left = MountRecord.read(point) else { return }
         if let failure = left.failure {
             throw CommandFailure(
-                "unmount", point.path, "it is unmounted, and not everything was committed: \(failure)",
+                "unmount", point.path, "unmounted, but some changes were not committed: \(failure)",
                 hint: record.source.hasPrefix("volume/")
-                    ? "mount it again at the same place within 15 minutes: it takes up what was staged"
-                    : "write again what was written last; a network file system keeps nothing for later")
+                    ? "remount it at the same mount point within 15 minutes to recover the staged changes"
+                    : "repeat the latest writes; a network file system does not stage changes")
         }
         // Of a network file system its locks are left, which the next mount here ends.
         guard record.source.hasPrefix("volume/") else { return }
         Terminal.error(
-            "the mount's process had been killed; what it had staged is kept by the node for 15 minutes: mount it here again to go on with it"
+            "the mount process was killed; the node keeps its staged changes for 15 minutes: remount here to recover them"
         )
     }
 }

@@ -55,7 +55,8 @@ struct CheckMount: AsyncParsableCommand {
         guard (1...16).contains(processes) else { throw ValidationError("--processes must be 1 to 16") }
         guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be 1 to 64") }
         guard directory == nil || (kind == nil && faults == nil && scratch == nil) else {
-            throw ValidationError("--kind, --faults and --scratch are for the cluster that is started where no directory is named")
+            throw ValidationError(
+                "--kind, --faults and --scratch apply only to the temporary cluster that starts when no directory is given")
         }
         if let faults, !(0.5...3_600).contains(faults) { throw ValidationError("--faults takes 0.5 to 3600 seconds") }
     }
@@ -148,11 +149,11 @@ struct MountTrial: Sendable {
             throw CommandFailure(
                 "check mount", place, "it differs from the model",
                 hint:
-                    "repeat it: atoll check mount --seed \(failure.seed) --operations \(HistoryRun.length) --processes \(processes) --parallel 1 "
+                    "reproduce: atoll check mount --seed \(failure.seed) --operations \(HistoryRun.length) --processes \(processes) --parallel 1 "
                     + repeats)
         }
-        let broken = faults > 0 ? ", with \(faults) \(faults == 1 ? "fault" : "faults") underneath" : ""
+        let broken = faults > 0 ? ", with \(faults) \(faults == 1 ? "fault" : "faults") injected" : ""
         Terminal.line(
-            "\(place): \(outcome.calls) operations in \(outcome.histories) histories, \(outcome.speed), as the model has them\(broken)")
+            "\(place): \(outcome.calls) operations in \(outcome.histories) histories, \(outcome.speed), all matching the model\(broken)")
     }
 }

@@ -68,7 +68,7 @@ final class HistoryProcess {
                 return try decoder.decode(HistoryReply.self, from: Data(line)).whole
             }
             let more = output.fileHandleForReading.availableData
-            guard !more.isEmpty else { throw CommandFailure("check mount", order.root, "a process of it has ended") }
+            guard !more.isEmpty else { throw CommandFailure("check mount", order.root, "a worker process exited") }
             rest += more
         }
     }

@@ -15,7 +15,7 @@ final class HistoryRun: Sendable {
         var histories = 0
         var failure: POSIXFailure?
         var took = Duration.zero
-        var speed: String { "\(Int(Double(calls) / max(0.001, took / .seconds(1)))) a second" }
+        var speed: String { "\(Int(Double(calls) / max(0.001, took / .seconds(1)))) per second" }
     }
 
     private struct State {
@@ -125,7 +125,7 @@ final class HistoryRun: Sendable {
                 // What is hidden while it is open may go between being listed and being removed.
                 guard LocalFiles.exists(place) else { return }
                 guard ContinuousClock.now < end else {
-                    throw CommandFailure("check mount", place, "it can not be removed: \(error.localizedDescription)")
+                    throw CommandFailure("check mount", place, "cannot remove it: \(error.localizedDescription)")
                 }
                 usleep(10_000)
             }

@@ -40,12 +40,12 @@ struct MountFaults: Sendable {
         _ = try await fault(["partition", Self.home, BenchCluster.region])
         try? await Task.sleep(for: .seconds(seconds / 2))
         for _ in 0..<10 where try await fault(["heal"]) == 0 { return }
-        throw CommandFailure("check mount", "the link", "`atoll fault heal` has failed ten times")
+        throw CommandFailure("check mount", "the link", "`atoll fault heal` failed ten times")
     }
 
     private func require(_ words: [String]) async throws {
         guard try await fault(words) == 0 else {
-            throw CommandFailure("check mount", words[1], "`atoll fault \(words[0])` has failed")
+            throw CommandFailure("check mount", words[1], "`atoll fault \(words[0])` failed")
         }
     }
 

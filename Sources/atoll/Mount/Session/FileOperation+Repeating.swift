@@ -86,7 +86,7 @@ extension SessionEndpoint {
         do throws(FileFailure) {
             let value = try await call(asked, nil, link, end).outcome.value
             guard let value = state.withLock({ $0.isPresent(link) ? $0.shown(value) : nil }) else {
-                throw FileFailure(.unavailable, operation: "stat", object: path.description, cause: "another session has taken its place")
+                throw FileFailure(.unavailable, operation: "stat", object: path.description, cause: "the session was replaced")
             }
             guard case .attributes(let found) = value else { return nil }
             return found

@@ -103,7 +103,7 @@ final class KeptWrite: Sendable {
         case .spooled(let spool, let place):
             defer { withExtendedLifetime(self) {} }
             if let bytes = await spool.read(place) { return bytes }
-            throw FileFailure(.ioError, operation: "read", object: "the mount's spool", cause: "this machine's disk has damaged it")
+            throw FileFailure(.ioError, operation: "read", object: "the mount's spool", cause: "it is corrupt on the local disk")
         }
     }
 

@@ -26,7 +26,7 @@ extension SessionEndpoint {
     func holdChanges(_ operation: FileOperation, until end: ContinuousClock.Instant?) async throws(FileFailure) {
         func pause(_ what: String, _ span: Duration) async throws(FileFailure) {
             if let end, end < .now {
-                throw FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "an earlier \(what) is not done")
+                throw FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "an earlier \(what) is still in progress")
             }
             _ = try await present(until: end ?? patience.end, operation)
             do { try await Task.sleep(for: span) } catch { throw Self.cancelled(operation) }
@@ -73,7 +73,7 @@ extension SessionEndpoint {
             return found
         }
         guard case .receipt(let receipt) = value else {
-            throw FileFailure(.ioError, operation: "commit", object: "session", cause: "the node gave another answer")
+            throw FileFailure(.ioError, operation: "commit", object: "session", cause: "unexpected reply from the node")
         }
         if let found = state.withLock({ $0.commit?.found }), receipt.changes == 0 || link.generation != generation { return found }
         state.withLock { $0.committed(receipt, leavesOutOpenFiles: options.leavesOutOpenFiles, place) }

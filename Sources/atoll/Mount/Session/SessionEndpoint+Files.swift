@@ -39,19 +39,19 @@ extension SessionEndpoint {
         if let failure = file.failure { return failure }
         guard file.hasLostWrites || state.withLock({ $0.hasLostLocks(on: file.object) }) else { return nil }
         return FileFailure(
-            .ioError, operation: operation.name, object: "open file", cause: "the lock on it was lost with the session",
+            .ioError, operation: operation.name, object: "open file", cause: "its lock was lost with the session",
             hint: "close the file, and lock it again")
     }
 
     /// What an earlier session had made is looked for under the name that it has here.
     private func findByName(_ number: InodeID, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) {
         guard let path = nameOf.function?(number) else {
-            throw FileFailure(.stale, operation: "use", object: "\(number)", cause: "no name of it is known any more")
+            throw FileFailure(.stale, operation: "use", object: "\(number)", cause: "its path is no longer known")
         }
         let answer: FileValue
         do throws(FileFailure) { answer = try await call(.stat(path: path, followLinks: false), nil, link, end).outcome.value } catch {
             guard error.code == .notFound else { throw error }
-            throw FileFailure(.stale, operation: "use", object: path.description, cause: "it is not there any more")
+            throw FileFailure(.stale, operation: "use", object: path.description, cause: "it no longer exists")
         }
         guard case .attributes(let found) = answer else { return }
         state.withLock { if $0.isPresent(link) { $0.numbers.learn(number, is: found.inode) } }
@@ -125,7 +125,7 @@ extension SessionEndpoint {
         let surplus = state.withLock { $0.journal.takeSurplus() }
         guard !surplus.isEmpty, await spool?.take(surplus) != true else { return }
         state.withLock { $0.journal.tear() }
-        Terminal.error("warning: more is staged than --spool-size and its disk take: until it is committed it would be lost with its node")
+        Terminal.error("warning: staged data exceeds --spool-size or the spool's disk: a node failure before the commit would lose it")
     }
 
     /// Whether a file that was written to has to be flushed. Each has its share of what may be kept of `all`; those that nobody writes to

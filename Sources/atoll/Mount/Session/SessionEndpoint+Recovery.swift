@@ -74,13 +74,13 @@ extension SessionEndpoint {
     }
 
     private func recover(_ lost: Link) async {
-        Terminal.error("the node at \(lost.node.address) does not serve this mount any more")
+        Terminal.error("the node at \(lost.node.address) no longer serves this mount")
         var pause = Duration.milliseconds(50)
         while true {
             let present = await isAlive(lost)
             if present == .serves {
                 state.withLock { $0.isRecovering = false }
-                return Terminal.error("the node at \(lost.node.address) is back, with the session")
+                return Terminal.error("the node at \(lost.node.address) is back; the session is intact")
             }
             for address in nodes.addresses {
                 do throws(FileFailure) {
@@ -113,7 +113,7 @@ extension SessionEndpoint {
         let numbers = state.withLock { $0.numbers }
         do throws(FileFailure) {
             if isPruned, !state.withLock({ $0.journal.fitsAnyVersion }) {
-                loseStaged("it changes files of \(version), which the volume no longer keeps")
+                loseStaged("they modify files of \(version), which the volume no longer keeps")
             }
             if isVolume { try await stageAgain(link, isTorn: isTorn) }
             if isVolume { try await adoptView(of: link, expecting: origin ?? SnapshotOrigin(version: version)) }
@@ -130,7 +130,7 @@ extension SessionEndpoint {
             state.isRecovering = false
             state.contact = .now
         }
-        Terminal.error("the node at \(node.address) serves this mount now")
+        Terminal.error("the node at \(node.address) now serves this mount")
     }
 
     /// Begins on the newest version if the mount's own has been pruned.
@@ -180,7 +180,7 @@ extension SessionEndpoint {
 
     private func stageAgain(_ link: Link, isTorn: Bool) async throws(FileFailure) {
         state.withLock { $0.numbers.beginAnew() }
-        guard !isTorn else { return loseStaged("more was staged than a mount keeps, or an earlier mount had staged it") }
+        guard !isTorn else { return loseStaged("they exceeded the mount's spool, or an earlier mount staged them") }
         let entries = state.withLock { $0.journal.entries }
         for entry in entries {
             do throws(FileFailure) { try await stage(entry, link) } catch {
@@ -190,13 +190,14 @@ extension SessionEndpoint {
                 throw FileFailure(.unavailable, operation: "stage again", object: error.object, cause: error.cause)
             }
         }
-        if !entries.isEmpty { Terminal.error("staged \(entries.count) \(entries.count == 1 ? "change" : "changes") again") }
+        if !entries.isEmpty { Terminal.error("restaged \(entries.count) \(entries.count == 1 ? "change" : "changes")") }
     }
 
     private func loseStaged(_ cause: String) {
         let failure = FileFailure(
-            .ioError, operation: "commit", object: "mount", cause: "what was staged since the last commit is lost with its node: \(cause)",
-            hint: "write it again")
+            .ioError, operation: "commit", object: "mount",
+            cause: "changes staged since the last commit were lost with their node: \(cause)",
+            hint: "write them again")
         let isNews = state.withLock { state in
             guard state.hasStaged else { return false }
             state.journal = SessionJournal()
@@ -259,7 +260,7 @@ extension SessionEndpoint {
                 guard ![.unavailable, .timedOut, .overloaded].contains(error.code) else { throw error }
                 let failure = FileFailure(
                     error.code == .notFound || error.code == .stale ? .stale : .ioError, operation: "use", object: "open file",
-                    cause: "it could not be opened again: \(error.cause)")
+                    cause: "cannot reopen it: \(error.cause)")
                 state.withLock { state in
                     state.files[handle]?.failure = failure
                     if locking.contains(handle) { state.files[handle]?.hasLostLocks = true }
@@ -267,8 +268,8 @@ extension SessionEndpoint {
                 Terminal.error("\(Terminal.escaped(failure.description))")
             }
         }
-        if !files.isEmpty { Terminal.error("opened \(files.count) \(files.count == 1 ? "file" : "files") again") }
-        if lost > 0 { Terminal.error("locks on \(lost) \(lost == 1 ? "file are" : "files are") lost: others may have had them") }
+        if !files.isEmpty { Terminal.error("reopened \(files.count) \(files.count == 1 ? "file" : "files")") }
+        if lost > 0 { Terminal.error("locks on \(lost) \(lost == 1 ? "file" : "files") were lost: other clients may have acquired them") }
     }
 
     /// Opened by what it is, not by its name; what was written and not flushed is written again, unless a lock on it was lost.
@@ -293,7 +294,9 @@ extension SessionEndpoint {
         guard let file = state.withLock({ $0.files[handle] }), !file.locks.isEmpty else { return true }
         do throws(FileFailure) {
             for lock in file.locks {
-                guard mayLock else { throw FileFailure(.wouldBlock, operation: "lock", object: "open file", cause: "too late") }
+                guard mayLock else {
+                    throw FileFailure(.wouldBlock, operation: "lock", object: "open file", cause: "too late to reclaim the lock")
+                }
                 let operation = FileOperation.lock(handle: file.real, range: lock.range, exclusive: lock.exclusive, wait: false)
                 _ = try await link.node.client.perform(operation, session: link.session, within: .seconds(10))
             }
@@ -312,7 +315,7 @@ extension SessionEndpoint {
     private func ask(_ operation: FileOperation, _ link: Link) async throws(FileFailure) -> FileValue {
         for path in operation.paths where state.withLock({ $0.numbers.real(path.base) }) == nil {
             guard let name = nameOf.function?(path.base) else {
-                throw FileFailure(.stale, operation: "use", object: "\(path.base)", cause: "no name of it is known any more")
+                throw FileFailure(.stale, operation: "use", object: "\(path.base)", cause: "its path is no longer known")
             }
             let stat = FileOperation.stat(path: name, followLinks: false)
             guard

@@ -262,7 +262,7 @@ final class SessionEndpoint: FileEndpoint {
             if let link { return link }
             guard end.map({ .now < $0 }) ?? true else {
                 throw FileFailure(
-                    .timedOut, operation: operation.name, object: "mount", cause: "no node of \(nodes.region) has answered in time",
+                    .timedOut, operation: operation.name, object: "mount", cause: "no node in \(nodes.region) responded in time",
                     hint: "see `atoll status`")
             }
             do { try await Task.sleep(for: .milliseconds(10)) } catch { throw Self.cancelled(operation) }
