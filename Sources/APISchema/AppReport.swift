@@ -52,7 +52,7 @@ package struct AppReport: Sendable, Hashable, JSONEncodable {
     }
 
     package init(json: JSON) throws(FileFailure) {
-        guard let id = AppID(try json.string("id")) else { throw JSON.invalid("id", "is no id of an app") }
+        guard let id = AppID(try json.string("id")) else { throw JSON.invalid("id", "must be an app id") }
         self.init(
             id: id, name: try json.string("name"), about: try json.string("description"), environment: try json.string("environment"),
             state: try json.string("state"), tasks: try json.small("tasks"),

@@ -70,7 +70,7 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
     }
 
     package init(json: JSON) throws(FileFailure) {
-        guard let id = FilesystemID(try json.string("id")) else { throw JSON.invalid("id", "is no id of a file system") }
+        guard let id = FilesystemID(try json.string("id")) else { throw JSON.invalid("id", "must be a file system id") }
         self.init(
             id: id, name: json["name"]?.text, environment: try json.string("environment"), region: RegionID(try json.string("region")),
             location: try json.string("location"), durability: try json.string("durability"),

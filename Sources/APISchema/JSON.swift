@@ -62,7 +62,7 @@ extension JSON {
     }
 
     private func required(_ name: String, _ wanted: String) throws(FileFailure) -> JSON {
-        guard let value = self[name] else { throw Self.invalid(name, "a field \"\(name)\" (\(wanted)) is needed") }
+        guard let value = self[name] else { throw Self.invalid(name, "missing required field \"\(name)\" (\(wanted))") }
         return value
     }
 
@@ -82,7 +82,7 @@ extension JSON {
     }
 
     package func unsigned(_ name: String) throws(FileFailure) -> UInt64 {
-        guard let value = try required(name, "whole number").uint64 else { throw Self.invalid(name, "must be a whole number from 0 up") }
+        guard let value = try required(name, "whole number").uint64 else { throw Self.invalid(name, "must be a non-negative integer") }
         return value
     }
 
@@ -145,7 +145,8 @@ extension JSON {
 
     package func path(_ name: String) throws(FileFailure) -> FilePath {
         guard let path = FilePath(try bytes(name)) else {
-            throw FileFailure(.invalid, operation: "decode", object: name, cause: "a path holds no \"..\", no NUL and at most 4,096 bytes")
+            throw FileFailure(
+                .invalid, operation: "decode", object: name, cause: "a path must be at most 4,096 bytes long and contain no \"..\" or NUL")
         }
         if self[name + "_at"] != nil { return FilePath(base: InodeID(try unsigned(name + "_at")), components: path.components) }
         return path

@@ -21,7 +21,7 @@ package struct JSONParser {
         var parser = JSONParser(bytes, valueLimit: valueLimit)
         let value = try parser.value(depth: 0)
         parser.skipSpace()
-        guard parser.position == bytes.count else { throw parser.error("something follows the value") }
+        guard parser.position == bytes.count else { throw parser.error("unexpected data after the value") }
         return value
     }
 
@@ -50,15 +50,15 @@ package struct JSONParser {
         case UInt8(ascii: "n"): return try word("null", .null)
         case let character? where character == UInt8(ascii: "-") || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(character):
             return try number()
-        case nil: throw error("it ends too early")
-        default: throw error("no JSON value begins so")
+        case nil: throw error("unexpected end of input")
+        default: throw error("expected a JSON value")
         }
     }
 
     private mutating func word(_ word: StaticString, _ value: JSON) throws(JSONError) -> JSON {
         let count = word.utf8CodeUnitCount
-        guard position + count <= bytes.count else { throw error("it ends too early") }
-        for index in 0..<count where bytes[position + index] != word.utf8Start[index] { throw error("no JSON value begins so") }
+        guard position + count <= bytes.count else { throw error("unexpected end of input") }
+        for index in 0..<count where bytes[position + index] != word.utf8Start[index] { throw error("expected a JSON value") }
         position += count
         return value
     }
@@ -79,7 +79,7 @@ package struct JSONParser {
         }
         while true {
             skipSpace()
-            guard current == UInt8(ascii: "\"") else { throw error("expected a member's name") }
+            guard current == UInt8(ascii: "\"") else { throw error("expected an object key") }
             let name = try string()
             try expect(UInt8(ascii: ":"))
             members.append(JSONMember(name: name, value: try value(depth: depth + 1)))
@@ -134,13 +134,13 @@ package struct JSONParser {
             && (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digits.dropFirst().first!)
         guard position - start <= 64, !isPadded, let last = digits.last, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(last),
             (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digits.first!)
-        else { throw error("no number") }
+        else { throw error("invalid number") }
         let text = String(decoding: bytes[start..<position], as: UTF8.self)
         if isWhole {
             if let value = Int64(text) { return .integer(value) }
             if let value = UInt64(text) { return .unsigned(value) }
         }
-        guard let value = Double(text), value.isFinite else { throw error("no number") }
+        guard let value = Double(text), value.isFinite else { throw error("invalid number") }
         return .number(value)
     }
 
@@ -157,7 +157,7 @@ package struct JSONParser {
     }
 
     private func utf8(_ slice: ArraySlice<UInt8>) throws(JSONError) -> String {
-        guard let text = String(validating: slice, as: UTF8.self) else { throw error("a string is not UTF-8") }
+        guard let text = String(validating: slice, as: UTF8.self) else { throw error("invalid UTF-8 in a string") }
         return text
     }
 
@@ -172,11 +172,11 @@ package struct JSONParser {
             default: out.append(character)
             }
         }
-        throw error("a string does not end")
+        throw error("unterminated string")
     }
 
     private mutating func escape(into out: inout [UInt8]) throws(JSONError) {
-        guard let character = current else { throw error("a string does not end") }
+        guard let character = current else { throw error("unterminated string") }
         position += 1
         switch character {
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): out.append(character)
@@ -188,24 +188,24 @@ package struct JSONParser {
         case UInt8(ascii: "u"):
             var code = UInt32(try hexadecimal())
             if (0xd800..<0xdc00).contains(code) {
-                guard current == UInt8(ascii: "\\") else { throw error("half a surrogate pair") }
+                guard current == UInt8(ascii: "\\") else { throw error("unpaired surrogate") }
                 position += 1
-                guard current == UInt8(ascii: "u") else { throw error("half a surrogate pair") }
+                guard current == UInt8(ascii: "u") else { throw error("unpaired surrogate") }
                 position += 1
                 let low = UInt32(try hexadecimal())
-                guard (0xdc00..<0xe000).contains(low) else { throw error("half a surrogate pair") }
+                guard (0xdc00..<0xe000).contains(low) else { throw error("unpaired surrogate") }
                 code = 0x10000 + (code - 0xd800) << 10 + (low - 0xdc00)
             }
-            guard let scalar = UnicodeScalar(code) else { throw error("half a surrogate pair") }
+            guard let scalar = UnicodeScalar(code) else { throw error("unpaired surrogate") }
             out.append(contentsOf: String(Character(scalar)).utf8)
-        default: throw error("an unknown escape")
+        default: throw error("invalid escape sequence")
         }
     }
 
     private mutating func hexadecimal() throws(JSONError) -> UInt16 {
         guard position + 4 <= bytes.count, let value = UInt16(String(decoding: bytes[position..<position + 4], as: UTF8.self), radix: 16),
             bytes[position] != UInt8(ascii: "+")
-        else { throw error("an unknown escape") }
+        else { throw error("invalid escape sequence") }
         position += 4
         return value
     }

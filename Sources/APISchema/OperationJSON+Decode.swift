@@ -11,7 +11,7 @@ extension FileOperation {
         case "open": self = .open(path: try json.path("path"), mode: try OpenMode(json: json))
         case "read":
             let length = try json.small("length")
-            guard length <= APILimits.windowBytes else { throw JSON.invalid("length", "at most 4 MiB a read") }
+            guard length <= APILimits.windowBytes else { throw JSON.invalid("length", "must be at most 4 MiB per read") }
             self = .read(handle: try json.handle(), offset: try json.unsigned("offset"), length: length)
         case "write": self = .write(handle: try json.handle(), offset: try json.unsigned("offset", default: .max))
         case "flush": self = .flush(handle: try json.handle())
@@ -37,7 +37,7 @@ extension FileOperation {
         case "rollback": self = .rollback(to: VersionID(try json.unsigned("to")))
         case "conflicts": self = .conflicts(limit: try json.limit(default: 100, maximum: 10_000))
         case "resolve_conflict": self = .resolveConflict(index: try json.unsigned("index"))
-        case "clone": throw JSON.invalid("op", "a clone is made by POST /v1/filesystems/{id}/clones")
+        case "clone": throw JSON.invalid("op", "create a clone with POST /v1/filesystems/{id}/clones")
         default: self = try Self.onPaths(word, json)
         }
     }
@@ -52,7 +52,7 @@ extension FileOperation {
             return .rename(from: try json.path("from"), to: try json.path("to"), noReplace: try json.bool("no_replace"))
         case "exchange": return .exchange(try json.path("from"), try json.path("to"))
         case "make_node":
-            guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "is no type of file") }
+            guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "unknown file type") }
             return .makeNode(
                 path: try json.path("path"), mode: try json.permissions(default: 0o644), type: type,
                 device: try json.unsigned("device", default: 0))
@@ -89,7 +89,7 @@ extension FileOperation {
                 limit: try json.limit(default: 1_024, maximum: FileExtents.limit))
         case "remove_xattr": return .removeXattr(path: try json.path("path"), name: try json.bytes("name"))
         case "list_xattrs": return .listXattrs(path: try json.path("path"))
-        default: throw JSON.invalid("op", "there is no operation \"\(word.prefix(64))\"")
+        default: throw JSON.invalid("op", "unknown operation \"\(word.prefix(64))\"")
         }
     }
 }
@@ -117,14 +117,14 @@ extension JSON {
         case "": return .either
         case "create": return .create
         case "replace": return .replace
-        default: throw Self.invalid("only", "must be create or replace; without it either is done")
+        default: throw Self.invalid("only", "must be create or replace; omit it to allow both")
         }
     }
 }
 
 extension NewObject {
     fileprivate init(json: JSON) throws(FileFailure) {
-        guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "is no type of file") }
+        guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "unknown file type") }
         let form: Form
         switch type {
         case .file: form = .file
@@ -158,7 +158,7 @@ extension OpenMode {
 extension LockRange {
     fileprivate init(json: JSON) throws(FileFailure) {
         self.init(start: try json.unsigned("start", default: 0), length: try json.unsigned("length", default: .max))
-        guard length > 0 else { throw JSON.invalid("length", "must be 1 or more; without it the range goes to the end") }
+        guard length > 0 else { throw JSON.invalid("length", "must be 1 or more; omit it to extend the range to the end of the file") }
     }
 }
 
@@ -204,7 +204,7 @@ extension CommitWait {
         default:
             let names = text.split(separator: ",", omittingEmptySubsequences: false)
             guard names.count <= 64, names.allSatisfy({ !$0.isEmpty && $0.utf8.count <= RegionID.maximumLength }) else {
-                throw JSON.invalid("wait", "must be policy, local, majority, all, or regions with commas between")
+                throw JSON.invalid("wait", "must be policy, local, majority, all, or a comma-separated list of regions")
             }
             self = .regions(names.map { RegionID(String($0)) })
         }

@@ -108,7 +108,7 @@ extension FileType {
 
 extension FileAttributes {
     package init(json: JSON) throws(FileFailure) {
-        guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "is no type of file") }
+        guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "unknown file type") }
         self.init(
             inode: InodeID(try json.unsigned("inode")), type: type, mode: try json.small("permissions"), links: try json.small("links"),
             owner: try json.small("owner"), group: try json.small("group"), size: try json.unsigned("size"),
@@ -155,7 +155,7 @@ extension VersionSummary {
 
 extension PathChange {
     package init(json: JSON) throws(FileFailure) {
-        guard let kind = Kind(rawValue: try json.string("kind")) else { throw JSON.invalid("kind", "is no kind of change") }
+        guard let kind = Kind(rawValue: try json.string("kind")) else { throw JSON.invalid("kind", "unknown change kind") }
         self.init(
             kind: kind, path: try json.path("path"), from: json.hasBytes("from") ? try json.path("from") : nil,
             size: try json.unsigned("size"))
@@ -165,7 +165,7 @@ extension PathChange {
 extension SessionStatus {
     package init(json: JSON) throws(FileFailure) {
         guard let filesystem = FilesystemID(try json.string("filesystem")) else {
-            throw JSON.invalid("filesystem", "is no id of a file system")
+            throw JSON.invalid("filesystem", "must be a file system id")
         }
         self.init(
             session: SessionID(try json.identifier("session")), filesystem: filesystem, version: VersionID(try json.unsigned("version")),

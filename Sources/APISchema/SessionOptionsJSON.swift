@@ -45,7 +45,7 @@ extension SessionOptions: JSONEncodable {
         waitsForCloses = try json.bool("wait_for_closes")
         tellsWaits = try json.bool("tell_waits")
         startsAt = try json.optionalUnsigned("start_at").map(VersionID.init)
-        guard startsAt == nil || version == nil else { throw JSON.invalid("start_at", "goes with no version") }
+        guard startsAt == nil || version == nil else { throw JSON.invalid("start_at", "cannot be combined with version") }
         if let node = try json.optionalUnsigned("succeeds_node") {
             succeeds = SessionPredecessor(node: NodeID(node), session: SessionID(try json.identifier("succeeds_session")))
         }

@@ -29,7 +29,8 @@ extension StreamedOperation {
     /// Within the bounds that hold for every operation of the API.
     package func checked() throws(FileFailure) -> FileOperation {
         switch self {
-        case .plain(.read(_, _, let length)) where length > APILimits.windowBytes: throw JSON.invalid("length", "at most 4 MiB a read")
+        case .plain(.read(_, _, let length)) where length > APILimits.windowBytes:
+            throw JSON.invalid("length", "must be at most 4 MiB per read")
         case .plain(.list(_, _, let limit)) where !(1...10_000).contains(limit): throw JSON.invalid("limit", "must be 1 to 10000")
         case .plain(let operation): return operation
         case .document(let bytes): return try FileOperation(json: try JSON.document(bytes, of: "operation", values: 100_000))
@@ -69,7 +70,7 @@ extension StreamedAnswer {
             case (.entries(let entries, let next), nil): value = .entries(entries, nextCookie: next)
             case (.data(let length, let endOfFile), nil): value = .data(length: length, endOfFile: endOfFile)
             case (.extents(let found), nil): value = .extents(found)
-            default: throw FileFailure(.ioError, operation: "decode", object: "outcome", cause: "it is none that this client knows")
+            default: throw FileFailure(.ioError, operation: "decode", object: "outcome", cause: "its type is unknown to this client")
             }
             return FileOutcome(value: value, cost: cost, waits: waits)
         }
@@ -79,7 +80,7 @@ extension StreamedAnswer {
 extension JSON {
     fileprivate static func document(_ bytes: [UInt8], of what: String, values: Int) throws(FileFailure) -> JSON {
         do throws(JSONError) { return try JSONParser.parse(bytes, valueLimit: values) } catch {
-            throw FileFailure(.invalid, operation: "decode", object: what, cause: "no JSON: \(error)", hint: "see /v1/openapi.json")
+            throw FileFailure(.invalid, operation: "decode", object: what, cause: "invalid JSON: \(error)", hint: "see /v1/openapi.json")
         }
     }
 }

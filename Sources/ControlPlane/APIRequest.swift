@@ -31,13 +31,13 @@ struct APIRequest: Sendable {
         guard let id = FilesystemID(text) else {
             throw FileFailure(
                 .invalid, operation: "look up", object: CatalogName.shown(text), cause: "it is no id of a file system",
-                hint: "ids begin with sv- or vo-; look a name up by GET /v1/filesystems?kind=…&name=…")
+                hint: "ids begin with sv- or vo-; look up a name with GET /v1/filesystems?kind=…&name=…")
         }
         return id
     }
 
     func sessionID() throws(FileFailure) -> SessionID {
-        guard let number = UInt64(try text("session")) else { throw JSON.invalid("session", "is no session id") }
+        guard let number = UInt64(try text("session")) else { throw JSON.invalid("session", "must be a session id") }
         return SessionID(number)
     }
 
@@ -47,7 +47,7 @@ struct APIRequest: Sendable {
         guard let bytes = encoded ?? PercentCoding.decode(parameters["path"] ?? ""), let path = FilePath(bytes) else {
             throw FileFailure(
                 .invalid, operation: request.method.rawValue, object: String((parameters["path"] ?? "").prefix(200)),
-                cause: "a path is percent-encoded, holds no \"..\", no NUL and at most 4,096 bytes")
+                cause: "a path must be percent-encoded, at most 4,096 bytes long, and contain no \"..\" or NUL")
         }
         return path
     }
@@ -72,7 +72,7 @@ struct APIRequest: Sendable {
 
     func number(_ name: String) throws(FileFailure) -> UInt64? {
         guard let text = try argument(name) else { return nil }
-        guard let number = UInt64(text) else { throw JSON.invalid(name, "must be a whole number from 0 up") }
+        guard let number = UInt64(text) else { throw JSON.invalid(name, "must be a non-negative integer") }
         return number
     }
 
@@ -98,7 +98,7 @@ struct APIRequest: Sendable {
         do {
             return try JSONParser.parse(Array(bytes.readableBytesView), valueLimit: 100_000)
         } catch {
-            throw FileFailure(.invalid, operation: "decode", object: "body", cause: "no JSON: \(error)", hint: "see /v1/openapi.json")
+            throw FileFailure(.invalid, operation: "decode", object: "body", cause: "invalid JSON: \(error)", hint: "see /v1/openapi.json")
         }
     }
 
@@ -126,7 +126,7 @@ struct APIRequest: Sendable {
 
     func truncated(after bytes: UInt64) -> FileFailure {
         FileFailure(
-            .invalid, operation: "receive", object: "body", cause: "it ended after \(bytes) bytes, before its end", hint: "send it again")
+            .invalid, operation: "receive", object: "body", cause: "it was truncated after \(bytes) bytes", hint: "send it again")
     }
 
     var isBytes: Bool { request.headers[.contentType].map { $0.hasPrefix("application/octet-stream") } ?? false }

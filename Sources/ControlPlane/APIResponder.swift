@@ -50,7 +50,7 @@ struct APIResponder: HTTPResponder {
         } catch is CancellationError {
             return .failure(
                 FileFailure(
-                    .unavailable, operation: request.method.rawValue, object: "API", cause: "the node is stopping", hint: "ask another node"
+                    .unavailable, operation: request.method.rawValue, object: "API", cause: "the node is stopping", hint: "try another node"
                 ))
         } catch let error as any HTTPResponseError {
             return .failure(
@@ -75,7 +75,7 @@ struct APIResponder: HTTPResponder {
         case .otherMethods(let methods):
             let failure = FileFailure(
                 .notSupported, operation: request.method.rawValue, object: String(path.prefix(200)),
-                cause: "this route takes \(methods.joined(separator: ", "))", hint: "see /v1/openapi.json")
+                cause: "this route accepts \(methods.joined(separator: ", "))", hint: "see /v1/openapi.json")
             var response = Response.failure(failure, status: 405)
             response.headers[.allow] = methods.joined(separator: ", ")
             return response

@@ -69,7 +69,7 @@ extension APIRoutes {
         guard catalog.environments[environment] == nil else { return }
         throw FileFailure(
             .notFound, operation: "list", object: "environment \(environment)", cause: "there is no such environment",
-            hint: "it has \(catalog.environments.keys.prefix(8).map(\.description).joined(separator: ", "))")
+            hint: "available environments: \(catalog.environments.keys.prefix(8).map(\.description).joined(separator: ", "))")
     }
 
     static func require(_ environment: EnvironmentName, write: Bool, _ request: APIRequest) throws(FileFailure) {

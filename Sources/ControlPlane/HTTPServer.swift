@@ -63,7 +63,7 @@ package final class HTTPServer: Sendable {
         let place = "\(configuration.host):\(configuration.port)"
         do {
             try await running.value
-            return FileFailure(.ioError, operation: "listen", object: place, cause: "the server ended at once")
+            return FileFailure(.ioError, operation: "listen", object: place, cause: "the server exited immediately")
         } catch let error as IOError where error.errnoCode == 98 {
             return FileFailure(
                 .busy, operation: "listen", object: place, cause: "the port is in use",

@@ -38,9 +38,10 @@ struct OpenAPIDocument {
     }
 
     private static let about = """
-        The API of one Atoll node. Any node answers for the whole cluster. Names of files are bytes: where they are not UTF-8, the field has \
-        _b64 behind its name and holds base64. Ids of sessions, handles and cookies are decimal numbers in strings; all other integers are exact \
-        to 64 bits. Every error is {"error": {code, operation, object, cause, hint}}. The header atoll-timeout-ms bounds how long a request may take.
+        The API of one Atoll node. Any node serves the whole cluster. File names are bytes: if one is not UTF-8, the field name has the \
+        suffix _b64 and the value is base64. Session ids, handles and cookies are decimal numbers in strings; all other integers are \
+        exact to 64 bits. Every error is {"error": {code, operation, object, cause, hint}}. The header atoll-timeout-ms bounds how long \
+        a request may take.
         """
 
     private static func write(_ path: String, _ routes: [APIRoute], to writer: inout JSONWriter) {

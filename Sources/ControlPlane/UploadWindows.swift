@@ -34,7 +34,7 @@ struct UploadWindows {
         var piece = piece
         received += UInt64(piece.readableBytes)
         while piece.readableBytes > 0 {
-            guard !isEnded else { throw Self.malformed("bytes follow its end") }
+            guard !isEnded else { throw Self.malformed("data after the end marker") }
             if left == 0 {
                 guard try begin(&piece) else { continue }
                 if pending.readableBytes > 0, isEnded || size != start + UInt64(pending.readableBytes) { try await hand(body) }
@@ -53,7 +53,7 @@ struct UploadWindows {
 
     /// The last window. A sparse file that ends in a hole gets its last byte written, which makes it so long.
     mutating func finish(_ body: (UInt64, ByteBuffer) async throws -> Void) async throws {
-        guard !isSparse || isEnded else { throw Self.malformed("it has no end") }
+        guard !isSparse || isEnded else { throw Self.malformed("missing end marker") }
         let end = start + UInt64(pending.readableBytes)
         if pending.readableBytes > 0 { try await hand(body) }
         if isSparse, size > end { try await body(size - 1, ByteBuffer(bytes: [0])) }
@@ -76,7 +76,7 @@ struct UploadWindows {
         }
         head.clear()
         guard offset >= size, offset <= UInt64(Int64.max), length <= UInt64(Int64.max) - offset else {
-            throw Self.malformed("an extent at \(offset) of \(length) bytes behind \(size)")
+            throw Self.malformed("invalid extent of \(length) bytes at offset \(offset); the previous one ends at \(size)")
         }
         size = offset
         left = length
@@ -86,7 +86,7 @@ struct UploadWindows {
 
     private static func malformed(_ what: String) -> FileFailure {
         FileFailure(
-            .invalid, operation: "receive", object: "body", cause: "it is no sparse file: \(what)",
+            .invalid, operation: "receive", object: "body", cause: "invalid sparse file: \(what)",
             hint: "see /v1/openapi.json, sparse=true")
     }
 }

@@ -100,7 +100,7 @@ final class OperationsConnection: ChannelDuplexHandler {
         guard case .token = principal else { return }
         context.eventLoop.makeFutureWithTask { [gate, tokenHash] in await gate.authenticator.principal(tokenHash: tokenHash) }
             .assumeIsolated().whenSuccess { found in
-                if let found { self.principal = found } else { self.refuse(.permissionDenied, "the token is not valid any more") }
+                if let found { self.principal = found } else { self.refuse(.permissionDenied, "the token is no longer valid") }
             }
     }
 
@@ -118,10 +118,10 @@ final class OperationsConnection: ChannelDuplexHandler {
         switch frame.kind {
         case .message: break
         case .ping: return write(.pong, Array(frame.header.prefix(16)))
-        default: return refuse(.notSupported, "a frame of kind \(frame.kind.rawValue) has no meaning here")
+        default: return refuse(.notSupported, "unexpected frame kind \(frame.kind.rawValue)")
         }
         var reader = XDRReader(frame.header)
-        guard let number = try? reader.uint64() else { return refuse(.invalid, "a request without a number") }
+        guard let number = try? reader.uint64() else { return refuse(.invalid, "the request has no number") }
         do throws(XDRError) {
             let request: StreamedRequest = try reader.value()
             try reader.finish()
@@ -136,7 +136,7 @@ final class OperationsConnection: ChannelDuplexHandler {
                 .failed(
                     FileFailure(
                         .notSupported, operation: "decode", object: "operation", cause: "\(error)",
-                        hint: "the node's program may be older than this client")))
+                        hint: "the node may run an older version than this client")))
         }
     }
 
@@ -166,7 +166,7 @@ final class OperationsConnection: ChannelDuplexHandler {
     private func perform(_ number: UInt64, _ asked: StreamedOperation, _ session: SessionID, _ milliseconds: UInt32, _ content: ByteBuffer?)
     {
         guard let context else { return }
-        guard pending[number] == nil else { return refuse(.invalid, "operation \(number) is under way already") }
+        guard pending[number] == nil else { return refuse(.invalid, "operation \(number) is already in flight") }
         let operation: FileOperation
         var payload: ByteBuffer?
         do throws(FileFailure) {
@@ -188,12 +188,12 @@ final class OperationsConnection: ChannelDuplexHandler {
     private func admit(_ bytes: Int, _ number: UInt64, _ operation: FileOperation) throws(FileFailure) {
         guard !isLeaving else {
             throw FileFailure(
-                .unavailable, operation: operation.name, object: "API", cause: "the node is stopping", hint: "ask another node")
+                .unavailable, operation: operation.name, object: "API", cause: "the node is stopping", hint: "try another node")
         }
         guard bytesUnderWay + bytes <= OperationStream.bytesUnderWay else {
             throw FileFailure(
                 .overloaded, operation: operation.name, object: "API",
-                cause: "over \(OperationStream.bytesUnderWay) bytes are under way on this connection", hint: "wait for the answers")
+                cause: "over \(OperationStream.bytesUnderWay) bytes are in flight on this connection", hint: "wait for pending responses")
         }
         guard gate.load.begin() else {
             gate.load.end()

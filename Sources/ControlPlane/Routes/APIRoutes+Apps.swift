@@ -15,7 +15,7 @@ extension APIRoutes {
             ) { try await createApp($0) },
             APIRoute(
                 method: .get, path: "/v1/apps", name: "listApps", about: "Apps, newest first.",
-                query: [.init(name: "environment", type: "string", about: "only of this environment")], givesSchema: "Apps"
+                query: [.init(name: "environment", type: "string", about: "filter by environment")], givesSchema: "Apps"
             ) { request in
                 let environment = try request.argument("environment").map(Self.environment)
                 let catalog = await service.catalog()
@@ -24,7 +24,7 @@ extension APIRoutes {
                 return .json { writer in writer.object { $0.field("apps", apps.map { AppReport($0) }) } }
             },
             APIRoute(
-                method: .post, path: "/v1/apps/{app}/heartbeat", name: "heartbeatApp", about: "Keeps an app alive for another lease.",
+                method: .post, path: "/v1/apps/{app}/heartbeat", name: "heartbeatApp", about: "Renews an app's lease.",
                 takes: .json,
                 takesSchema: "Heartbeat", givesSchema: "App"
             ) { request in
@@ -38,14 +38,15 @@ extension APIRoutes {
             },
             APIRoute(
                 method: .post, path: "/v1/apps/{app}/stop", name: "stopApp",
-                about: "Ends an app and the ephemeral file systems that it owns. {app} is an id, or the name of one running app.",
+                about: "Stops an app and deletes the ephemeral file systems that it owns. {app} is an id, or the name of one running app.",
                 takes: .json,
                 takesSchema: "Stop", givesSchema: "Stopped"
             ) { try await stopApp($0) },
             APIRoute(
                 method: .get, path: "/v1/apps/{app}/history", name: "getAppHistory",
-                about: "What happened to an app and what it owns, oldest first.",
-                query: [.init(name: "environment", type: "string", about: "where {app} is a name")], givesSchema: "Events"
+                about: "Events of an app and its file systems, oldest first.",
+                query: [.init(name: "environment", type: "string", about: "the app's environment, if {app} is a name")],
+                givesSchema: "Events"
             ) { request in
                 let app = try await app(request, write: false)
                 let events = await service.catalog().history.filter { $0.owner == app.id }
@@ -81,7 +82,7 @@ extension APIRoutes {
             leaseSeconds: try json.small("lease_s", default: 30), tasks: try json.small("tasks", default: 1))
         do throws(FileFailure) {
             guard case .app(let app) = try await change(action, request) else {
-                throw FileFailure(.ioError, operation: "app create", object: "", cause: "the catalog gave another answer")
+                throw FileFailure(.ioError, operation: "app create", object: "", cause: "unexpected response from the catalog")
             }
             return .json(status: .created, AppReport(app))
         } catch {
@@ -101,7 +102,7 @@ extension APIRoutes {
         let reason: AppRecord.StopReason = try json.bool("finished") ? .finished : .requested
         // By the selector, so that the catalog tells of several running apps of one name.
         guard case .ended(let apps, let filesystems) = try await change(.stopApp(selector, reason), request) else {
-            throw FileFailure(.ioError, operation: "app stop", object: app.id.description, cause: "the catalog gave another answer")
+            throw FileFailure(.ioError, operation: "app stop", object: app.id.description, cause: "unexpected response from the catalog")
         }
         return .json { writer in
             writer.object {

@@ -12,7 +12,8 @@ extension APIRoutes {
         let service = service
         return [
             APIRoute(
-                method: .get, path: "/healthz", name: "getHealth", about: "200 while the node is ready, 503 otherwise. One word of text.",
+                method: .get, path: "/healthz", name: "getHealth",
+                about: "200 while the node is ready, 503 otherwise. The body is one word.",
                 access: .open, gives: .text
             ) { _ in
                 let state = await service.status().state
@@ -21,7 +22,7 @@ extension APIRoutes {
                 return response
             },
             APIRoute(
-                method: .get, path: "/metrics", name: "getMetrics", about: "Counters and gauges in the text format of Prometheus.",
+                method: .get, path: "/metrics", name: "getMetrics", about: "Counters and gauges in the Prometheus text format.",
                 access: .openIf { $0.openMetrics }, gives: .text
             ) { _ in
                 .text(MetricsText.text(await service.status(with: .metrics).metrics), type: "text/plain; version=0.0.4; charset=utf-8")
@@ -32,8 +33,8 @@ extension APIRoutes {
             APIRoute(
                 method: .get, path: "/v1/waits", name: "getWaits",
                 about: """
-                    Requests of this node that have waited for over a second: the oldest first, 100 at most. Those of file systems that the \
-                    token may read; changes of the catalog for admins only.
+                    Up to 100 requests pending on this node for over a second, oldest first. Covers file systems that the \
+                    token may read; only admins see catalog changes.
                     """, givesSchema: "Waits"
             ) { request in
                 let filesystems = await service.catalog().filesystems
@@ -99,11 +100,11 @@ extension APIRoutes {
         return [
             APIRoute(
                 method: .get, path: "/v1/gossip/keys", name: "getGossipKeys",
-                about: "The numbers of the keys by which this node seals and opens gossip.", access: .admin, givesSchema: "GossipKeys"
+                about: "The ids of this node's gossip encryption and decryption keys.", access: .admin, givesSchema: "GossipKeys"
             ) { _ in try await report(reloading: false) },
             APIRoute(
                 method: .post, path: "/v1/gossip/keys/reload", name: "reloadGossipKeys",
-                about: "Reads the node's file of gossip keys again. One that cannot be read changes nothing.", access: .admin,
+                about: "Reloads the node's gossip key file. If it is unreadable, the keys are unchanged.", access: .admin,
                 givesSchema: "GossipKeys"
             ) { _ in try await report(reloading: true) },
         ]
@@ -116,7 +117,7 @@ extension APIRoutes {
             APIRoute(
                 method: .put, path: "/v1/faults/links", name: "putLinkRules",
                 about:
-                    "Replaces the rules by which this node's links are delayed, limited or cut (link rules in XDR). Local clusters only.",
+                    "Replaces the XDR-encoded rules that delay, throttle or cut this node's links. Local clusters only.",
                 access: .admin, takes: .bytes, gives: .none, status: 204
             ) { request in
                 guard isAllowed else {

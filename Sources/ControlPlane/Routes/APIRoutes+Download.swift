@@ -103,7 +103,7 @@ extension APIRoutes {
     }
 
     private static func shrunk(_ handle: HandleID) -> FileFailure {
-        FileFailure(.ioError, operation: "read", object: "file", cause: "it became shorter while it was read", hint: "read it again")
+        FileFailure(.ioError, operation: "read", object: "file", cause: "it was truncated during the read", hint: "read it again")
     }
 
     private func finish(_ session: FileSession, _ handle: HandleID, closing: Bool) async {

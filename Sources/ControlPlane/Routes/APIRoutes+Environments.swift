@@ -39,7 +39,7 @@ extension APIRoutes {
         [
             APIRoute(
                 method: .post, path: "/v1/tokens", name: "createToken",
-                about: "Makes a token of limited scope. The secret is shown once; the catalog keeps its SHA-256.", access: .admin,
+                about: "Creates a scoped token. The secret is shown once; the catalog keeps its SHA-256.", access: .admin,
                 takes: .json,
                 takesSchema: "TokenRequest", givesSchema: "NewToken", status: 201
             ) { try await createToken($0) },
@@ -51,10 +51,10 @@ extension APIRoutes {
                 return .json { writer in writer.object { $0.field("tokens", tokens.map { TokenReport($0) }) } }
             },
             APIRoute(
-                method: .delete, path: "/v1/tokens/{token}", name: "revokeToken", about: "Ends a token.", access: .admin, gives: .none,
+                method: .delete, path: "/v1/tokens/{token}", name: "revokeToken", about: "Revokes a token.", access: .admin, gives: .none,
                 status: 204
             ) { request in
-                guard let id = UInt64(try request.text("token")) else { throw JSON.invalid("token", "must be the number of a token") }
+                guard let id = UInt64(try request.text("token")) else { throw JSON.invalid("token", "must be a token id") }
                 _ = try await change(.revokeToken(AccessTokenID(id)), request)
                 return Response(status: .noContent)
             },
@@ -80,7 +80,7 @@ extension APIRoutes {
         let action = CatalogAction.createToken(
             secretHash: SHA256.hash(Array(secret.utf8)), scopes: scopes, about: try json.string("description", default: ""), expiry: expiry)
         guard case .token(let id) = try await change(action, request) else {
-            throw FileFailure(.ioError, operation: "token create", object: "", cause: "the catalog gave another answer")
+            throw FileFailure(.ioError, operation: "token create", object: "", cause: "unexpected response from the catalog")
         }
         return .json(status: .created) { writer in
             writer.object {
@@ -99,7 +99,7 @@ extension APIRoutes {
             return .filesystem(id, write: write)
         }
         if let text = json["environment"]?.text { return .environment(environment(text), write: write) }
-        throw JSON.invalid("scopes", "a scope names a filesystem, an environment or \"cluster\": \"admin\"")
+        throw JSON.invalid("scopes", "a scope must name a filesystem, an environment or \"cluster\": \"admin\"")
     }
 }
 

@@ -11,19 +11,19 @@ internal import Replication
 extension APIRoutes {
     static let sessionParameters: [APIRoute.Parameter] = [
         .init(name: "path_b64", type: "string", about: "the path in base64, instead of {path}: for names that are not UTF-8"),
-        .init(name: "session", type: "string", about: "an open session; without it the request has one of its own"),
+        .init(name: "session", type: "string", about: "an open session; by default the request uses a temporary one"),
         .init(name: "version", type: "integer", about: "a past version of a volume"),
     ]
 
     private static let writeParameters: [APIRoute.Parameter] = [
         .init(name: "path_b64", type: "string", about: "the path in base64, instead of {path}: for names that are not UTF-8"),
         .init(
-            name: "session", type: "string", about: "an open session: the change is staged there; without it a volume's change is committed"
+            name: "session", type: "string", about: "an open session to stage the change in; if omitted, a volume change is committed"
         ),
-        .init(name: "message", type: "string", about: "of the commit"),
+        .init(name: "message", type: "string", about: "commit message"),
         .init(
-            name: "wait", type: "string", about: "policy, local, majority, all, or regions with commas between: who must hold the commit"),
-        .init(name: "if_unchanged", type: "boolean", about: "refuse where someone else changed the file"),
+            name: "wait", type: "string", about: "replication to wait for: policy, local, majority, all, or comma-separated regions"),
+        .init(name: "if_unchanged", type: "boolean", about: "fail if another client changed the file"),
     ]
 
     var files: [APIRoute] {
@@ -31,40 +31,40 @@ extension APIRoutes {
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}/files/{path*}", name: "getFile",
                 about:
-                    "The bytes of a file, or the entries of a directory as JSON. Takes one byte range, If-Range, If-Match and If-None-Match.",
+                    "The bytes of a file, or the entries of a directory as JSON. Supports one byte range, If-Range, If-Match and If-None-Match.",
                 query: Self.sessionParameters + [
-                    .init(name: "cookie", type: "string", about: "of a directory: where the last page ended"),
-                    .init(name: "limit", type: "integer", about: "of a directory: entries of a page, 1 to 10,000"),
+                    .init(name: "cookie", type: "string", about: "directories: the cookie from the previous page"),
+                    .init(name: "limit", type: "integer", about: "directories: entries per page, 1 to 10,000"),
                 ],
                 gives: .jsonOrBytes, givesSchema: "Outcome"
             ) { try await getFile($0) },
             APIRoute(
                 method: .head, path: "/v1/filesystems/{id}/files/{path*}", name: "headFile",
-                about: "What GET would answer, without the bytes.",
+                about: "The same headers as GET, without the body.",
                 query: Self.sessionParameters, gives: .none
             ) { try await getFile($0) },
             APIRoute(
                 method: .put, path: "/v1/filesystems/{id}/files/{path*}", name: "putFile",
                 about:
-                    "Stores a whole file atomically: readers see the old or the new one. Missing directories are made. Takes If-Match and If-None-Match.",
+                    "Stores a whole file atomically: readers see the old or the new one. Creates missing directories. Supports If-Match and If-None-Match.",
                 query: Self.writeParameters + [
-                    .init(name: "force", type: "boolean", about: "replace an existing file; without it that is refused"),
-                    .init(name: "permissions", type: "integer", about: "permission bits as a decimal number; 420 (octal 644) without it"),
+                    .init(name: "force", type: "boolean", about: "overwrite an existing file instead of failing"),
+                    .init(name: "permissions", type: "integer", about: "permission bits as a decimal number (default 420, octal 644)"),
                     .init(name: "user_id", type: "integer", about: "without a session: owner of the file and new directories (default 0)"),
                     .init(name: "group_id", type: "integer", about: "without a session: their group (default 0)"),
                     .init(name: "mtime_ns", type: "integer", about: "modification time to set"),
                     .init(
                         name: "sparse", type: "boolean",
                         about:
-                            "the body is a row of extents, each behind its offset and length (64 bits each, big-endian), rising; one of length 0 ends it, its offset is the size. What lies between are holes"
+                            "the body is a sequence of extents in ascending order, each prefixed with its offset and length (64 bits each, big-endian). A zero-length extent ends it; its offset is the file size. Gaps are holes"
                     ),
                 ],
                 takes: .bytes, givesSchema: "Stored"
             ) { try await putFile($0) },
             APIRoute(
                 method: .delete, path: "/v1/filesystems/{id}/files/{path*}", name: "deleteFile",
-                about: "Removes a file or directory. Takes If-Match and If-None-Match.",
-                query: Self.writeParameters + [.init(name: "recursive", type: "boolean", about: "with everything below")],
+                about: "Removes a file or directory. Supports If-Match and If-None-Match.",
+                query: Self.writeParameters + [.init(name: "recursive", type: "boolean", about: "also remove the directory's contents")],
                 givesSchema: "Stored"
             ) { try await deleteFile($0) },
         ]
@@ -91,7 +91,7 @@ extension APIRoutes {
     ) async throws -> (session: FileSession, isOwn: Bool) {
         let record = try await record(request, write: !readOnly)
         if let text = try request.argument("session") {
-            guard let number = UInt64(text) else { throw JSON.invalid("session", "is no session id") }
+            guard let number = UInt64(text) else { throw JSON.invalid("session", "must be a session id") }
             try request.principal.requireOwnership(of: SessionID(number))
             return (FileSession(service: service, id: SessionID(number), filesystem: record.id, within: request.within), false)
         }
@@ -142,7 +142,7 @@ struct FileSession: Sendable {
     ) {
         let outcome = try await perform(.open(path: path, mode: mode))
         guard case .opened(let handle, let attributes) = outcome.value else {
-            throw FileFailure(.ioError, operation: "open", object: path.description, cause: "the node gave another answer")
+            throw FileFailure(.ioError, operation: "open", object: path.description, cause: "unexpected response from the node")
         }
         return (handle, attributes, outcome.cost)
     }

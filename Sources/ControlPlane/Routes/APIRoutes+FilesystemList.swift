@@ -13,10 +13,10 @@ extension APIRoutes {
             method: .get, path: "/v1/filesystems", name: "listFilesystems", about: "The file systems that the token may see, newest first.",
             query: [
                 .init(name: "kind", type: "string", about: "nfs or volume"),
-                .init(name: "environment", type: "string", about: "only of this environment"),
+                .init(name: "environment", type: "string", about: "filter by environment"),
                 .init(
                     name: "name", type: "string",
-                    about: "only the one of this name (environment main unless given); 404 where there is none"),
+                    about: "filter by name (default environment: main); 404 if not found"),
                 .init(name: "created_before_ns", type: "integer", about: "only those created before this time"),
                 .init(name: "limit", type: "integer", about: "file systems per page, 1 to 10,000 (default: all)"),
                 .init(name: "cursor", type: "string", about: "next_cursor of the previous page"),

@@ -20,13 +20,13 @@ extension APIRoutes {
         [
             APIRoute(
                 method: .post, path: "/v1/filesystems", name: "createFilesystem",
-                about: "Creates a file system, or returns the one of that name (mode create_if_missing).", takes: .json,
+                about: "Creates a file system, or returns the existing one (mode create_if_missing).", takes: .json,
                 takesSchema: "FilesystemRequest", givesSchema: "Filesystem", status: 201
             ) { try await createFilesystem($0) },
             APIRoute(
                 method: .post, path: "/v1/filesystems/{id}/clones", name: "cloneFilesystem",
                 about:
-                    "Makes a file system, of either kind, with the content of this one (of a volume's past version, where one is named). No content is copied but to where the new one wants it.",
+                    "Clones this file system, or a past version of a volume, into a new file system of either kind. Data is copied only where the clone's placement requires it.",
                 takes: .json, takesSchema: "CloneRequest", givesSchema: "Filesystem", status: 201
             ) { try await cloneFilesystem($0) },
             filesystemList,
@@ -34,7 +34,7 @@ extension APIRoutes {
                 method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.", givesSchema: "Filesystem"
             ) { .json(FilesystemReport(try await record($0, write: false))) },
             APIRoute(
-                method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem", about: "Gives it another name.", takes: .json,
+                method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem", about: "Renames a file system.", takes: .json,
                 takesSchema: "Rename", givesSchema: "Filesystem"
             ) { request in
                 let json = try await request.json(knownFields: ["name"])
@@ -48,7 +48,7 @@ extension APIRoutes {
             },
             APIRoute(
                 method: .delete, path: "/v1/filesystems/{id}", name: "deleteFilesystem",
-                about: "Deletes it with all its data. Its name is free at once, and its sessions fail with stale.", gives: .none,
+                about: "Deletes a file system and its data. The name is reusable immediately; its sessions fail with stale.", gives: .none,
                 status: 204
             ) { request in
                 let record = try await record(request, write: true)
@@ -91,7 +91,7 @@ extension APIRoutes {
             kind = named
         }
         _ = try json.string("name")
-        guard json["mode"] == nil else { throw JSON.invalid("mode", "a clone is a new file system") }
+        guard json["mode"] == nil else { throw JSON.invalid("mode", "not allowed: a clone is always a new file system") }
         // What cannot be cloned is told before anything is made.
         let session = try await service.openSession(
             source.id, options: SessionOptions(readOnly: true, version: version), within: request.within)
@@ -156,7 +156,8 @@ extension APIRoutes {
         let id = FilesystemID(kind: kind, high: high, low: low)
         do throws(FileFailure) {
             guard case .filesystem(let record, let created) = try await change(.createFilesystem(wanted), request) else {
-                throw FileFailure(.ioError, operation: "\(kind.word) create", object: name ?? "", cause: "the catalog gave another answer")
+                throw FileFailure(
+                    .ioError, operation: "\(kind.word) create", object: name ?? "", cause: "unexpected response from the catalog")
             }
             return (record, created || record.id == id)
         } catch {
@@ -210,7 +211,7 @@ extension APIRoutes {
         default: throw JSON.invalid("durability", "must be region, majority, all or bounded")
         }
         guard json["max_lag_s"] == nil, json["max_lag_bytes"] == nil else {
-            throw JSON.invalid("max_lag_s", "and max_lag_bytes are for durability bounded")
+            throw JSON.invalid("max_lag_s", "max_lag_s and max_lag_bytes require bounded durability")
         }
         return policy
     }

@@ -12,7 +12,7 @@ extension APIRoutes {
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}/nfs-state", name: "getNFSState",
                 about:
-                    "Clients of NFS servers that have opens or locks in a network file system, all its locks, of mounts and sessions too, and its delegations.",
+                    "NFS clients with open files or locks in a network file system, all its locks (including those of mounts and sessions), and its delegations.",
                 givesSchema: "NFSState"
             ) { request in
                 let (clients, locks, delegations, paths) = try await inSession(request, readOnly: true) { session, _ in
@@ -20,7 +20,7 @@ extension APIRoutes {
                         try await session.perform(.client(.list)).value, try await session.perform(.client(.delegations)).value
                     )
                     guard case .client(.list(let clients, let locks)) = value, case .client(.delegations(let delegations)) = more else {
-                        throw FileFailure(.ioError, operation: "list", object: "clients", cause: "the node gave another answer")
+                        throw FileFailure(.ioError, operation: "list", object: "clients", cause: "unexpected response from the node")
                     }
                     let paths = await session.paths(of: locks.map(\.inode) + delegations.map(\.held.inode))
                     return (clients, locks, delegations, paths)

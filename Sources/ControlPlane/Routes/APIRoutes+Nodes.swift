@@ -13,24 +13,24 @@ extension APIRoutes {
         [
             APIRoute(
                 method: .get, path: "/v1/nodes", name: "listNodes",
-                about: "The nodes that the cluster has and had, by number: state, weight, what they hold.", givesSchema: "Nodes"
+                about: "Current and former nodes, by id: state, weight and what they store.", givesSchema: "Nodes"
             ) { _ in
                 let catalog = await service.catalog()
                 return .json { $0.object { $0.field("nodes", catalog.nodes.values.map { CatalogNodeReport($0, catalog) }) } }
             },
             APIRoute(
                 method: .post, path: "/v1/nodes/{node}/drain", name: "drainNode",
-                about: "The node gets nothing new, and what it has moves to others.", access: .admin, givesSchema: "Node"
+                about: "Drains a node: stops new placements and moves its data to other nodes.", access: .admin, givesSchema: "Node"
             ) { request in try await change(request) { .drainNode($0) } },
             APIRoute(
-                method: .post, path: "/v1/nodes/{node}/resume", name: "resumeNode", about: "Takes back a drain.", access: .admin,
+                method: .post, path: "/v1/nodes/{node}/resume", name: "resumeNode", about: "Cancels a drain.", access: .admin,
                 givesSchema: "Node"
             ) { request in try await change(request) { .resumeNode($0) } },
             APIRoute(
                 method: .delete, path: "/v1/nodes/{node}", name: "removeNode",
                 about:
-                    "Takes a drained node out of the cluster for good; its number is not used again. With `force` also one that is lost, and whatever only it had with it.",
-                access: .admin, query: [.init(name: "force", type: "boolean", about: "also where it is not drained")], givesSchema: "Node"
+                    "Permanently removes a drained node; its id is never reused. `force` also removes a lost node; data stored only there is lost.",
+                access: .admin, query: [.init(name: "force", type: "boolean", about: "remove even if not drained")], givesSchema: "Node"
             ) { request in
                 let force = try request.flag("force")
                 return try await change(request) { .removeNode($0, force: force) }
@@ -38,7 +38,7 @@ extension APIRoutes {
             APIRoute(
                 method: .get, path: "/v1/groups/{group}/snapshot", name: "getSnapshot",
                 about:
-                    "What this node has applied of a group's log, as a snapshot: for a replica whose own is destroyed. The header atoll-snapshot has its metadata (XDR in base64), atoll-digest the SHA-256 of the body.",
+                    "A snapshot of this node's applied state of a group, for repairing a corrupt replica. The header atoll-snapshot has its metadata (XDR in base64), atoll-digest the SHA-256 of the body.",
                 access: .admin, gives: .bytes
             ) { try await snapshot($0) },
         ]
@@ -46,25 +46,25 @@ extension APIRoutes {
 
     private func snapshot(_ request: APIRequest) async throws -> Response {
         let text = try request.text("group")
-        guard let number = UInt64(text) else { throw JSON.invalid("group", "must be the number of a group") }
+        guard let number = UInt64(text) else { throw JSON.invalid("group", "must be a group id") }
         // Groups of different clusters have the same numbers.
         if let asked = try request.argument("cluster") {
             let id = await service.catalog().cluster?.id
             guard id == asked else {
                 throw FileFailure(
                     .conflict, operation: "read", object: "group \(number)",
-                    cause: "this node is of cluster \(id ?? "none"), not of \(asked)", hint: "ask a node of that cluster")
+                    cause: "this node is of cluster \(id ?? "none"), not of \(asked)", hint: "use a node of that cluster")
             }
         }
         guard let (metadata, content) = await service.snapshot(of: GroupID(number)) else {
             throw FileFailure(
-                .notFound, operation: "read", object: "group \(number)", cause: "this node has no replica of it", hint: "ask another node")
+                .notFound, operation: "read", object: "group \(number)", cause: "this node has no replica of it", hint: "try another node")
         }
         guard content.count <= APILimits.snapshotBytes else {
             throw FileFailure(
                 .tooLarge, operation: "read", object: "group \(number)",
-                cause: "its state has \(content.count) bytes, and \(APILimits.snapshotBytes) go into an answer",
-                hint: "remove the node whose replica is destroyed, and let another take its place")
+                cause: "its state is \(content.count) bytes, over the response limit of \(APILimits.snapshotBytes)",
+                hint: "remove the node with the corrupt replica and replace it with another")
         }
         return Response(
             status: .ok,

@@ -14,12 +14,12 @@ extension APIRoutes {
             APIRoute(
                 method: .post, path: "/v1/filesystems/{id}/sessions", name: "openSession",
                 about:
-                    "Opens a session: a snapshot and staged changes of a volume, or a client of a network file system. It ends when idle too long.",
+                    "Opens a session: a snapshot and staged changes of a volume, or a client of a network file system. It expires after its idle timeout.",
                 takes: .json, takesSchema: "SessionOptions", givesSchema: "Session", status: 201
             ) { try await openSession($0) },
             APIRoute(
                 method: .delete, path: "/v1/sessions/{session}", name: "closeSession",
-                about: "Ends a session: open files are closed, changes that were not committed are dropped.", gives: .none, status: 204
+                about: "Closes a session and its open files, and discards uncommitted changes.", gives: .none, status: 204
             ) { request in
                 let session = try request.sessionID()
                 try request.principal.requireOwnership(of: session)
@@ -29,22 +29,22 @@ extension APIRoutes {
             APIRoute(
                 method: .post, path: "/v1/sessions/{session}/operations", name: "performOperation",
                 about:
-                    "Carries out one file operation. A read answers bytes, with its outcome in headers; a write sends bytes, with op=write, handle and offset in the query.",
+                    "Executes one file operation. A read returns bytes, with its outcome in headers; a write sends bytes, with op=write, handle and offset in the query.",
                 query: [
-                    .init(name: "op", type: "string", about: "write, where the body is bytes"),
-                    .init(name: "handle", type: "string", about: "of a write"),
-                    .init(name: "offset", type: "integer", about: "of a write; without it the bytes are appended"),
+                    .init(name: "op", type: "string", about: "write, if the body is binary"),
+                    .init(name: "handle", type: "string", about: "for write: the file handle"),
+                    .init(name: "offset", type: "integer", about: "for write: the byte offset (default: append)"),
                 ],
                 takes: .jsonOrBytes, gives: .jsonOrBytes, takesSchema: "Operation", givesSchema: "Outcome"
             ) { try await perform($0) },
             // Where it is meant, the connection is no more HTTP's when routes are looked for (`OperationsUpgrade`).
             APIRoute(
                 method: .get, path: OperationStream.path, name: "openOperations",
-                about: "With the header Upgrade: \(OperationStream.upgrade) the connection carries operations of sessions, many at once.",
+                about: "With the header Upgrade: \(OperationStream.upgrade) the connection multiplexes session operations.",
                 gives: .none, status: 101
             ) { _ in
                 let failure = FileFailure(
-                    .notSupported, operation: "GET", object: OperationStream.path, cause: "this is no request for such a connection",
+                    .notSupported, operation: "GET", object: OperationStream.path, cause: "not a valid upgrade request",
                     hint: "send the headers \"Connection: upgrade\" and \"Upgrade: \(OperationStream.upgrade)\", and no body")
                 var response = Response.failure(failure, status: 426)
                 response.headers[.upgrade] = OperationStream.upgrade
@@ -119,7 +119,7 @@ extension APIRoutes {
     }
 
     private func write(_ request: APIRequest, session: SessionID) async throws -> Response {
-        guard try request.argument("op") == "write" else { throw JSON.invalid("op", "must be write where the body is bytes") }
+        guard try request.argument("op") == "write" else { throw JSON.invalid("op", "must be write when the body is binary") }
         guard let text = try request.argument("handle"), let handle = UInt64(text) else {
             throw JSON.invalid("handle", "must be a handle of this session")
         }
