@@ -169,13 +169,13 @@ package enum MembershipError: Error, Hashable, Sendable, CustomStringConvertible
         case .missingEndpoint(let id, let name):
             "member \(id): no endpoint named \(name); configure the address where the node listens for it"
         case .tooMany(let id, let what, let count, let limit):
-            "member \(id): \(count) \(what), at most \(limit); leave some out of the node's configuration"
+            "member \(id): \(count) \(what), the limit is \(limit); remove some from the node's configuration"
         case .tooLarge(let id, let bytes, let limit):
-            "member \(id): its record takes \(bytes) bytes, at most \(limit); shorten host names or drop labels"
+            "member \(id): its record takes \(bytes) bytes, the limit is \(limit); shorten host names or drop labels"
         case .badIncarnation(let id, let value):
             "member \(id): incarnation \(value) is out of range; start from the wall time in seconds"
         case .unreadable(let id):
-            "member \(id): a name, host, version or label is longer than the wire allows; shorten it"
+            "member \(id): a name, host, version or label exceeds the protocol's length limit; shorten it"
         }
     }
 }

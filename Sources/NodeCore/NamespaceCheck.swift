@@ -39,7 +39,7 @@ package struct NamespaceCheck: Sendable {
     ) -> NamespaceCheck {
         var check = NamespaceCheck(namespace)
         if let record = group.record, record.id != group.machine.filesystem {
-            check.faults.append("the catalog says that this group is \(record.id)")
+            check.faults.append("the catalog records this group as \(record.id)")
         }
         if let halt = group.halt { check.faults.append("\(halt); check it with the newest version of atoll that runs in the cluster") }
         let region = machines.catalog.nodes[node]?.region

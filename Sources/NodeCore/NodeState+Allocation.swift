@@ -53,7 +53,7 @@ extension NodeState {
         }
         throw .failure(
             FileFailure(
-                .busy, operation: "allocate", object: "\(inode)", cause: "others are changing the file all the time", hint: "try again"))
+                .busy, operation: "allocate", object: "\(inode)", cause: "other clients keep changing the file", hint: "try again"))
     }
 
     /// In the tree of a volume's session.
@@ -74,7 +74,8 @@ extension NodeState {
         of inode: InodeID, _ offset: UInt64, _ length: UInt64, extend: Bool, in state: NamespaceState?, for operation: FileOperation? = nil
     ) throws(Interrupt) -> NamespaceOperation? {
         guard let state else {
-            throw .failure(FileFailure(.stale, operation: "allocate", object: "\(inode)", cause: "its file system is not here any more"))
+            throw .failure(
+                FileFailure(.stale, operation: "allocate", object: "\(inode)", cause: "its file system is no longer on this node"))
         }
         do throws(NamespaceError) {
             return try state.allocating(inode, offset: offset, length: length, extend: extend)

@@ -14,7 +14,7 @@ extension NodeState {
             group: group, body: body, token: token, deadline: currentDeadline, fixed: fixed, isTold: currentIsTold, due: now)
         guard !calls.isFull else {
             let failure = FileFailure(
-                .overloaded, operation: "call", object: "group \(group)", cause: "too many calls under way", hint: "try again")
+                .overloaded, operation: "call", object: "group \(group)", cause: "too many calls in flight", hint: "try again")
             laterEnds.append((token, .failed(failure)))
             return
         }
@@ -152,7 +152,8 @@ extension NodeState {
                 _ = calls.calls.remove(id)
                 resolve(
                     call.token,
-                    .failed(FileFailure(.unavailable, operation: "call", object: "group \(call.group)", cause: "\(from) does not lead it")))
+                    .failed(FileFailure(.unavailable, operation: "call", object: "group \(call.group)", cause: "\(from) is not the leader"))
+                )
                 return
             }
             // It lies elsewhere by now.
@@ -247,7 +248,8 @@ extension NodeState {
         case .awaitApplied(let group, let index):
             guard groups.contains(group) else {
                 answer(
-                    id, to: from, .failed(FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "no replica here")),
+                    id, to: from,
+                    .failed(FileFailure(.notFound, operation: "wait", object: "group \(group)", cause: "this node has no replica")),
                     into: &effects)
                 return
             }

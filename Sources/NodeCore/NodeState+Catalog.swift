@@ -152,7 +152,7 @@ extension NodeState {
         guard case .applied(let index, let bytes) = value else { preconditionFailure("a proposal ended as \(value)") }
         try waitApplied(.catalog, index, Step(.applied), &progress)
         guard let result = try? CatalogResult(xdr: bytes) else {
-            throw .failure(FileFailure(.ioError, operation: operation, object: "catalog", cause: "its answer cannot be read"))
+            throw .failure(FileFailure(.ioError, operation: operation, object: "catalog", cause: "the reply cannot be decoded"))
         }
         if case .failure(let error) = result, error.code == .sessionExpired { proposers[.catalog] = nil }
         return result
@@ -178,7 +178,7 @@ extension NodeState {
     func tooManyProposals(_ group: GroupID, _ operation: String, _ object: @autoclosure () -> String) -> FileFailure? {
         guard proposers[group]?.isFull == true else { return nil }
         return FileFailure(
-            .overloaded, operation: operation, object: object(), cause: "\(Proposer.window) changes of this node are under way",
+            .overloaded, operation: operation, object: object(), cause: "\(Proposer.window) changes from this node are already in flight",
             hint: "try again")
     }
 

@@ -62,8 +62,8 @@ extension NodeState {
     func refuseUnfinished(_ record: FilesystemRecord) -> FileFailure {
         FileFailure(
             .busy, operation: "use", object: "'\(record.label)'",
-            cause: "it is being made as a clone of \(record.options.origin?.description ?? "another")",
-            hint: "try again; where that does not end, delete it and clone anew")
+            cause: "it is still being cloned from \(record.options.origin?.description ?? "its source")",
+            hint: "try again; if this persists, delete it and clone again")
     }
 
     // MARK: The node that is asked
@@ -109,7 +109,7 @@ extension NodeState {
 
     private func cloneWork(_ order: CloneOrder, _ source: FilesystemRecord, _ target: FilesystemRecord) throws(Interrupt) -> CloneWork {
         guard let files = groups[source.group]?.machine.files else {
-            throw .failure(cloneFailure(order, .unavailable, "it is not here any more", "try again"))
+            throw .failure(cloneFailure(order, .unavailable, "it is no longer on this node", "try again"))
         }
         let info = CommitInfo(author: order.author, message: "clone of \(source.label)\(order.version.map { " at \($0)" } ?? "")")
         let state: NamespaceState
@@ -171,7 +171,8 @@ extension NodeState {
         if underWay > 0, !(work.copies.allSatisfy { rule.isSatisfied(copiesIn: $0) }) { throw .waiting }
         guard work.copies.allSatisfy({ rule.isSatisfied(copiesIn: $0) }) else {
             throw .failure(
-                cloneFailure(order, .unavailable, "too few nodes could fetch its content", "nothing was made; try again when more are up"))
+                cloneFailure(
+                    order, .unavailable, "too few nodes could fetch its content", "nothing was created; try again when more nodes are up"))
         }
     }
 }

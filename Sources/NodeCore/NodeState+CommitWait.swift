@@ -29,8 +29,8 @@ extension NodeState {
                 FileFailure(
                     .unavailable, operation: "commit", object: label(session.filesystem),
                     cause:
-                        "every region must hold what it commits (durability all), and no replica answers in \(away.joined(separator: ", "))",
-                    hint: "nothing was published; commit again when it is back, see `atoll volume status`"))
+                        "durability all requires every region, and no replica is reachable in \(away.joined(separator: ", "))",
+                    hint: "nothing was published; commit again when the region is back; see `atoll volume status`"))
         }
     }
 
@@ -108,7 +108,7 @@ extension NodeState {
     private func notEverywhere(_ session: SessionContext) -> FileFailure {
         FileFailure(
             .unavailable, operation: "commit", object: session.filesystem.description,
-            cause: "it is published, but not every region asked for holds its content",
-            hint: "see `atoll volume status`; the copies go on")
+            cause: "it is published, but not every requested region has its data yet",
+            hint: "see `atoll volume status`; replication continues")
     }
 }

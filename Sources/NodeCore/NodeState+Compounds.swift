@@ -15,7 +15,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(
                     .stale, operation: "compound", object: compound.filesystem.description, cause: "the file system has been deleted",
-                    hint: "a new file system of the same name is another one"))
+                    hint: "a new file system with the same name is a different file system"))
         }
         // Reading what is applied here is only right while this node leads.
         let index = try readIndex(group, Step(.readIndex), &progress, into: &effects)
@@ -65,7 +65,7 @@ extension NodeState {
             }
         case .read(let inode, let offset, let length):
             guard length <= 4 << 20 else {
-                throw .failure(FileFailure(.invalid, operation: "read", object: "\(inode)", cause: "more than 4 MiB asked for"))
+                throw .failure(FileFailure(.invalid, operation: "read", object: "\(inode)", cause: "the read size exceeds the 4 MiB limit"))
             }
             let content = try contentOnce(inode, offset, length, number, session, &progress)
             let value = try deliver(content, offset: offset, of: session.group, number: number, &progress, into: &effects)
@@ -84,7 +84,7 @@ extension NodeState {
             let path = try served(session) { (tree) throws(FileFailure) in tree.path(of: inode) }
             guard let path else {
                 throw .failure(
-                    FileFailure(.notFound, operation: "find path", object: "\(inode)", cause: "nothing has a name for it any more"))
+                    FileFailure(.notFound, operation: "find path", object: "\(inode)", cause: "no path refers to it any more"))
             }
             return .bytes([UInt8(ascii: "/")] + path)
         case .getXattr(let inode, let name):
@@ -156,7 +156,7 @@ extension NodeState {
     ) throws(Interrupt) -> Result {
         // By one reference: the group and its machine have dozens of tables.
         guard let machine = groups.with(session.group, { $0.boxedMachine }), let tree = machine.value.files?.namespace.tree else {
-            throw .failure(FileFailure(.stale, operation: "use", object: "group \(session.group)", cause: "it is not here any more"))
+            throw .failure(FileFailure(.stale, operation: "use", object: "group \(session.group)", cause: "it is no longer on this node"))
         }
         do { return try body(tree) } catch { throw .failure(error) }
     }
@@ -181,7 +181,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileResult {
         guard let payload, payload.length == length else {
             throw .failure(
-                FileFailure(.invalid, operation: "write", object: "compound", cause: "its bytes are missing or of another length"))
+                FileFailure(.invalid, operation: "write", object: "compound", cause: "the data is missing or has the wrong length"))
         }
         let place = Step(.write, number)
         if progress.begun[place] == nil {
@@ -259,7 +259,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: "commit", object: object, cause: "too few nodes of the primary region hold the content",
-                    hint: "write the file again when they are up"))
+                    hint: "write the file again when more nodes are up"))
         }
     }
 
@@ -314,7 +314,8 @@ extension NodeState {
             throw error
         }
         guard case .applied(let index, let bytes) = value, let result = try? FilesResult(xdr: bytes) else {
-            throw .failure(FileFailure(.ioError, operation: "change", object: "group \(session.group)", cause: "its answer cannot be read"))
+            throw .failure(
+                FileFailure(.ioError, operation: "change", object: "group \(session.group)", cause: "the reply cannot be decoded"))
         }
         progress.changedDirectories += groups.update(session.group) { $0.takeChanges(of: index) } ?? []
         switch result {

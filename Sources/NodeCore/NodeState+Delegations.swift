@@ -185,7 +185,7 @@ extension NodeState {
         if progress.begun[Step(.propose, number)] == nil {
             guard recalls.files[DelegatedFile(group: session.group, inode: wanted.inode)] == nil else {
                 throw .failure(
-                    FileFailure(.busy, operation: "delegate", object: "\(wanted.inode)", cause: "others have wanted it of late"))
+                    FileFailure(.busy, operation: "delegate", object: "\(wanted.inode)", cause: "other clients accessed it recently"))
             }
             let refusal = groups.with(session.group) { $0.machine.files?.refuses(wanted, at: wanted.granted) } ?? nil
             if let refusal { throw .failure(refusal) }

@@ -28,7 +28,8 @@ extension NodeState {
                 attempt += 1
                 guard attempt < 4 else {
                     throw .failure(
-                        FileFailure(.ioError, operation: "read", object: "chunk \(chunks[0].hex)", cause: "it vanishes as it is fetched"))
+                        FileFailure(
+                            .ioError, operation: "read", object: "chunk \(chunks[0].hex)", cause: "it disappeared after it was fetched"))
                 }
             default: preconditionFailure("a read ended as \(value)")
             }
@@ -128,7 +129,7 @@ extension NodeState {
         let lacking = Set(missing)
         let here = fetches.pending(id).filter { !lacking.contains($0) }
         if !here.isEmpty { driveFetches(.arrived(id, here.map { FetchedChunk($0, sentBytes: 0) })) }
-        if !missing.isEmpty { driveFetches(.missing(id, missing, reason: "it gave no intact copy")) }
+        if !missing.isEmpty { driveFetches(.missing(id, missing, reason: "it returned no intact copy")) }
         driveFetches(.ended(id, failure: nil))
     }
 
@@ -156,7 +157,7 @@ extension OperationCost {
 
 extension FileFailure {
     init(_ failure: FetchFailure) {
-        let hint = failure.cause == .busy ? "try again" : "bring its holders back, or run `atoll check`"
+        let hint = failure.cause == .busy ? "try again" : "restart the nodes that store it, or run `atoll check`"
         self.init(
             failure.cause == .busy ? .overloaded : .unavailable, operation: "read",
             object: failure.chunk.map { "chunk \($0.hex)" } ?? "content", cause: failure.words, hint: hint)
@@ -169,8 +170,8 @@ extension FetchFailure {
         let list = tried.map { "\($0.node) \($0.reason)" }.joined(separator: ", ")
         return switch cause {
         case .noSource: "no node is known to hold it"
-        case .exhausted: "no node gave an intact copy (\(list))"
-        case .deadline: "it did not come in time (\(list.isEmpty ? "waiting for the first node" : list))"
+        case .exhausted: "no node returned an intact copy (\(list))"
+        case .deadline: "the fetch timed out (\(list.isEmpty ? "waiting for the first node" : list))"
         case .busy: "too many chunks are being fetched already"
         }
     }

@@ -159,7 +159,7 @@ extension NodeState {
         throw .failure(
             FileFailure(
                 .ioError, operation: "copy", object: "chunk \(lost[0].hex)", cause: "the disk lost it before it was durable",
-                hint: "it is copied again"))
+                hint: "it will be copied again"))
     }
 
     /// Fetches all; the chunks that are nowhere are the result.

@@ -44,7 +44,7 @@ extension NodeState {
     /// A question to a node that is new itself: from a founder that is new too, it is an answer.
     mutating func serveWhileNew(_ token: SyncToken, from: NodeID, _ request: JoinRequest, into effects: inout [Effect]) {
         guard request.isNew, from == request.node, isFounder(request), let store = settings.introduction?.store else {
-            effects.append(.answerJoin(token, .later("\(settings.id) has not joined the cluster itself")))
+            effects.append(.answerJoin(token, .later("\(settings.id) has not joined the cluster yet")))
             return
         }
         newFounders[from] = request.introduction.store
@@ -71,8 +71,8 @@ extension NodeState {
             return .beginning(settings.id, store: store)
         }
         return .later(
-            "the cluster has not begun, or \(settings.id) does not know it yet; if \(request.node) has lost its data, "
-                + "start the nodes that have theirs")
+            "the cluster is not bootstrapped, or \(settings.id) has not discovered it yet; if \(request.node) has lost its data, "
+                + "start the nodes that still have their data")
     }
 
     /// The founders with the data directories that are known here, for the catalog.

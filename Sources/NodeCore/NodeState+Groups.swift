@@ -89,13 +89,13 @@ extension NodeState {
     private func gone(_ group: HostedGroup) -> FileFailure {
         FileFailure(
             .stale, operation: "use", object: group.filesystem?.description ?? "group \(group.id)", cause: "it has been deleted",
-            hint: "a new file system of the same name is another one")
+            hint: "a new file system with the same name is a different file system")
     }
 
     private func moved(_ group: HostedGroup) -> FileFailure {
         FileFailure(
             .unavailable, operation: "use", object: group.filesystem?.description ?? "group \(group.id)",
-            cause: "its replica has moved away from this node", hint: "try again at another node")
+            cause: "its replica has moved away from this node", hint: "try again on another node")
     }
 
     mutating func driveRaft(_ event: MultiRaftEvent, into effects: inout [Effect]) {
@@ -182,7 +182,7 @@ extension NodeState {
         guard let who = groups.update(group, { $0.proposed.remove(proposal.rawValue) }) ?? nil else { return }
         guard reason != .tooLarge else {
             let failure = FileFailure(
-                .tooLarge, operation: "change", object: "group \(group)", cause: "it is larger than one entry of the log may be (8 MiB)",
+                .tooLarge, operation: "change", object: "group \(group)", cause: "the change exceeds the log entry size limit (8 MiB)",
                 hint: "commit in smaller parts")
             answerProposer(who, .failed(failure), into: &effects)
             return
@@ -343,7 +343,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: "read", object: "group \(group)", cause: "its replica has left this node",
-                    hint: "open it anew, at another node where this one has none"))
+                    hint: "reopen it; use another node if this one has no replica"))
         }
         if applied >= index { return }
         if let halted = halt(of: group) { throw .failure(halted.failure(operation: "read", object: "group \(group)", node: settings.id)) }

@@ -27,7 +27,7 @@ extension NodeState {
         let file = try served(session) { (tree) throws(FileFailure) in try tree.file(inode) }
         guard file.links > 0 else {
             throw .failure(
-                FileFailure(.stale, operation: "open", object: "\(inode)", cause: "it was removed", hint: "look its path up again"))
+                FileFailure(.stale, operation: "open", object: "\(inode)", cause: "it was removed", hint: "look up its path again"))
         }
         return .attributes(file)
     }

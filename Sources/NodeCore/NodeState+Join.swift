@@ -40,7 +40,7 @@ extension NodeState {
             if case .operation(_, _, _, let payload?, _) = event { effects.append(.dropBuffer(payload.buffer)) }
             let failure = FileFailure(
                 .unavailable, operation: "request", object: "node \(settings.id)", cause: "the node has not joined the cluster yet",
-                hint: "ask another node, or wait")
+                hint: "use another node, or wait")
             effects.append(.reply(request, .failed(failure)))
         case .joinRequest(let token, let from, let request): serveWhileNew(token, from: from, request, into: &effects)
         case .message(_, _, let attachment?): effects.append(.dropBuffer(attachment.buffer))
@@ -61,7 +61,7 @@ extension NodeState {
             joining?.said = why
             effects.append(.publish(.fault(why)))
         case .later(let why): delayed(why, into: &effects)
-        case nil: delayed("no seed answers", into: &effects)
+        case nil: delayed("no seed node responds", into: &effects)
         }
     }
 
@@ -83,7 +83,8 @@ extension NodeState {
 
     mutating func serveJoin(_ token: SyncToken, from: NodeID, _ request: JoinRequest, into effects: inout [Effect]) {
         guard from == request.node else {
-            effects.append(.answerJoin(token, .refused("node join: it says it is \(request.node), its certificate is for \(from)")))
+            effects.append(
+                .answerJoin(token, .refused("node join: the node claims to be \(request.node), but its certificate is for \(from)")))
             return
         }
         guard knowsCluster else {

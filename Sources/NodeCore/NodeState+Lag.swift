@@ -275,7 +275,7 @@ extension NodeState {
                 FileFailure(
                     .unavailable, operation: "commit", object: session.filesystem.description,
                     cause: "\(region.region) lags by \(region.words), more than the volume allows (\(durability))",
-                    hint: "nothing was published; commit again when it has caught up, see `atoll volume status`"))
+                    hint: "nothing was published; commit again when the region has caught up; see `atoll volume status`"))
         }
     }
 }

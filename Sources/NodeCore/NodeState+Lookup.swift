@@ -47,7 +47,7 @@ extension NodeState {
         guard refusal.code == .exists else { throw .failure(refusal) }
         throw .failure(
             FileFailure(
-                .busy, operation: operation.name, object: operation.object, cause: "the name was made or removed at this very moment",
+                .busy, operation: operation.name, object: operation.object, cause: "the name was created or removed concurrently",
                 hint: "try again"))
     }
 

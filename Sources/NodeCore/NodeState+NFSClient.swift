@@ -63,7 +63,7 @@ extension NodeState {
         if case .failed(let failure)? = answer.results.last { throw .failure(failure.about(operation)) }
         guard answer.results.count == requests.count else {
             throw .failure(
-                FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "the server's answer is short"))
+                FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "the server's reply is truncated"))
         }
         return answer
     }
@@ -145,7 +145,7 @@ extension NodeState {
     }
 
     func unexpected(_ operation: FileOperation) -> FileFailure {
-        FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "the server answered something else")
+        FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "the server sent an unexpected reply")
     }
 
     mutating func updateHandle(_ session: SessionID, _ handle: HandleID, _ body: (inout NFSHandle) -> Void) {
@@ -223,7 +223,9 @@ extension NodeState {
         case .allocate(let path, let offset, let length, let extend):
             return try nfsAllocate(path, offset, length, extend: extend, session, operation, &progress)
         case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone, .configureRetention, .prune:
-            throw .failure(FileFailure(.notSupported, operation: operation.name, object: operation.object, cause: "only volumes have it"))
+            throw .failure(
+                FileFailure(
+                    .notSupported, operation: operation.name, object: operation.object, cause: "only volumes support this operation"))
         }
     }
 

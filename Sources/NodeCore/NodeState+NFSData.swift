@@ -13,7 +13,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         let handle = try nfsHandle(id, session, operation)
         guard handle.isWritable else {
-            throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is open for reading"))
+            throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is open read-only"))
         }
         if let failure = handle.failure { throw .failure(failure.about(operation)) }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
@@ -157,8 +157,8 @@ extension NodeState {
                 // Whether the server has published the stage is not known; one held write can be sent again.
                 guard $0.held == nil, $0.failure == nil else { return }
                 $0.failure = FileFailure(
-                    .ioError, operation: operation.name, object: operation.object, cause: "an earlier commit of it was not answered",
-                    hint: "open it and write it again")
+                    .ioError, operation: operation.name, object: operation.object, cause: "an earlier commit of the file got no reply",
+                    hint: "reopen the file and write it again")
             }
             wakeHandle(handle, after: progress.account)
         }

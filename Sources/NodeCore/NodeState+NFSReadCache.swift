@@ -13,7 +13,8 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         var handle = try nfsHandle(id, session, operation)
         guard length <= NFSWindows.transfer * 4 else {
-            throw .failure(FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "more than 4 MiB asked for"))
+            throw .failure(
+                FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "the read size exceeds the 4 MiB limit"))
         }
         guard !handle.replaces else { throw .failure(unpublished(operation)) }
         if let slice = progress.slice { return try sliced(slice, id, offset, session, &progress) }

@@ -51,7 +51,7 @@ extension NodeState {
 
     mutating func readFailed(_ group: GroupID, _ token: ReadToken) {
         let failure = FileFailure(
-            .unavailable, operation: "read", object: "group \(group)", cause: "no leader confirms that it leads", hint: "try again")
+            .unavailable, operation: "read", object: "group \(group)", cause: "no leader has confirmed its leadership", hint: "try again")
         finishRead(group, WaitToken(token.rawValue), .failed(failure))
     }
 

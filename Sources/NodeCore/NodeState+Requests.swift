@@ -12,7 +12,7 @@ extension NodeState {
     ) {
         guard !requests.isFull else {
             let failure = FileFailure(
-                .overloaded, operation: "request", object: "node \(settings.id)", cause: "\(RequestTable.capacity) requests are under way",
+                .overloaded, operation: "request", object: "node \(settings.id)", cause: "\(RequestTable.capacity) requests are in flight",
                 hint: "try again")
             finish(kind, progress: RequestProgress(), with: .failure(failure), into: &effects)
             return
@@ -240,7 +240,7 @@ extension NodeState {
         for (_, token) in record.progress.begun { endStamp(token, wasApplied: false) }
         let failure = FileFailure(
             .timedOut, operation: record.kind.name, object: object(of: record.kind),
-            cause: "no answer before the deadline, waiting for \(waitingFor(record))",
+            cause: "timed out waiting for \(waitingFor(record))",
             hint: adviceAfterDeadline(record))
         finish(record.kind, progress: record.progress, with: .failure(failure), into: &effects)
     }
@@ -248,21 +248,21 @@ extension NodeState {
     private func adviceAfterDeadline(_ record: RequestRecord) -> String {
         guard case .operation(_, let session, let operation, _) = record.kind else {
             if case .open = record.kind { return "nothing was changed; try again" }
-            return "whether it happened is not known; look before you repeat it"
+            return "outcome unknown; check before retrying"
         }
         if operation.changesNothing { return "nothing was changed; try again" }
         let progress = record.progress
         if case .commit = operation, let version = progress.published, let group = sessions[session]?.group {
             let whole = regionsWhole(version, group)
             let place = whole.isEmpty ? "" : ", and complete in \(whole.map(\.name).joined(separator: ", "))"
-            return "\(version) is published\(place); the copies go on, see `atoll volume status`"
+            return "\(version) is published\(place); replication continues, see `atoll volume status`"
         }
         if case .commit = operation, progress.begun[Step(.propose)] == nil, progress.publication == nil, progress.pending == nil,
             sessions[session]?.volume?.pending == nil
         {
             return "nothing was published; commit again"
         }
-        return "whether it happened is not known; look before you repeat it"
+        return "outcome unknown; check before retrying"
     }
 
     /// Every 50 ms while anything waits: deadlines, and calls that are due again.

@@ -118,7 +118,7 @@ extension NodeState {
             FileFailure(code, operation: "open session", object: filesystem.description, cause: cause, hint: hint)
         }
         guard sessions.count < settings.sessionLimit else {
-            throw refuse(.overloaded, "\(settings.sessionLimit) sessions are open", "close some")
+            throw refuse(.overloaded, "\(settings.sessionLimit) sessions are open", "close some and try again")
         }
         guard let record = catalogRecord(filesystem), record.isActive else {
             throw refuse(.notFound, "no such \(filesystem.kind.noun)", "it may have been deleted; list what exists")
@@ -133,11 +133,11 @@ extension NodeState {
         var session = ClientSession(id: id, filesystem: filesystem, group: record.group, options: options, lastUse: now)
         switch filesystem.kind {
         case .nfs:
-            guard options.version == nil else { throw refuse(.invalid, "a network file system has no versions", "leave --at out") }
+            guard options.version == nil else { throw refuse(.invalid, "a network file system has no versions", "omit --at") }
             guard !options.requireLocal || record.region == settings.region else {
                 throw refuse(
                     .notPermitted, "it lives in \(record.region), and this client is in \(settings.region)",
-                    "use it from \(record.region), or without requiring that it is local")
+                    "use it from \(record.region), or do not require local access")
             }
             session.nfs = NFSClient(caches: NFSCaches(lifetime: options.attributeCache))
         case .volume:
@@ -153,7 +153,7 @@ extension NodeState {
             guard let volume = VolumeSession(state, options: options) else {
                 let wanted = options.version ?? options.startsAt ?? VersionID(0)
                 guard options.startsAt == nil || wanted <= files.namespace.version else {
-                    throw refuse(.unavailable, "version \(wanted) is not here yet", "try again")
+                    throw refuse(.unavailable, "version \(wanted) has not reached this node yet", "try again")
                 }
                 throw refuse(.notFound, "version \(wanted) is not kept", "see its history")
             }
@@ -206,7 +206,7 @@ extension NodeState {
                 FileFailure(
                     .stale, operation: operation.name, object: operation.object,
                     cause: "the \(session.filesystem.kind.noun) has been deleted",
-                    hint: "a new one of the same name is another one"))
+                    hint: "open a new session if it was recreated with the same name"))
         }
         if progress.begun.isEmpty && progress.attempt == 0 {
             progress.attempt = 1

@@ -74,7 +74,8 @@ extension NodeState {
             // The store cannot be asked now: the round ends here, the next one begins anew.
             if upkeep.audits.remove(token) != nil { upkeep.maySweep = false }
             if upkeep.looks.remove(token) != nil { hastenUpkeep() }
-            resolve(token, .failed(FileFailure(.ioError, operation: "look for", object: "chunks", cause: "the store can not be asked")))
+            resolve(
+                token, .failed(FileFailure(.ioError, operation: "look for", object: "chunks", cause: "the chunk store cannot be queried")))
             guard upkeep.waiting == token else { return }
             upkeep.waiting = nil
             upkeep.candidates = []

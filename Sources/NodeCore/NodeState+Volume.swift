@@ -51,7 +51,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(
                     .notSupported, operation: operation.name, object: operation.object,
-                    cause: "a volume has no locks that hold between hosts", hint: "use a network file system where writers need locks"))
+                    cause: "volumes do not support locks across hosts", hint: "use a network file system if writers need locks"))
         case .statistics:
             var statistics = try staged(session, operation) { (tree) throws(FileFailure) in tree.fileStatistics }
             statistics.maximumBytes = sessions[session.id]?.volume?.staged.settings.maximumBytes
@@ -177,7 +177,7 @@ extension NodeState {
             || volume.changes > 0 && !VolumeChanges.between(base: volume.base, staged: volume.staged.tree, version: volume.version).isEmpty
         if dirty, !discard {
             let lost =
-                volume.changes == 0 ? "what open files were written" : "\(volume.changes) staged change\(volume.changes == 1 ? "" : "s")"
+                volume.changes == 0 ? "writes to open files" : "\(volume.changes) staged change\(volume.changes == 1 ? "" : "s")"
             throw .failure(
                 FileFailure(
                     .conflict, operation: operation.name, object: session.filesystem.description, cause: "\(lost) would be lost",
@@ -191,7 +191,7 @@ extension NodeState {
                     FileFailure(
                         .busy, operation: operation.name, object: session.filesystem.description,
                         cause: "\(volume.handles.count) \(volume.handles.count == 1 ? "file is" : "files are") open",
-                        hint: "close them, or reload without strict: open files keep what they read"))
+                        hint: "close them, or reload without strict (open files then keep their old content)"))
             }
             try followLeader(session.group, &progress, into: &effects)
         case .latest: try followLeader(session.group, &progress, into: &effects)

@@ -34,7 +34,7 @@ extension NodeState {
                 throw .failure(
                     FileFailure(
                         .unavailable, operation: operation.name, object: session.filesystem.description,
-                        cause: "too few regions hold the content that it names",
+                        cause: "too few regions hold its data",
                         hint: "nothing was published; commit again when more regions are up"))
             }
             if haveAged(placed) {
@@ -97,7 +97,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: operation.name, object: session.filesystem.description,
-                    cause: "an earlier commit is not settled, and too few regions hold the content that it names",
+                    cause: "an earlier commit is still pending, and too few regions hold its data",
                     hint: "commit again when more regions are up"))
         }
     }
@@ -151,7 +151,8 @@ extension NodeState {
         throw .failure(
             FileFailure(
                 .conflict, operation: operation.name, object: session.filesystem.description,
-                cause: "\(volume.overtaken.count) \(volume.overtaken.count == 1 ? "path was" : "paths were") changed by others since",
+                cause:
+                    "\(volume.overtaken.count) \(volume.overtaken.count == 1 ? "path was" : "paths were") changed by others meanwhile",
                 hint: "reload and make the changes again, or commit without --if-unchanged"))
     }
 

@@ -85,7 +85,7 @@ extension NodeState {
                 throw .failure(
                     FileFailure(
                         .exists, operation: operation.name, object: operation.object, cause: "it exists",
-                        hint: "replacing it must be asked for (`--force`)")
+                        hint: "use `--force` to replace it")
                 )
             }
             if existing?.type == .directory {
@@ -103,7 +103,8 @@ extension NodeState {
         guard let count = sessions[session.id]?.volume?.handles.count, count < settings.handleLimit else {
             throw .failure(
                 FileFailure(
-                    .overloaded, operation: operation.name, object: operation.object, cause: "too many open files", hint: "close some"))
+                    .overloaded, operation: operation.name, object: operation.object, cause: "too many open files",
+                    hint: "close some and try again"))
         }
     }
 
@@ -166,7 +167,8 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         let handle = try volumeHandle(id, session, operation)
         guard length <= 4 << 20 else {
-            throw .failure(FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "more than 4 MiB asked for"))
+            throw .failure(
+                FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "the read size exceeds the 4 MiB limit"))
         }
         guard !handle.replaces else { throw .failure(unpublished(operation)) }
         if handle.stage != nil || progress.begun[Step(.store)] != nil {
@@ -215,7 +217,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         let handle = try volumeHandle(id, session, operation)
         guard handle.isWritable else {
-            throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is open for reading"))
+            throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is open read-only"))
         }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
         if progress.begun[Step(.write)] == nil {

@@ -68,7 +68,7 @@ extension NodeState {
                 throw .failure(
                     FileFailure(
                         .tooLarge, operation: operation.name, object: session.filesystem.description,
-                        cause: "its changes are \(work.bytes.count) bytes, at most \(CommitUploads.partLimit) MiB",
+                        cause: "the changes total \(work.bytes.count) bytes; the limit is \(CommitUploads.partLimit) MiB",
                         hint: "commit in smaller steps"))
             }
             work.upload = UploadID(node: settings.id, session: session.id, number: nextUpload)

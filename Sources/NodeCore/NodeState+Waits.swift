@@ -82,7 +82,7 @@ extension NodeState {
 
     /// What a request waits for: the first of its steps that have begun and not ended.
     func waitingFor(_ record: RequestRecord) -> String {
-        if record.progress.waitsForRecall { return "an NFS client to give the file back (`atoll nfs delegations` shows which)" }
+        if record.progress.waitsForRecall { return "an NFS client to return its delegation (`atoll nfs delegations` shows which)" }
         let open = record.progress.begun.filter { record.progress.ended[$0.key] == nil }
         // In any order: no two steps have the same place and number.
         guard let first = open.min(by: { ($0.key.place.rawValue, $0.key.number) < ($1.key.place.rawValue, $1.key.number) }) else {
@@ -92,15 +92,15 @@ extension NodeState {
         switch place {
         case .lookup, .call, .write, .readIndex, .propose, .window: return "\(place.words): \(leaderWords(record.kind))"
         case .wait:
-            if case .operation(_, _, .lock, _) = record.kind { return "the lock, which somebody else holds" }
-            if let version = record.progress.published { return "regions to have \(version) whole" }
+            if case .operation(_, _, .lock, _) = record.kind { return "a lock held by another owner" }
+            if let version = record.progress.published { return "regions to fully replicate \(version)" }
             return "\(Step.Place.readIndex.words): \(leaderWords(record.kind))"
         case .place: return "\(place.words): \(placementWords(first.value))"
         case .fetch: return "\(place.words)\(fetchWords(first.value))"
         case .applied:
             let tokens: [WaitToken] = open.filter { $0.key.place == .applied }.map(\.value).sorted()
             let asked: [String] = tokens.compactMap { token in fixedDestination(token).map { placed($0) } }
-            if !asked.isEmpty { return "\(place.words): \(Self.list(asked)) \(asked.count == 1 ? "has" : "have") not yet" }
+            if !asked.isEmpty { return "\(place.words): \(Self.list(asked)) \(asked.count == 1 ? "is" : "are") behind" }
             return "this node's replica to catch up: \(leaderWords(record.kind))"
         case .store, .read, .buffer: return place.words
         }
@@ -117,18 +117,18 @@ extension NodeState {
         if let filesystem = filesystem(of: kind), let own = group(of: filesystem) { (id, name) = (own, label(filesystem)) }
         let leader: String
         if groups[id]?.isLeader ?? false {
-            leader = "\(name) is led here"
+            leader = "this node is the leader of \(name)"
         } else if let known = groups[id]?.leader ?? leaderHints[id] {
-            leader = "\(name) is led by \(placed(known))" + (isAlive(known) ? "" : ", which does not answer")
+            leader = "the leader of \(name) is \(placed(known))" + (isAlive(known) ? "" : ", which is unreachable")
         } else {
-            leader = "no leader of \(name) is heard"
+            leader = "\(name) has no known leader"
         }
         return "\(leader); \(voterWords(knownVoters(of: id)))"
     }
 
     /// `of its voters' regions a, b, c only a is alive`; where all vote in one region, their names.
     private func voterWords(_ voters: [NodeID]) -> String {
-        guard !voters.isEmpty else { return "its voters are not known here" }
+        guard !voters.isEmpty else { return "its voters are unknown to this node" }
         var regions: [RegionID] = []
         for region in voters.compactMap({ region(of: $0) }).sorted() where regions.last != region { regions.append(region) }
         guard regions.count > 1 else {
@@ -158,7 +158,7 @@ extension NodeState {
 
     /// Which regions hold what a commit names, and which do not answer.
     private func placementWords(_ token: WaitToken) -> String {
-        guard let entry = placements.first(where: { $0.value.waiting.contains(token) })?.value else { return "they are on their way" }
+        guard let entry = placements.first(where: { $0.value.waiting.contains(token) })?.value else { return "transfers are in flight" }
         // Each look is bounded; a region that is away lacks the first chunk already.
         let copies = entry.copies.prefix(16_384)
         let regions = entry.rule.commit.regions.map(\.id)
@@ -168,15 +168,17 @@ extension NodeState {
         var words =
             holding.isEmpty ? "no region holds all of it" : "\(Self.list(holding.map(\.name))) hold\(holding.count == 1 ? "s" : "") it"
         if !missing.isEmpty { words += ", not yet \(Self.list(missing.map(\.name)))" }
-        if !away.isEmpty { words += "; \(Self.list(away.map(\.name))) \(away.count == 1 ? "does" : "do") not answer" }
+        if !away.isEmpty { words += "; \(Self.list(away.map(\.name))) \(away.count == 1 ? "is" : "are") unreachable" }
         return words
     }
 
     private func fetchWords(_ token: WaitToken) -> String {
         guard let progress = fetches.progress(of: ChunkWaiterID(token.rawValue)) else { return "" }
         var words = ": \(progress.missing) \(progress.missing == 1 ? "is" : "are") missing"
-        if !progress.asked.isEmpty { words += "; asked \(Self.list(progress.asked.map { placed($0) }))" }
-        if !progress.failed.isEmpty { words += "; asked in vain \(Self.list(progress.failed.map { "\(placed($0.node)): \($0.reason)" }))" }
+        if !progress.asked.isEmpty { words += "; requested from \(Self.list(progress.asked.map { placed($0) }))" }
+        if !progress.failed.isEmpty {
+            words += "; unsuccessfully requested from \(Self.list(progress.failed.map { "\(placed($0.node)): \($0.reason)" }))"
+        }
         return words
     }
 

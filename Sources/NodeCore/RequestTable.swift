@@ -13,10 +13,10 @@ struct Step: Hashable {
         var words: String {
             switch self {
             case .lookup, .call, .write: "the leader of the primary region"
-            case .readIndex: "the leader to confirm that it leads"
+            case .readIndex: "the leader to confirm its leadership"
             case .propose: "a majority of the replicas"
             case .store: "this node's disk"
-            case .place: "copies of the content in other places"
+            case .place: "data replication"
             case .read, .buffer: "this node's chunks"
             case .fetch: "chunks from other nodes"
             case .applied: "replicas to apply the log"

@@ -115,11 +115,13 @@ extension VolumeSession {
         if let first = entries.first {
             let version: VersionID
             do throws(XDRError) { (version, pairs) = try JournalEntry.readStart(first) } catch { throw refuse(.corrupt, "\(error)", "") }
-            guard version <= state.version else { throw refuse(.unavailable, "its \(version) is not here yet", "try again") }
+            guard version <= state.version else {
+                throw refuse(.unavailable, "its base version \(version) has not reached this node yet", "try again")
+            }
             options.startsAt = version
         }
         guard var session = VolumeSession(state, options: options) else {
-            throw refuse(.corrupt, "\(options.startsAt ?? state.version), on which it stands, is not kept any more", "")
+            throw refuse(.corrupt, "its base version \(options.startsAt ?? state.version) is no longer retained", "")
         }
         for entry in entries.dropFirst() {
             do throws(XDRError) { try session.take(entry) } catch { throw refuse(.corrupt, "\(error)", "") }

@@ -61,8 +61,9 @@ extension VolumeSession {
             }
             throw .failure(
                 FileFailure(
-                    .stale, operation: operation.name, object: operation.object, cause: "it is as it was before the session moved on",
-                    hint: "look its name up again"))
+                    .stale, operation: operation.name, object: operation.object,
+                    cause: "it belongs to an earlier version than the session's",
+                    hint: "look up its name again"))
         }
         return nil
     }
