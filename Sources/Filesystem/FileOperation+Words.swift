@@ -111,31 +111,32 @@ extension FileOperation {
             FileFailure(code, operation: name, object: shortObject, cause: cause)
         }
         if takesWholePaths, paths.contains(where: { $0.base != .root }) {
-            return refuse(.notSupported, "it takes paths from the root only")
+            return refuse(.notSupported, "only paths from the root are supported")
         }
         for path in paths where path.components.contains(where: { $0.count > 255 }) {
-            return refuse(.nameTooLong, "a name has at most 255 bytes")
+            return refuse(.nameTooLong, "a name can be at most 255 bytes")
         }
         switch self {
         case .checked(let change, let user, let telling):
             guard telling.count <= 4, user.groups.count <= 64, telling.allSatisfy({ $0.components.count <= 1 }) else {
-                return refuse(.invalid, "it asks for too much at once")
+                return refuse(.invalid, "the request has too many paths, path components or groups")
             }
             return change.tooLongName
         case .lookup(let path, let opening):
-            guard path.components.count == 1 else { return refuse(.invalid, "it takes one name in a directory") }
-            if case .making(_, let user, _) = opening, user.groups.count > 64 { return refuse(.invalid, "a user has at most 64 groups") }
-        case .symlink(let target, _) where target.count > 4_095: return refuse(.nameTooLong, "a link's target has at most 4,095 bytes")
+            guard path.components.count == 1 else { return refuse(.invalid, "expected a single name in a directory") }
+            if case .making(_, let user, _) = opening, user.groups.count > 64 { return refuse(.invalid, "a user is limited to 64 groups") }
+        case .symlink(let target, _) where target.count > 4_095: return refuse(.nameTooLong, "a symlink target can be at most 4,095 bytes")
         case .make(_, let object):
             if case .symlink(let target) = object.form, target.count > 4_095 {
-                return refuse(.nameTooLong, "a link's target has at most 4,095 bytes")
+                return refuse(.nameTooLong, "a symlink target can be at most 4,095 bytes")
             }
         case .setXattr(_, let name, let value, _):
-            if name.count > 255 { return refuse(.outOfRange, "an attribute's name has at most 255 bytes") }
-            if value.count > 65_536 { return refuse(.tooLarge, "an attribute has at most 65,536 bytes") }
-        case .commit(let options) where options.message.utf8.count > 4_096: return refuse(.tooLarge, "a message has at most 4,096 bytes")
+            if name.count > 255 { return refuse(.outOfRange, "an attribute name can be at most 255 bytes") }
+            if value.count > 65_536 { return refuse(.tooLarge, "an attribute value can be at most 65,536 bytes") }
+        case .commit(let options) where options.message.utf8.count > 4_096:
+            return refuse(.tooLarge, "a commit message can be at most 4,096 bytes")
         case .getXattr(_, let name), .removeXattr(_, let name):
-            if name.count > 255 { return refuse(.outOfRange, "an attribute's name has at most 255 bytes") }
+            if name.count > 255 { return refuse(.outOfRange, "an attribute name can be at most 255 bytes") }
         default: break
         }
         return nil

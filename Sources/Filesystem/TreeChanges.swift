@@ -199,7 +199,7 @@ extension NamespaceTree {
         guard type == .directory else {
             throw FileFailure(
                 .notDirectory, operation: "make_directory", object: path.description,
-                cause: "\(String(decoding: name, as: UTF8.self)) exists and is no directory")
+                cause: "\(String(decoding: name, as: UTF8.self)) exists and is not a directory")
         }
     }
 

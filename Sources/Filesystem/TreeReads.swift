@@ -106,7 +106,7 @@ extension NamespaceTree {
     package func position(of id: InodeID, from offset: UInt64, hole: Bool) throws(FileFailure) -> UInt64 {
         let inode = try told { () throws(NamespaceError) in try attributes(of: id) }
         guard offset < inode.size else {
-            throw FileFailure(.noSuchPlace, operation: "seek", object: "\(id)", cause: "the file ends before")
+            throw FileFailure(.noSuchPlace, operation: "seek", object: "\(id)", cause: "the offset is at or past the end of the file")
         }
         func begin(_ place: UInt64) -> UInt64 { place & ~4_095 }
         var at = offset
@@ -124,7 +124,7 @@ extension NamespaceTree {
             if begin(extent.offset) > at { return at }
             at = begin(extent.end + 4_095)
         }
-        guard hole else { throw FileFailure(.noSuchPlace, operation: "seek", object: "\(id)", cause: "only a hole is left") }
+        guard hole else { throw FileFailure(.noSuchPlace, operation: "seek", object: "\(id)", cause: "no data after offset") }
         return min(at, inode.size)
     }
 

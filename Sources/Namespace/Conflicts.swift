@@ -26,16 +26,16 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
 
     package var sentence: String {
         switch self {
-        case .bothEdited: "changed by both; the later change stands"
-        case .deletedAfterEdit: "removed after someone else changed it"
-        case .editedAfterDelete: "changed after someone else removed it; it is back"
-        case .nameTaken: "both gave the name to a file of their own; the later has it"
-        case .directoryKept: "not removed, for someone else has put something into it"
-        case .directoryRestored: "back, for something was put into it after someone else removed it"
-        case .renamedTwice: "renamed by both; it is where the later put it"
-        case .directoryCycle: "not moved, for someone else has moved its new parent into it"
-        case .contentGone: "stays removed, for its content is no longer kept"
-        case .removedAfterRename: "removed under its old name; it stays under the one that someone else gave it"
+        case .bothEdited: "modified by both commits; the later change wins"
+        case .deletedAfterEdit: "removed after another commit modified it"
+        case .editedAfterDelete: "modified after another commit removed it; restored"
+        case .nameTaken: "both commits used this name for different files; the later commit wins"
+        case .directoryKept: "not removed because another commit added entries to it"
+        case .directoryRestored: "restored because entries were added after another commit removed it"
+        case .renamedTwice: "renamed by both commits; the later rename wins"
+        case .directoryCycle: "not moved because another commit moved its new parent into it"
+        case .contentGone: "not restored because its content is no longer retained"
+        case .removedAfterRename: "removed under its old name; kept under the new name from another commit"
         }
     }
 }

@@ -13,12 +13,12 @@ extension NamespaceState {
         var check = TreeCheck(tree: tree, isHeld: { references.holds($0) })
         check.run()
         for version in history.versions where version.digest != version.tree.digest {
-            check.note("\(version.id) is not as its digest says")
+            check.note("\(version.id) does not match its digest")
         }
         if let highest = check.highest, (highest.isProvisional || !isSession) && highest.rawValue >= nextInode {
-            check.note("\(highest) was never handed out")
+            check.note("\(highest) was never allocated")
         }
-        if check.lastChange > lastChange { check.note("change \(check.lastChange) was never drawn") }
+        if check.lastChange > lastChange { check.note("change \(check.lastChange) was never allocated") }
         return check.faults
     }
 }
@@ -59,14 +59,14 @@ private struct TreeCheck {
 
     mutating func run() {
         guard let root = tree.inode(.root), root.isDirectory else {
-            note("there is no root")
+            note("the root directory is missing")
             return
         }
         for (key, record) in tree.records { count(key, record) }
         for (key, record) in tree.records {
             if case .attributes(let inode) = record { compare(key.inodeID, inode) }
         }
-        if statistics != tree.statistics { note("statistics say \(tree.statistics), counted \(statistics)") }
+        if statistics != tree.statistics { note("recorded statistics \(tree.statistics), counted \(statistics)") }
         checkReachable()
     }
 
@@ -96,10 +96,10 @@ private struct TreeCheck {
         case (.link, .link):
             linkRecords[id, default: 0] += 1
             if tree.entry(EntryName(linkKey: key).directory, EntryName(linkKey: key).name)?.inode != key.inodeID {
-                note("a link record of i\(id) names no entry")
+                note("a link record of i\(id) has no matching entry")
             }
         case (.entry, .entry(let target, let type)): countEntry(key, target, type)
-        default: note("i\(id) has a record of kind \(key.kind) that is something else")
+        default: note("i\(id) has a record of kind \(key.kind) with the wrong type")
         }
         if key.kind != NamespaceKey.Kind.attributes.rawValue, highest != key.inodeID { note("i\(id) has records and no attributes") }
     }
@@ -108,38 +108,38 @@ private struct TreeCheck {
         entries[key.inode, default: 0] += 1
         names[target.rawValue, default: 0] += 1
         if type == .directory { subdirectories[key.inode, default: 0] += 1 }
-        if tree.nameHash(key.name) != key.offset { note("i\(key.inode)/\(display(key.name)) is at the wrong place") }
+        if tree.nameHash(key.name) != key.offset { note("i\(key.inode)/\(display(key.name)) has the wrong name hash") }
         guard let inode = tree.inode(target) else {
             note("i\(key.inode)/\(display(key.name)) dangles")
             return
         }
-        if inode.type != type { note("i\(key.inode)/\(display(key.name)) says another type than \(target)") }
+        if inode.type != type { note("i\(key.inode)/\(display(key.name)) differs in type from \(target)") }
         if inode.isDirectory || inode.links == 1, inode.parent != key.inodeID || inode.nameHash != key.offset {
-            note("\(target) does not know its place \(key.inode)/\(display(key.name))")
+            note("\(target) has no back reference to \(key.inode)/\(display(key.name))")
         }
     }
 
     private mutating func compare(_ id: InodeID, _ inode: Inode) {
         let found = names[id.rawValue] ?? 0
         let isOrphan = found == 0 && id != .root
-        if isOrphan, !isHeld(id) { note("\(id) has no name and nobody holds it") }
+        if isOrphan, !isHeld(id) { note("\(id) is unlinked and not open") }
         if inode.isDirectory {
             if found > 1 || (id == .root && found > 0) { note("directory \(id) has \(found) names") }
-            if inode.size != entries[id.rawValue] ?? 0 { note("directory \(id) says \(inode.size) entries") }
+            if inode.size != entries[id.rawValue] ?? 0 { note("directory \(id) records \(inode.size) entries") }
             let links = isOrphan ? 0 : 2 + (subdirectories[id.rawValue] ?? 0)
-            if inode.links != links { note("directory \(id) says \(inode.links) links, counted \(links)") }
+            if inode.links != links { note("directory \(id) records \(inode.links) links, counted \(links)") }
         } else {
-            if inode.links != found { note("\(id) says \(inode.links) links, counted \(found)") }
-            if entries[id.rawValue] != nil { note("\(id) is no directory and has entries") }
+            if inode.links != found { note("\(id) records \(inode.links) links, counted \(found)") }
+            if entries[id.rawValue] != nil { note("\(id) is not a directory but has entries") }
             let records = linkRecords[id.rawValue] ?? 0
             if records != (found > 1 ? found : 0) { note("\(id) has \(found) names and \(records) link records") }
         }
-        if isOrphan || inode.links > 1 && !inode.isDirectory, inode.parent.rawValue != 0 { note("\(id) has a place and should not") }
+        if isOrphan || inode.links > 1 && !inode.isDirectory, inode.parent.rawValue != 0 { note("\(id) has an unexpected parent") }
         if inode.allocated != allocated[id.rawValue] ?? 0 {
-            note("\(id) says \(inode.allocated) bytes stored, counted \(allocated[id.rawValue] ?? 0)")
+            note("\(id) records \(inode.allocated) bytes stored, counted \(allocated[id.rawValue] ?? 0)")
         }
         if lists[id.rawValue] ?? 0 != (inode.hasACL ? 1 : 0) + (inode.hasDefaultACL ? 2 : 0) {
-            note("\(id) has other access control lists than it says")
+            note("\(id) has ACL records that do not match its flags")
         }
         checkContent(id, inode)
     }
@@ -154,9 +154,9 @@ private struct TreeCheck {
             }
             if let inline = tree.inlineBytes(of: id), UInt64(inline.count) > inode.size { note("\(id) has inline content beyond its size") }
         case .symlink:
-            if tree.inlineBytes(of: id).map({ UInt64($0.count) }) != inode.size { note("symlink \(id) has no target of its size") }
+            if tree.inlineBytes(of: id).map({ UInt64($0.count) }) != inode.size { note("symlink \(id) has no target of the recorded size") }
         default:
-            if allocated[id.rawValue] != nil { note("\(id) can have no content") }
+            if allocated[id.rawValue] != nil { note("\(id) has content, which its type does not allow") }
         }
     }
 
@@ -176,6 +176,6 @@ private struct TreeCheck {
         for (key, record) in tree.records {
             if case .attributes(let inode) = record, inode.isDirectory, inode.parent.rawValue == 0, key.inodeID != .root { orphans += 1 }
         }
-        if reached + orphans != statistics.directories { note("\(statistics.directories) directories, and \(reached) below the root") }
+        if reached + orphans != statistics.directories { note("\(statistics.directories) directories, \(reached) reachable from root") }
     }
 }

@@ -22,7 +22,7 @@ package struct SnapshotDecoder {
 
     package mutating func consume(_ piece: [UInt8]) throws(SnapshotError) {
         defer { pieces += 1 }
-        guard piece.count <= Self.pieceBytes else { throw fault("\(piece.count) bytes, at most \(Self.pieceBytes)") }
+        guard piece.count <= Self.pieceBytes else { throw fault("\(piece.count) bytes exceeds the limit of \(Self.pieceBytes)") }
         do throws(XDRError) {
             var reader = XDRReader(piece)
             guard try reader.uint32() == SnapshotItem.magic else { throw .badValue(what: "start of a piece", value: 0) }
@@ -36,7 +36,7 @@ package struct SnapshotDecoder {
 
     /// The state, once every piece was consumed.
     package consuming func finish() throws(SnapshotError) -> NamespaceState {
-        guard let header, let expected, let live, !versions.isEmpty else { throw fault("the snapshot ends too early") }
+        guard let header, let expected, let live, !versions.isEmpty else { throw fault("the snapshot is truncated") }
         var history = VersionHistory()
         for version in versions.reversed() {
             guard history.versions.last.map({ $0.id < version.id }) ?? true else { throw fault("versions out of order") }
@@ -48,7 +48,7 @@ package struct SnapshotDecoder {
         state.references = references
         state.conflictLog = ConflictLog(records: conflicts, lastID: header.lastConflict)
         let actual = state.namespaceDigest
-        guard actual == expected else { throw fault("the digest is \(actual), and should be \(expected)") }
+        guard actual == expected else { throw fault("the digest is \(actual), expected \(expected)") }
         return state
     }
 

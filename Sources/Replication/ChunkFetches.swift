@@ -105,8 +105,8 @@ package struct FetchFailure: Hashable, Sendable, CustomStringConvertible {
         let what = chunk.map { "chunk \($0)" } ?? "fetch"
         return switch cause {
         case .noSource: "\(what): no node is known to hold it"
-        case .exhausted: "\(what): no source gave it (\(list))"
-        case .deadline: "\(what): not here by the deadline (\(list.isEmpty ? "still waiting for the first source" : list))"
+        case .exhausted: "\(what): all sources failed (\(list))"
+        case .deadline: "\(what): timed out (\(list.isEmpty ? "still waiting for the first source" : list))"
         case .busy: "\(what): too many chunks are being fetched already; try again"
         }
     }
