@@ -19,11 +19,11 @@ package enum FrameProblem: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .truncated: "the frame is cut short"
+        case .truncated: "the frame is truncated"
         case .badMagic: "no frame begins here"
         case .badHeaderChecksum: "the frame's header does not match its checksum"
-        case .newerVersion(let version): "the frame has version \(version), this program knows \(ChunkFrame.version)"
-        case .badField(let name): "the frame's \(name) cannot be"
+        case .newerVersion(let version): "the frame has version \(version), but this version of atoll supports \(ChunkFrame.version)"
+        case .badField(let name): "the frame's \(name) is invalid"
         case .badPayloadChecksum: "the frame does not match its checksum"
         }
     }

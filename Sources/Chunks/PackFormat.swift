@@ -10,11 +10,11 @@ package enum PackProblem: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .truncated: "cut short"
+        case .truncated: "truncated"
         case .badMagic: "not a pack"
         case .badChecksum: "it does not match its checksum"
-        case .newerVersion(let version): "it has version \(version), this program knows \(PackHeader.version)"
-        case .badField(let name): "its \(name) cannot be"
+        case .newerVersion(let version): "it has version \(version), but this version of atoll supports \(PackHeader.version)"
+        case .badField(let name): "its \(name) is invalid"
         }
     }
 }
@@ -143,7 +143,7 @@ package struct PackFooter: Sendable {
         guard trailer.uint64(at: 24) == trailerMagic else { throw .badMagic }
         let offset = trailer.uint64(at: 0)
         let count = trailer.uint64(at: 8)
-        guard count <= UInt64(maximumEntries) else { throw .badField("count of entries") }
+        guard count <= UInt64(maximumEntries) else { throw .badField("entry count") }
         let size = Self.size(entries: Int(count))
         guard offset >= UInt64(PackHeader.size), offset <= fileSize, fileSize - offset == UInt64(size) else { throw .badField("offset") }
         return (offset, size)
@@ -158,7 +158,7 @@ package struct PackFooter: Sendable {
         guard bytes.uint32(at: 4) == version else { throw .newerVersion(bytes.uint32(at: 4)) }
         guard bytes.uint64(at: trailer) == offset else { throw .badField("offset") }
         let count = bytes.uint64(at: trailer + 8)
-        guard count <= UInt64(maximumEntries), size(entries: Int(count)) == bytes.count else { throw .badField("count of entries") }
+        guard count <= UInt64(maximumEntries), size(entries: Int(count)) == bytes.count else { throw .badField("entry count") }
         var entries: [PackEntry] = []
         entries.reserveCapacity(Int(count))
         var end = UInt64(PackHeader.size)

@@ -36,7 +36,7 @@ extension DataPlane {
     private func answer(_ token: WaitToken, to purpose: String, _ body: @escaping @Sendable () throws(StorageError) -> ChunkReport) {
         upkeep.run { [post, logger] in
             do throws(StorageError) { post(.chunks(try body())) } catch {
-                logger.warning("upkeep of the chunk store failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
+                logger.warning("chunk store maintenance failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
                 post(.chunks(.failed(token)))
             }
         }

@@ -73,7 +73,7 @@ final class DataPlane: Sendable {
 
     func write(_ id: StageID, offset: UInt64, _ buffer: BufferID, overwrites: Bool, _ token: WaitToken) {
         guard let bytes = buffers.shared(buffer) else {
-            post(.stageWritten(token, ok: false, reason: "its bytes are gone"))
+            post(.stageWritten(token, ok: false, reason: "its data is no longer available"))
             return
         }
         let entry = stage(id)
@@ -234,7 +234,7 @@ extension StorageError {
         case .noSpace:
             FileFailure(
                 .noSpace, operation: operation, object: "node", cause: "the node's disk is full",
-                hint: "free some space; reads go on meanwhile")
+                hint: "free some space; reads still work")
         case .corruptChunk, .corrupt: FileFailure(.corrupt, operation: operation, object: "node", cause: "\(self)")
         default: FileFailure(.ioError, operation: operation, object: "node", cause: "\(self)")
         }

@@ -107,7 +107,7 @@ final class EffectInterpreter: Sendable {
         }
         let outcome = network.send(to: node, lane: lane == .control ? .control : .bulk, header: header, attachment: bytes)
         if case .refused(let reason) = outcome {
-            logger.debug("a message is not sent", metadata: ["to": "\(node)", "reason": "\(reason)"])
+            logger.debug("message not sent", metadata: ["to": "\(node)", "reason": "\(reason)"])
         }
     }
 
@@ -159,10 +159,10 @@ final class EffectInterpreter: Sendable {
                 "content is lost",
                 metadata: [
                     "filesystem": "\(filesystem)", "name": "\(name)", "chunks": "\(chunks)", "files": "\(files)",
-                    "hint": "bring the nodes back that held it, or restore the files; `atoll node remove --force` does not wait for it",
+                    "hint": "bring back the nodes that stored it, or restore the files; `atoll node remove --force` does not wait for it",
                 ])
         case .joined(let node): logger.notice("joined the cluster", metadata: ["as": "\(node)"])
-        case .joinDelayed(let why): logger.notice("waits to join the cluster", metadata: ["reason": "\(why)"])
+        case .joinDelayed(let why): logger.notice("waiting to join the cluster", metadata: ["reason": "\(why)"])
         case .handedOver: onHandedOver()
         case .left: onLeft()
         }

@@ -45,31 +45,31 @@ extension LiveNode {
         let buffers = data.buffers.load
         return [
             counter("events_total", "Events handled by the node's core.", counters.events),
-            counter("operations_total", "File operations begun.", counters.operations),
+            counter("operations_total", "File operations started.", counters.operations),
             counter("operation_failures_total", "File operations that failed.", counters.operationFailures),
             counter("compounds_served_total", "Compounds executed for network file systems.", counters.compoundsServed),
-            counter("proposals_total", "Proposals given to Raft by this node as leader.", counters.proposals),
+            counter("proposals_total", "Proposals submitted to Raft by this node as leader.", counters.proposals),
             counter("entries_applied_total", "Log entries applied.", counters.entriesApplied),
-            counter("wide_area_round_trips_total", "Waits for another region by file operations.", counters.wideAreaRoundTrips),
+            counter("wide_area_round_trips_total", "Cross-region round trips made by file operations.", counters.wideAreaRoundTrips),
             counter("wide_area_bytes_total", "Bytes that crossed regions for file operations.", counters.wideAreaBytes),
-            counter("call_retries_total", "Requests to leaders that were sent again.", counters.callRetries),
-            counter("leader_queries_total", "Voters asked who leads, because a leader did not answer.", counters.leaderQueries),
+            counter("call_retries_total", "Requests to leaders that were retried.", counters.callRetries),
+            counter("leader_queries_total", "Leader lookups sent to voters after a leader did not respond.", counters.leaderQueries),
             counter("chunks_fetched_from_afar_total", "Chunks fetched from another region for a read.", counters.chunksFetchedFromAfar),
             counter("snapshots_saved_total", "Snapshots of state machines saved.", counters.snapshotsSaved),
-            counter("adoptions_failed_total", "Copies of chunks that could not be brought home.", counters.adoptionsFailed),
-            counter("background_commits_total", "Commits of what sessions had staged, made for them.", counters.backgroundCommits),
+            counter("adoptions_failed_total", "Chunks that could not be copied to their home region.", counters.adoptionsFailed),
+            counter("background_commits_total", "Background commits of changes staged by sessions.", counters.backgroundCommits),
             counter(
-                "background_commits_failed_total", "Of these, those that failed; what they held stays staged.",
+                "background_commits_failed_total", "Background commits that failed; their changes stay staged.",
                 counters.backgroundCommitsFailed),
-            counter("chunk_rounds_total", "Rounds of upkeep over all names.", counters.chunkRounds),
-            counter("chunks_missing_total", "Chunks found missing in them.", counters.chunksMissing),
-            counter("chunks_repaired_total", "Of these, chunks brought back.", counters.chunksRepaired),
-            counter("chunk_sweeps_total", "Sweeps of the store for chunks that nobody names.", counters.sweeps),
-            counter("chunk_sweeps_held_back_total", "Rounds without one: not all names are known here.", counters.sweepsHeldBack),
-            counter("chunks_swept_total", "Chunks deleted because nobody named them.", counters.chunksSwept),
-            counter("chunk_bytes_swept_total", "Their bytes as stored.", counters.bytesSwept),
-            gauge("buffers", "Buffers held for requests under way.", buffers.count),
-            gauge("buffer_bytes", "Bytes of those buffers.", buffers.bytes),
+            counter("chunk_rounds_total", "Maintenance rounds over all chunk references.", counters.chunkRounds),
+            counter("chunks_missing_total", "Chunks found missing during maintenance.", counters.chunksMissing),
+            counter("chunks_repaired_total", "Missing chunks that were repaired.", counters.chunksRepaired),
+            counter("chunk_sweeps_total", "Garbage collection sweeps for unreferenced chunks.", counters.sweeps),
+            counter("chunk_sweeps_held_back_total", "Sweeps skipped: not all references are known here.", counters.sweepsHeldBack),
+            counter("chunks_swept_total", "Unreferenced chunks deleted.", counters.chunksSwept),
+            counter("chunk_bytes_swept_total", "Stored bytes of the unreferenced chunks deleted.", counters.bytesSwept),
+            gauge("buffers", "Buffers held for requests in flight.", buffers.count),
+            gauge("buffer_bytes", "Bytes buffered for requests in flight.", buffers.bytes),
         ]
     }
 
@@ -78,20 +78,20 @@ extension LiveNode {
         var out = [
             counter("log_syncs_total", "fdatasync calls of the write-ahead log.", log.syncs),
             counter("log_bytes_total", "Bytes appended to the write-ahead log.", log.appendedBytes),
-            counter("log_sync_nanoseconds_total", "Time spent in those calls.", log.syncNanoseconds),
+            counter("log_sync_nanoseconds_total", "Time spent in fdatasync of the write-ahead log.", log.syncNanoseconds),
             gauge("log_segments", "Segments of the write-ahead log.", log.segments),
         ]
         guard let chunks = sample.chunks else { return out }
         out += [
             gauge("chunks", "Chunks stored here.", chunks.chunks),
-            gauge("chunk_raw_bytes", "Their bytes before compression.", chunks.rawBytes),
-            gauge("chunk_stored_bytes", "Their bytes as stored.", chunks.storedBytes),
+            gauge("chunk_raw_bytes", "Bytes of stored chunks before compression.", chunks.rawBytes),
+            gauge("chunk_stored_bytes", "Bytes of stored chunks after compression.", chunks.storedBytes),
             gauge("chunk_pack_bytes", "Bytes of all packs, dead ones included.", chunks.packBytes),
-            counter("chunk_pack_bytes_freed_total", "Bytes of packs given back to the disk.", chunks.freedBytes),
+            counter("chunk_pack_bytes_freed_total", "Bytes of packs freed on disk.", chunks.freedBytes),
             counter("chunk_cache_hits_total", "Reads of chunks from memory.", chunks.cacheHits),
             counter("chunk_cache_misses_total", "Reads of chunks from disk.", chunks.cacheMisses),
             counter("chunk_duplicates_total", "Chunks that were stored already.", chunks.duplicateHits),
-            gauge("chunks_quarantined", "Chunks set apart because their bytes decayed.", chunks.quarantined),
+            gauge("chunks_quarantined", "Chunks quarantined because they are corrupt.", chunks.quarantined),
         ]
         return out
     }

@@ -117,7 +117,7 @@ extension LiveNode: NodeService {
     ) async throws(FileFailure) {
         guard isDiskFull, await loop.read(isNeeded) else { return }
         throw FileFailure(
-            .noSpace, operation: operation, object: object, cause: "the node's disk is full", hint: "free some space; reads go on meanwhile"
+            .noSpace, operation: operation, object: object, cause: "the node's disk is full", hint: "free some space; reads still work"
         )
     }
 
@@ -126,7 +126,8 @@ extension LiveNode: NodeService {
         guard failure.code == .timedOut, isDiskFull else { return failure }
         return FileFailure(
             .timedOut, operation: failure.operation, object: failure.object,
-            cause: "\(failure.cause); the disk of node \(config.node.name) is full, writes wait until there is room", hint: failure.hint)
+            cause: "\(failure.cause); the disk of node \(config.node.name) is full, writes are blocked until space is freed",
+            hint: failure.hint)
     }
 
     package func catalog() async -> CatalogState { await loop.read { $0.catalog } }
@@ -154,11 +155,11 @@ extension LiveNode: NodeService {
             do {
                 let ring = try KeyRing.load(from: config.gossipKeyFile)
                 gossip.keys = ring
-                logger.notice("gossip keys read again", metadata: ["seals": "\(ring.primary.id)", "keys": "\(ring.keys.map(\.id))"])
+                logger.notice("gossip keys reloaded", metadata: ["seals": "\(ring.primary.id)", "keys": "\(ring.keys.map(\.id))"])
             } catch {
                 throw FileFailure(
                     .invalid, operation: "reload gossip keys", object: "node \(config.node.id)", cause: "\(error)",
-                    hint: "the keys are as they were; copy the file from where the others have it, then try again")
+                    hint: "the keys are unchanged; copy the key file from another node, then try again")
             }
         }
         return gossip.keys.keys.map(\.id)

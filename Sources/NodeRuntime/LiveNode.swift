@@ -93,7 +93,7 @@ package final class LiveNode: Sendable {
             scrubPause: .seconds(config.limits.upkeepIntervalSeconds), touchSpan: config.limits.touchSpan,
             logger: logger, touchStages: { [data] in data.touchStages() }, decayed: { [loop] in loop.post(.chunks(.decayed)) },
             measured: { [loop] in loop.post(.disk(capacity: $0.capacity, free: $0.free)) })
-        for finding in parts.data.store.openFindings { logger.warning("the chunk store was mended", metadata: ["where": "\(finding)"]) }
+        for finding in parts.data.store.openFindings { logger.warning("the chunk store was repaired", metadata: ["where": "\(finding)"]) }
     }
 
     private func begin(_ parts: NodeParts) async throws {
@@ -180,7 +180,8 @@ package final class LiveNode: Sendable {
         life.withLock { $0.state = "draining" }
         waiters.failAll(
             FileFailure(
-                .unavailable, operation: "request", object: "node \(config.node.id)", cause: "the node stops", hint: "ask another node"))
+                .unavailable, operation: "request", object: "node \(config.node.id)", cause: "the node is stopping",
+                hint: "try another node"))
         await loop.stop()
         await gossip.stop()
         await network.stop(grace: .milliseconds(200))

@@ -184,8 +184,8 @@ final class LogAppender: Sendable {
     }
 
     private func tell(_ outcome: Outcome) {
-        if outcome.isNews { logger.warning("the disk is full: writes wait until there is room, reads go on") }
-        if outcome.isOver { logger.warning("there is room on the disk again: writes go on") }
+        if outcome.isNews { logger.warning("the disk is full: writes are blocked until space is freed; reads still work") }
+        if outcome.isOver { logger.warning("the disk has free space again: writes resume") }
         outcome.durable?()
         if let reason = outcome.failed { post(.logFailed(token: 0, reason: reason)) }
     }

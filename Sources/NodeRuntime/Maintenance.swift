@@ -39,7 +39,7 @@ final class Maintenance: Sendable {
             }
             Self.attempt("compact", logger) { () throws(StorageError) in
                 let reclaimed = try store.compact(budget: Self.compactionBytes)
-                if reclaimed.freedBytes > 0 { logger.info("space given back", metadata: ["bytes": "\(reclaimed.freedBytes)"]) }
+                if reclaimed.freedBytes > 0 { logger.info("disk space reclaimed", metadata: ["bytes": "\(reclaimed.freedBytes)"]) }
             }
             guard count > calmUntil else { return }
             Self.attempt("scrub", logger) { () throws(StorageError) in
@@ -58,7 +58,7 @@ final class Maintenance: Sendable {
 
     private static func attempt(_ purpose: String, _ logger: Logger, _ body: () throws(StorageError) -> Void) {
         do throws(StorageError) { try body() } catch {
-            logger.warning("upkeep of the chunk store failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
+            logger.warning("chunk store maintenance failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
         }
     }
 

@@ -33,7 +33,7 @@ extension NodeConfig {
             ("admin_token_file", adminTokenFile),
         ] where path.isEmpty { throw fail(key, "must not be empty") }
         guard !listen.host.isEmpty else {
-            throw fail("listen.host", "must not be empty; 127.0.0.1 for this machine alone, 0.0.0.0 for all")
+            throw fail("listen.host", "must not be empty; 127.0.0.1 for this machine only, 0.0.0.0 for all interfaces")
         }
         for (key, port) in [("listen.peer", listen.peer), ("listen.gossip", listen.gossip), ("listen.http", listen.http)] {
             try range(key, port, 0...65_535)
@@ -45,15 +45,15 @@ extension NodeConfig {
             guard nfs.port == 0 || nfs.port != listen.http && nfs.port != listen.peer else {
                 throw fail("nfs.port", "is the same port as listen.http or listen.peer")
             }
-            guard ["root", "none", "all"].contains(nfs.squash) else { throw fail("nfs.squash", "is root, none or all") }
+            guard ["root", "none", "all"].contains(nfs.squash) else { throw fail("nfs.squash", "must be root, none or all") }
             try checkRules(nfs.rules, file)
             try range("nfs.connections", nfs.connections, 1...65_536)
             try range("nfs.delegations", nfs.delegations, 0...65_536)
             try range("nfs.commit_every_s", nfs.commitEvery, 1...3_600)
             try range("nfs.poll_us", nfs.pollMicroseconds, 0...5_000)
-            guard ["off", "allowed", "required"].contains(nfs.tls) else { throw fail("nfs.tls", "is off, allowed or required") }
+            guard ["off", "allowed", "required"].contains(nfs.tls) else { throw fail("nfs.tls", "must be off, allowed or required") }
             guard !nfs.requireCertificate || nfs.tls == "required" else {
-                throw fail("nfs.require_certificate", "needs nfs.tls: required; clients in the clear show no certificate")
+                throw fail("nfs.require_certificate", "needs nfs.tls: required; clients without TLS present no certificate")
             }
         }
         try range("http.request_limit", http.requestLimit, 16...65_536)
@@ -64,7 +64,7 @@ extension NodeConfig {
         try range("limits.sessions", limits.sessions, 16...1_000_000)
         try range("limits.weight", limits.weight, 1...1_048_576)
         try range("limits.replica_grace_s", limits.replicaGraceSeconds, 5...86_400)
-        guard node.id > 0 else { throw fail("node.id", "is the number in the node's certificate, from 1") }
+        guard node.id > 0 else { throw fail("node.id", "must be the node id in the node's certificate (1 or higher)") }
         try range("limits.scrub_bytes_per_s", limits.scrubBytesPerSecond, 64 << 10...10 << 30)
         try range("limits.upkeep_interval_s", limits.upkeepIntervalSeconds, 1...86_400)
         try range("limits.garbage_grace_s", limits.garbageGraceSeconds, 1...2_592_000)
@@ -73,40 +73,41 @@ extension NodeConfig {
 
     private func checkRules(_ rules: [NFSSettings.Rule], _ file: String) throws(ConfigError) {
         func fail(_ key: String, _ reason: String) -> ConfigError { ConfigError(file: file, key: "nfs.rules\(key)", reason: reason) }
-        guard rules.count <= 256 else { throw fail("", "give at most 256") }
+        guard rules.count <= 256 else { throw fail("", "must have at most 256 rules") }
         for (index, rule) in rules.enumerated() {
             guard IPNetwork(rule.network) != nil else {
-                throw fail("[\(index)].network", "\"\(rule.network.prefix(80))\" is no network; write 10.1.0.0/16, fd00::/8 or an address")
+                throw fail(
+                    "[\(index)].network", "\"\(rule.network.prefix(80))\" is not a valid network; use 10.1.0.0/16, fd00::/8 or an address")
             }
             guard ["read-write", "read-only", "none"].contains(rule.access) else {
-                throw fail("[\(index)].access", "is read-write, read-only or none")
+                throw fail("[\(index)].access", "must be read-write, read-only or none")
             }
-            guard ["root", "none", "all", nil].contains(rule.squash) else { throw fail("[\(index)].squash", "is root, none or all") }
+            guard ["root", "none", "all", nil].contains(rule.squash) else { throw fail("[\(index)].squash", "must be root, none or all") }
         }
     }
 
     private func checkMembers(_ file: String) throws(ConfigError) {
         func fail(_ key: String, _ reason: String) -> ConfigError { ConfigError(file: file, key: key, reason: reason) }
-        guard seeds.count <= 64 else { throw fail("seeds", "name at most 64") }
+        guard seeds.count <= 64 else { throw fail("seeds", "must have at most 64 entries") }
         for (index, seed) in seeds.enumerated() {
-            guard HostPort(seed) != nil else { throw fail("seeds[\(index)]", "\"\(seed.prefix(80))\" is no host:port") }
+            guard HostPort(seed) != nil else { throw fail("seeds[\(index)]", "\"\(seed.prefix(80))\" is not a valid host:port") }
         }
-        guard bootstrap.count <= 1_024 else { throw fail("bootstrap", "name at most 1,024") }
+        guard bootstrap.count <= 1_024 else { throw fail("bootstrap", "must have at most 1,024 entries") }
         for (index, member) in bootstrap.enumerated() {
             let key = "bootstrap[\(index)]"
-            guard member.id == UInt64(index) + 1 else { throw fail("\(key).id", "numbers go 1, 2, … in order, so this is \(index + 1)") }
+            guard member.id == UInt64(index) + 1 else { throw fail("\(key).id", "ids must be 1, 2, … in order; expected \(index + 1)") }
             guard Self.isName(member.name) else { throw fail("\(key).name", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
             guard Self.isName(member.region) else { throw fail("\(key).region", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
             for (name, address) in [("peer", member.peer), ("gossip", member.gossip), ("http", member.http)] {
-                guard HostPort(address) != nil else { throw fail("\(key).\(name)", "\"\(address.prefix(80))\" is no host:port") }
+                guard HostPort(address) != nil else { throw fail("\(key).\(name)", "\"\(address.prefix(80))\" is not a valid host:port") }
             }
         }
         guard bootstrap.isEmpty || bootstrap.contains(where: { $0.id == node.id && $0.name == node.name && $0.region == node.region })
         else {
-            throw fail("bootstrap", "does not name this node (\(node.id), \(node.name), \(node.region))")
+            throw fail("bootstrap", "does not list this node (\(node.id), \(node.name), \(node.region))")
         }
         guard !bootstrap.isEmpty || !seeds.isEmpty else {
-            throw fail("seeds", "name a node to join by, or the first nodes under bootstrap")
+            throw fail("seeds", "list a node to join through, or the initial nodes under bootstrap")
         }
     }
 

@@ -131,7 +131,7 @@ struct NodeParts {
             known.flatMap { Endpoint($0) } ?? UInt16(exactly: port).map { Endpoint(host: config.advertisedHost, port: $0) }
         }
         guard let gossip = endpoint(mine?.gossip, config.listen.gossip), let peer = endpoint(mine?.peer, config.listen.peer) else {
-            throw NodeStartError("node \(id): its endpoints cannot be told to others; give listen.peer and listen.gossip")
+            throw NodeStartError("node \(id): cannot advertise its endpoints; set listen.peer and listen.gossip")
         }
         var named = [NamedEndpoint(NamedEndpoint.gossip, gossip), NamedEndpoint(NamedEndpoint.peer, peer)]
         if let http = endpoint(mine?.http, config.listen.http), http.port != 0 { named.append(NamedEndpoint("http", http)) }

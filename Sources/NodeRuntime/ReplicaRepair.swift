@@ -23,7 +23,7 @@ package final class ReplicaRepair: Sendable {
     package init(_ path: String) throws(NodeStartError) {
         do {
             guard let identity = try DataDirectory.readIdentity(path) else {
-                throw NodeStartError("\(path): it is no node's data directory")
+                throw NodeStartError("\(path): not a node's data directory")
             }
             directory = try DataDirectory(path, identity: identity)
             recovered = try LogCheck.recover(directory.log, identity: identity)
@@ -60,7 +60,7 @@ package final class ReplicaRepair: Sendable {
                 snapshot.index > group.compactedIndex || snapshot.term == group.compactedTerm
             else {
                 throw NodeStartError(
-                    "group \(damage.group): the other node has applied \(snapshot.index) entries, and the log here begins behind entry \(group.compactedIndex); wait until it has caught up, or name another node"
+                    "group \(damage.group): the other node has applied \(snapshot.index) entries, and the log here starts after entry \(group.compactedIndex); wait until it has caught up, or name another node"
                 )
             }
             _ = try GroupMachine(snapshot: content, group: damage.group)

@@ -194,7 +194,7 @@ final class SnapshotExchange: Sendable {
             post(.snapshotReceived(group, metadata, machine))
             return true
         } catch {
-            logger.warning("a snapshot cannot be taken in", metadata: ["group": "\(group)", "error": "\(error)"])
+            logger.warning("a snapshot cannot be installed", metadata: ["group": "\(group)", "error": "\(error)"])
             return nil
         }
     }

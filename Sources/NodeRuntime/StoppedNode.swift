@@ -13,7 +13,7 @@ package final class StoppedNode: Sendable {
     package init(_ path: String) throws(NodeStartError) {
         do {
             guard let identity = try DataDirectory.readIdentity(path) else {
-                throw NodeStartError("\(path): it is no node's data directory")
+                throw NodeStartError("\(path): not a node's data directory")
             }
             directory = try DataDirectory(path, identity: identity)
             node = identity.node

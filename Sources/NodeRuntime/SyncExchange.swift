@@ -57,7 +57,7 @@ final class SyncExchange: Sendable {
                 result.flatMap { bytes in
                     var reader = XDRReader(bytes)
                     guard (try? reader.uint32()) == tag, let answer: Answer = try? reader.value(), (try? reader.finish()) != nil else {
-                        return .failure(TransportError(.malformed, "ask", endpoint.description, cause: "its answer cannot be read"))
+                        return .failure(TransportError(.malformed, "ask", endpoint.description, cause: "its response cannot be decoded"))
                     }
                     return .success(answer)
                 })

@@ -11,7 +11,7 @@ package struct ReplicaDamage: Error, Sendable, CustomStringConvertible {
 
     package var description: String {
         "\(path) at offset \(offset): group \(group): \(what); "
-            + "while the cluster's other nodes run, `atoll check namespace DIR --repair` fills the replica from theirs"
+            + "while the cluster's other nodes run, `atoll check namespace DIR --repair` restores the replica from them"
     }
 }
 
@@ -20,5 +20,5 @@ package struct ReplicaRefusal: Error, Sendable, CustomStringConvertible {
     package let group: GroupID
     package let problem: String
 
-    package var description: String { "group \(group): its log cannot be taken up: \(problem)" }
+    package var description: String { "group \(group): its log cannot be loaded: \(problem)" }
 }

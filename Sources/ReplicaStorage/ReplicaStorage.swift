@@ -64,7 +64,7 @@ package enum ReplicaStorage {
         } catch let error as MachineSnapshotError {
             throw damage(snapshots.path(of: info), 0, error.cause)
         } catch let error as XDRError {
-            throw damage(snapshots.path(of: info), 0, "its metadata can not be read: \(error)")
+            throw damage(snapshots.path(of: info), 0, "its metadata cannot be read: \(error)")
         }
     }
 

@@ -54,7 +54,7 @@ package enum NetworkNamespace {
     package static func obstacle() -> (cause: String, hint: String)? {
         if geteuid() != 0 {
             return (
-                "network namespaces need root", "run it as root (sudo), or leave --network namespaces out: links are then shaped in process"
+                "network namespaces need root", "run it as root (sudo), or omit --network namespaces: links are then shaped in process"
             )
         }
         guard access("/dev/net/tun", F_OK) == 0 else {

@@ -24,7 +24,7 @@ struct TunDevice: Sendable {
         try NetworkNamespace.new {
             try check(atoll_set_up("lo"), "set up", "lo")
             // On a loopback device the whole range of an address is local: nodes need not be known one by one.
-            try check(atoll_set_address("lo:1", subnet.first(region: place), Subnet.regionMask), "give an address to", "lo")
+            try check(atoll_set_address("lo:1", subnet.first(region: place), Subnet.regionMask), "assign an address to", "lo")
             let file = try make(name, subnet.program(region: place), Subnet.mask)
             for (setting, value) in settings(window: window) { write(value, to: "/proc/sys/net/\(setting)") }
             let namespace = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)
@@ -49,7 +49,7 @@ struct TunDevice: Sendable {
             try check(atoll_set_queue(name, queue), "set the queue of", name)
             // IPv6 has no route here; without it the kernel asks for none.
             write("1", to: "/proc/sys/net/ipv6/conf/\(name)/disable_ipv6")
-            try check(atoll_set_address(name, address, mask), "give an address to", name)
+            try check(atoll_set_address(name, address, mask), "assign an address to", name)
             try check(atoll_set_up(name), "set up", name)
         } catch {
             close(file)

@@ -102,7 +102,8 @@ extension ChunkBackend {
     func copy(_ id: ChunkID, _ bytes: [UInt8], from offset: Int, into out: UnsafeMutableRawBufferPointer) throws(StorageError) {
         guard offset >= 0, offset <= bytes.count, out.count <= bytes.count - offset else {
             throw .invalid(
-                operation: "read of chunk \(id.hex)", what: "bytes \(offset)..<\(offset + out.count) asked for, it has \(bytes.count)")
+                operation: "read of chunk \(id.hex)",
+                what: "bytes \(offset)..<\(offset + out.count) requested, but its size is \(bytes.count)")
         }
         bytes.withUnsafeBytes { source in
             out.copyMemory(from: UnsafeRawBufferPointer(rebasing: source[offset..<offset + out.count]))

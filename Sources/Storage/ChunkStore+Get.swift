@@ -31,7 +31,7 @@ extension ChunkStore {
             guard let location = try locate(id) else {
                 guard let place = try index.quarantined(id) else { throw .missingChunk(id) }
                 if let bytes = try? readAgain(id, pack: place.pack, offset: place.offset) { return bytes }
-                throw .corruptChunk(id, path: files.path(place.pack), offset: place.offset, what: "its bytes have decayed")
+                throw .corruptChunk(id, path: files.path(place.pack), offset: place.offset, what: "its data is corrupt")
             }
             guard let file = try files.reader(location.pack) else { continue }
             do throws(StorageError) {
@@ -85,7 +85,7 @@ extension ChunkStore {
                 if raw.count != Int(location.rawLength) { problem = "its bytes do not decompress" }
             }
         }
-        if problem == nil, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id { problem = "its bytes do not match its name" }
+        if problem == nil, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id { problem = "its data does not match its hash" }
         guard let problem else { return raw }
         try setApart(id, at: location, because: problem)
         throw .corruptChunk(id, path: file.path, offset: location.offset, what: problem)

@@ -44,13 +44,13 @@ extension ChunkStore {
             try system.syncDirectory(directory)
             return index
         }
-        guard !system.exists(suspect) else { return try rebuild("a call of the index failed on its disk") }
+        guard !system.exists(suspect) else { return try rebuild("the index had a disk error") }
         do throws(StorageError) {
             let index = try ChunkIndex(path, system: system)
             if try index.bind(storeHigh: identity.high, storeLow: identity.low) { return index }
         } catch {
             guard SQLiteDatabase.meansDestroyed(error) else { throw error }
-            return try rebuild("the index is destroyed")
+            return try rebuild("the index is corrupt")
         }
         return try rebuild("the index belongs to another store")
     }
@@ -188,7 +188,7 @@ extension ChunkStore {
             }
         } catch {
             try PackFiles.refuseNewer(error, file.path)
-            note(file.path, 0, "the pack's header is destroyed: \(error)")
+            note(file.path, 0, "the pack's header is corrupt: \(error)")
         }
     }
 

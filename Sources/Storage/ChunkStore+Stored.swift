@@ -95,7 +95,7 @@ extension ChunkStore {
             throw .tooLarge(what: "a chunk", size: length, limit: ChunkPolicy.largestChunk)
         }
         guard chunk.payload.count <= length, let raw = raw(of: chunk), SHA256.hash(raw) == chunk.reference.id else {
-            throw .invalid(operation: "put of a received chunk", what: "the bytes are not those of chunk \(chunk.reference.id.hex)")
+            throw .invalid(operation: "put of a received chunk", what: "the data does not match chunk \(chunk.reference.id.hex)")
         }
         return raw
     }

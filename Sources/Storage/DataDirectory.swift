@@ -109,7 +109,7 @@ package final class DataDirectory: Sendable {
         guard let text = json.text("cluster"), let cluster = ClusterID(text), let node = json.number("node"),
             let store = json.text("store").flatMap({ Hex.decode($0) }), store.count == 8
         else {
-            throw .corrupt(path: name, offset: 0, what: "it names no cluster, node and directory")
+            throw .corrupt(path: name, offset: 0, what: "it lacks a valid cluster, node or directory id")
         }
         return (StorageIdentity(cluster: cluster, node: NodeID(node)), store.reduce(0) { $0 << 8 | UInt64($1) })
     }

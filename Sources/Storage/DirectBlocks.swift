@@ -34,7 +34,7 @@ final class DirectBlocks {
             hasLead = false
         }
         if !hasLead, try file.read(at: offset - UInt64(lead), into: UnsafeMutableRawBufferPointer(rebasing: memory[..<lead])) < lead {
-            throw .corrupt(path: file.path, offset: offset, what: "the file has become shorter while it was written")
+            throw .corrupt(path: file.path, offset: offset, what: "the file was truncated while it was being written")
         }
         var place = lead
         for part in parts {

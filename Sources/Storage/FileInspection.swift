@@ -36,7 +36,7 @@ package enum FileInspection {
         case LogSegmentHeader.magic: return .log
         case PackHeader.magic: return .pack
         case SnapshotFormat.magic: return .snapshot
-        default: throw .corrupt(path: path, offset: 0, what: "it is no segment of a log, no pack and no snapshot")
+        default: throw .corrupt(path: path, offset: 0, what: "not a log segment, pack or snapshot")
         }
     }
 
@@ -65,7 +65,7 @@ package enum FileInspection {
                 offset += batch.size
             }
             if buffer.part(offset, buffer.count - offset).contains(where: { $0 != 0 }) {
-                show(InspectedPiece(offset: UInt64(offset), content: .unsound("no sound batch from here on")))
+                show(InspectedPiece(offset: UInt64(offset), content: .unsound("no valid batch from here on")))
             }
         }
     }
@@ -87,9 +87,9 @@ package enum FileInspection {
             case .footer(let offset): show(InspectedPiece(offset: offset, content: .footer))
             case .damaged(let offset, let length, let problem, let entry):
                 let chunk = entry.map { ", chunk \($0.id.hex)" } ?? ""
-                show(InspectedPiece(offset: offset, content: .unsound("\(length) bytes are destroyed: \(problem)\(chunk)")))
+                show(InspectedPiece(offset: offset, content: .unsound("\(length) bytes are corrupt: \(problem)\(chunk)")))
             case .torn(let offset, let problem):
-                show(InspectedPiece(offset: offset, content: .unsound("an append that was never finished: \(problem)")))
+                show(InspectedPiece(offset: offset, content: .unsound("incomplete append: \(problem)")))
             }
         }
     }

@@ -61,7 +61,7 @@ package enum LogCheck {
         var done: [String] = []
         for name in try system.names(directory) where name.hasSuffix(".wal.tmp") {
             try system.remove(directory + "/" + name)
-            done.append("\(directory)/\(name): removed, it was never finished")
+            done.append("\(directory)/\(name): removed an incomplete file")
         }
         if let identity { done += try LogHeaderRepair(directory, identity: identity, system: system).run() }
         // Only of a log that is sound but for its tail.
@@ -76,7 +76,7 @@ package enum LogCheck {
         let file = try system.file(tail.path, .readWrite)
         try file.truncate(to: tail.end)
         try file.sync()
-        done.append("\(tail.path) at offset \(tail.end): cut a batch that was never finished, and never acknowledged")
+        done.append("\(tail.path) at offset \(tail.end): truncated an incomplete batch that was never acknowledged")
         return done
     }
 

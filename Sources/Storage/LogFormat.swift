@@ -53,7 +53,7 @@ struct LogSegmentHeader: Hashable {
 
     init(_ bytes: UnsafeRawBufferPointer, path: String) throws(StorageError) {
         guard bytes.count >= Self.size, bytes.uint64(at: 0) == Self.magic else {
-            throw .corrupt(path: path, offset: 0, what: "it is no log segment")
+            throw .corrupt(path: path, offset: 0, what: "not a log segment")
         }
         guard CRC32C.checksum(bytes.part(0, 60)) == bytes.uint32(at: 60) else {
             throw .corrupt(path: path, offset: 0, what: "the segment's header does not match its checksum")

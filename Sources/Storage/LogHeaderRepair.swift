@@ -21,7 +21,7 @@ struct LogHeaderRepair {
         let names = try system.names(directory)
         for name in names where name.hasSuffix(".wal") {
             guard let number = UInt64(name.dropLast(4)) else { continue }
-            if let path = try mend(number) { done.append("\(path) at offset 0: wrote the segment's header anew, as its batches prove it") }
+            if let path = try mend(number) { done.append("\(path) at offset 0: rebuilt the segment's header from its batches") }
         }
         return done
     }

@@ -104,7 +104,7 @@ struct LogReplay {
                 let previous = segments[segments.count - 1]
                 throw .corrupt(
                     path: previous.path, offset: previous.end,
-                    what: "batch \(nextSequence) is destroyed: the next segment begins with batch \(header.firstSequence)")
+                    what: "batch \(nextSequence) is corrupt: the next segment begins with batch \(header.firstSequence)")
             }
             var offset = LogSegmentHeader.size
             var lastBatch = offset
@@ -125,7 +125,7 @@ struct LogReplay {
             let rest = buffer.part(offset, buffer.count - offset)
             if isLast, Self.holdsSoundBatch(rest, salt: header.salt) {
                 throw .corrupt(
-                    path: path, offset: UInt64(offset), what: "batch \(nextSequence) is destroyed, sound batches follow it")
+                    path: path, offset: UInt64(offset), what: "batch \(nextSequence) is corrupt, but valid batches follow it")
             }
             segments.append(
                 Segment(
@@ -155,7 +155,9 @@ struct LogReplay {
                 entry: LogEntry(index: index, term: term, payload: payload),
                 place: EntryPlace(segment: place.segment, offset: place.offset, size: place.size, term: term))
             guard replayed[record.group, default: Group()].put(slot) else {
-                throw .corrupt(path: path, offset: UInt64(place.offset), what: "entry \(index) of \(record.group) is far from all others")
+                throw .corrupt(
+                    path: path, offset: UInt64(place.offset),
+                    what: "entry \(index) of \(record.group) has an index far from all other entries")
             }
         case .hardState(let bytes): replayed[record.group, default: Group()].state.hardState = (bytes, place.segment)
         case .snapshot(let bytes): replayed[record.group, default: Group()].state.snapshot = (bytes, place.segment)

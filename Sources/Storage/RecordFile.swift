@@ -92,7 +92,7 @@ package final class RecordFile: Sendable {
     /// Durable on return. Where it throws nothing more can be written before it is begun anew.
     package func append(_ records: [[UInt8]]) throws(StorageError) {
         try open.withLock { (open) throws(StorageError) in
-            guard var file = open else { throw .invalid(operation: "append to \(path)", what: "it was not begun") }
+            guard var file = open else { throw .invalid(operation: "append to \(path)", what: "the file is not open") }
             open = nil
             try Self.write(records[...], to: &file)
             try file.file.sync()
@@ -138,7 +138,7 @@ package final class RecordFile: Sendable {
         let file = try system.file(path, .read)
         let bytes = try file.read(at: 0, count: Int(try file.size()))
         guard bytes.count >= Self.headerSize, bytes.withUnsafeBytes({ $0.uint64(at: 0) }) == Self.magic else {
-            throw .corrupt(path: path, offset: 0, what: "it is no file of records")
+            throw .corrupt(path: path, offset: 0, what: "not a record file")
         }
         let salt = bytes.withUnsafeBytes { $0.uint32(at: 8) }
         var records: [[UInt8]] = []
@@ -152,7 +152,7 @@ package final class RecordFile: Sendable {
             number += 1
         }
         for later in stride(from: offset + 8, to: bytes.count, by: 8) where Self.batch(at: later, of: bytes, salt: salt) != nil {
-            throw .corrupt(path: path, offset: UInt64(offset), what: "a batch does not match its checksum, and there are others behind it")
+            throw .corrupt(path: path, offset: UInt64(offset), what: "a batch does not match its checksum, and more batches follow it")
         }
         return records
     }

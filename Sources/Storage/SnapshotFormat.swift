@@ -62,7 +62,7 @@ enum SnapshotFormat {
         }
         let head = try file.read(at: 0, count: headerSize)
         let metaLength = try head.withBytes { head throws(StorageError) -> Int in
-            guard head.uint64(at: 0) == magic else { throw .corrupt(path: file.path, offset: 0, what: "it is no snapshot") }
+            guard head.uint64(at: 0) == magic else { throw .corrupt(path: file.path, offset: 0, what: "not a snapshot") }
             let version = head.uint32(at: 8)
             guard version <= Self.version else {
                 throw .newerFormat(path: file.path, found: UInt64(version), supported: UInt64(Self.version))
@@ -70,7 +70,7 @@ enum SnapshotFormat {
             return Int(head.uint32(at: 12))
         }
         guard metaLength <= maximumMeta, UInt64(headerSize + metaLength + trailerSize) <= size else {
-            throw .corrupt(path: file.path, offset: 12, what: "the length of its meta bytes cannot be")
+            throw .corrupt(path: file.path, offset: 12, what: "invalid metadata length")
         }
         let meta = try file.read(at: UInt64(headerSize), count: metaLength)
         let trailer = try file.read(at: size - UInt64(trailerSize), count: trailerSize)
@@ -82,7 +82,7 @@ enum SnapshotFormat {
         return try trailer.withBytes { trailer throws(StorageError) in
             guard trailer.uint64(at: 48) == trailerMagic, trailer.uint32(at: 44) == CRC32C.checksum(trailer.part(0, 44)),
                 trailer.uint64(at: 0) == content
-            else { throw .corrupt(path: file.path, offset: size - UInt64(trailerSize), what: "the snapshot's end is destroyed") }
+            else { throw .corrupt(path: file.path, offset: size - UInt64(trailerSize), what: "the snapshot's trailer is corrupt") }
             return head.withUnsafeBytes { head in
                 SnapshotInfo(
                     group: GroupID(head.uint64(at: 16)), index: head.uint64(at: 24), term: head.uint64(at: 32), meta: meta,

@@ -45,7 +45,7 @@ package final class SnapshotStore: Sendable {
     /// Begins a snapshot. One that was begun for the same index and term before, and not finished, is replaced.
     package func begin(_ group: GroupID, index: UInt64, term: UInt64, meta: [UInt8] = []) throws(StorageError) -> SnapshotWriter {
         guard meta.count <= SnapshotFormat.maximumMeta else {
-            throw .tooLarge(what: "a snapshot's meta bytes", size: meta.count, limit: SnapshotFormat.maximumMeta)
+            throw .tooLarge(what: "snapshot metadata", size: meta.count, limit: SnapshotFormat.maximumMeta)
         }
         // The directory itself is there since the store was opened. Where it has gone it is not made anew: a snapshot in
         // another place than the log that is cut behind it would be lost.

@@ -42,26 +42,26 @@ extension StorageError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .noSpace(let operation, let path):
-            "\(operation) \(path): no space left on the device; free some space or add a disk, reads go on meanwhile"
+            "\(operation) \(path): no space left on the device; free some space or add a disk; reads still work"
         case .io(let operation, let path, let errno):
             "\(operation) \(path): \(SystemCall.message(errno)); check the disk and its permissions"
         case .corrupt(let path, let offset, let what):
             "\(path) at offset \(offset): \(what); run `atoll check` on the directory, or restore it from another replica"
         case .corruptChunk(let id, let path, let offset, let what):
-            "chunk \(id.hex) in \(path) at offset \(offset): \(what); it is set apart until another copy of it is stored"
+            "chunk \(id.hex) in \(path) at offset \(offset): \(what); it is quarantined until another copy of it is stored"
         case .missingChunk(let id): "chunk \(id.hex) is not in this store; fetch it from another node"
-        case .locked(let path): "\(path) is in use by another process; stop that one first"
+        case .locked(let path): "\(path) is in use by another process; stop that process first"
         case .newerFormat(let path, let found, let supported):
-            "\(path) has format version \(found), this program knows up to \(supported); use a newer program"
+            "\(path) has format version \(found), but this version of atoll supports up to \(supported); upgrade atoll"
         case .foreign(let path, let expected, let found):
-            "\(path) belongs to \(found), not to \(expected); give the right directory, or an empty one"
+            "\(path) belongs to \(found), not to \(expected); use the correct directory, or an empty one"
         case .index(let operation, let path, let code, let message):
             "\(operation) in index \(path): \(message) (SQLite code \(code)); `atoll check store --repair` rebuilds it from the packs"
-        case .lostBeforeSync(let path): "\(path): the disk failed before what was written was safe; write it again"
+        case .lostBeforeSync(let path): "\(path): the disk failed before the data was synced; write it again"
         case .tooLarge(let what, let size, let limit): "\(what) of \(size) bytes is too large, at most \(limit) are allowed"
         case .invalid(let operation, let what): "\(operation): \(what)"
         case .closed(let path): "\(path) is closed"
-        case .failed(let path, let cause): "\(path) refuses work since an earlier failure (\(cause)); start the node again"
+        case .failed(let path, let cause): "\(path) is unusable after an earlier failure (\(cause)); restart the node"
         }
     }
 }

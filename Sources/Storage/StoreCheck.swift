@@ -126,7 +126,7 @@ package struct StoreCheck {
             case .footer(let offset): try verifyFooter(file, at: offset, entries)
             case .torn(let offset, let problem):
                 let isTorn = isLast && scanner.firstUnreadable == nil
-                find(file.path, offset, isTorn ? "an append that was not finished: \(problem)" : "the rest of the pack is lost: \(problem)")
+                find(file.path, offset, isTorn ? "incomplete append: \(problem)" : "the rest of the pack is lost: \(problem)")
                 if isTorn { torn = (number, offset) }
             }
         }
@@ -143,7 +143,7 @@ package struct StoreCheck {
             let isSound = stored.withUnsafeBytes { stored in raw.withUnsafeMutableBytes { compressor.decompress(stored, into: $0) } }
             guard isSound else { return find(file.path, entry.offset, "chunk \(entry.id.hex) does not decompress") }
         }
-        guard SHA256.hash(raw) == entry.id else { return find(file.path, entry.offset, "chunk \(entry.id.hex) does not match its name") }
+        guard SHA256.hash(raw) == entry.id else { return find(file.path, entry.offset, "chunk \(entry.id.hex) does not match its hash") }
         result.frames += 1
         result.bytes += UInt64(entry.frameSize)
         sound[entry.id, default: []].append(ChunkLocation(pack: number, entry: entry))
@@ -174,7 +174,7 @@ package struct StoreCheck {
                     result.indexedChunks += 1
                     let places = sound[id] ?? []
                     if !places.contains(location) {
-                        find(files.path(location.pack), location.offset, "the index names chunk \(id.hex) here, it is not")
+                        find(files.path(location.pack), location.offset, "the index lists chunk \(id.hex) here, but the pack does not")
                     }
                     if places.isEmpty { result.lostChunks.append(id) }
                 }

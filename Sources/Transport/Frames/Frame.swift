@@ -87,8 +87,8 @@ package enum FrameError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .version(let found): "wire version \(found), only \(Frame.wireVersion) is understood"
-        case .kind(let found): "\(found) is no kind of frame"
+        case .version(let found): "wire version \(found), only \(Frame.wireVersion) is supported"
+        case .kind(let found): "unknown frame kind \(found)"
         case .flags(let found): "unknown flags 0x\(String(found, radix: 16))"
         case .lengths(let total, let header): "a frame of \(total) bytes cannot have a header of \(header)"
         case .tooLong(let part, let length, let limit): "\(part) of \(length) bytes, at most \(limit) allowed"

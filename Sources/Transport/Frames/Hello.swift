@@ -126,7 +126,7 @@ extension Hello {
             return Refusal(.cluster, "\(node) is of cluster \(cluster), \(me.node) of cluster \(me.cluster)")
         }
         if certified.cluster != cluster || certified.node != node {
-            return Refusal(.identity, "it says it is \(node) of cluster \(cluster), its certificate names \(certified)")
+            return Refusal(.identity, "it claims to be \(node) of cluster \(cluster), but its certificate names \(certified)")
         }
         if let dialled, dialled != node { return Refusal(.wrongNode, "meant to reach \(dialled), reached \(node)") }
         if let expects, expects != me.node { return Refusal(.wrongNode, "\(node) meant to reach \(expects), reached \(me.node)") }

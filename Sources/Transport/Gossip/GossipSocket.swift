@@ -95,7 +95,7 @@ package final class GossipSocket: Sendable {
         } catch {
             throw TransportError(
                 .unreachable, "listen for gossip at", "\(GossipEndpoint(host: host, port: port))", cause: describe(error),
-                advice: "choose another port, or stop what uses this one")
+                advice: "choose another port, or stop the process that uses this one")
         }
     }
 

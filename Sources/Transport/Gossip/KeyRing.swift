@@ -34,7 +34,7 @@ package struct KeyRing: Sendable, Hashable {
         else {
             throw TransportError(
                 .identity, "make", "key ring",
-                cause: "it takes 1 to \(Self.limit) keys of \(PacketSeal.keyLength) bytes with ids of their own")
+                cause: "it takes 1 to \(Self.limit) keys of \(PacketSeal.keyLength) bytes with distinct ids")
         }
         self.keys = keys.map { Key(id: $0.id, secret: $0.secret) }
     }
@@ -71,7 +71,7 @@ package struct KeyRing: Sendable, Hashable {
         guard let index = keys.firstIndex(where: { $0.id == id }) else { throw unknown("remove", id) }
         guard index > 0 else {
             throw TransportError(
-                .identity, "remove key from", "key ring", cause: "key \(id) is the one that seals", advice: "use another key first")
+                .identity, "remove key from", "key ring", cause: "key \(id) is the active encryption key", advice: "use another key first")
         }
         keys.remove(at: index)
     }
@@ -96,7 +96,7 @@ package struct KeyRing: Sendable, Hashable {
             let words = line.split(separator: " ")
             guard words.count == 2, let id = UInt8(words[0]), let bytes = Hex.decode(String(words[1])) else {
                 throw TransportError(
-                    .identity, "load", path, cause: "line \(keys.count + 2) is no key", advice: "copy the file from another node")
+                    .identity, "load", path, cause: "line \(keys.count + 2) is not a valid key", advice: "copy the file from another node")
             }
             keys.append((id, Secret(bytes)))
         }

@@ -80,7 +80,7 @@ package struct ClusterAuthority: Sendable {
                 names.append("DNS:\(host)")
             } else {
                 throw TransportError(
-                    .argument, "issue certificate for", name, cause: "\"\(host.prefix(80))\" is no host name or address")
+                    .argument, "issue certificate for", name, cause: "\"\(host.prefix(80))\" is not a valid host name or address")
             }
         }
         return names.joined(separator: ",")
@@ -109,7 +109,7 @@ package struct ClusterAuthority: Sendable {
             let clusterID = TLSIdentity.alternativeURIs(pem: text).first(where: { $0.hasPrefix("atoll://") && $0.hasSuffix("/authority") })
         else {
             throw TransportError(
-                .identity, "load authority from", directory, cause: "\(certificateFile) is no authority of an Atoll cluster")
+                .identity, "load authority from", directory, cause: "\(certificateFile) is not the authority of an Atoll cluster")
         }
         return ClusterAuthority(
             clusterID: String(clusterID.dropFirst("atoll://".count).dropLast("/authority".count)), certificatePEM: text,

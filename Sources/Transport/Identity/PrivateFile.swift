@@ -75,6 +75,6 @@ enum PrivateFile {
     private static func failure(_ operation: String, _ path: String) -> TransportError {
         let number = errno
         return TransportError(
-            .file, operation, path, cause: String(cString: strerror(number)), advice: "check that it exists and who may use it")
+            .file, operation, path, cause: String(cString: strerror(number)), advice: "check that it exists, and check its permissions")
     }
 }

@@ -36,7 +36,7 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
         }
         let key = try KeyPair(pem: keyPEM.bytes, object: object)
         guard try Certificate(pem: Array(certificatePEM.utf8), object: object).belongs(to: key) else {
-            throw bad("the private key is not that of the certificate")
+            throw bad("the private key does not match the certificate")
         }
         guard let authorities = try? NIOSSLCertificate.fromPEMBytes(Array(authorityPEM.utf8)), !authorities.isEmpty else {
             throw bad("the authority's certificate is not PEM")

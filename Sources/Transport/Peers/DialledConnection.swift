@@ -199,7 +199,7 @@ final class DialledConnection: FrameEndpoint, @unchecked Sendable {
     func tick(now: Instant) {
         guard phase == .open, let handler else { return }
         let settings = context.settings
-        if load > 0, now - lastProgress > settings.bulkStall { return fail("nothing was taken for \(settings.bulkStall)") }
+        if load > 0, now - lastProgress > settings.bulkStall { return fail("the peer accepted no data for \(settings.bulkStall)") }
         if let pingSent {
             // Behind bulk bytes that move a pong may take long; what counts then is that they move.
             let since = load > DialledConnection.slice ? max(pingSent, lastProgress) : pingSent

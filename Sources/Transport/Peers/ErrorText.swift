@@ -30,18 +30,18 @@ private func describe(tls text: String) -> String {
         ),
         (
             "ALERT_UNKNOWN_CA",
-            "the peer does not believe our certificate: another cluster authority signed it; compare ca.pem of both nodes"
+            "the peer does not trust our certificate: another cluster authority signed it; compare ca.pem of both nodes"
         ),
         ("ALERT_CERTIFICATE_EXPIRED", "the peer refused our certificate, which has expired; issue a new one for this node"),
         ("ALERT_CERTIFICATE", "the peer refused our certificate; issue a new one for this node"),
         ("ALERT_BAD_CERTIFICATE", "the peer refused our certificate; issue a new one for this node"),
         ("ALERT_UNKNOWN_CERTIFICATE", "the peer refused our certificate; issue a new one for this node"),
-        ("PEER_DID_NOT_RETURN_A_CERTIFICATE", "the peer showed no certificate"),
+        ("PEER_DID_NOT_RETURN_A_CERTIFICATE", "the peer presented no certificate"),
         ("WRONG_VERSION_NUMBER", "the peer does not speak TLS; is this the port of a node?"),
         ("UNSUPPORTED_PROTOCOL", "the peer does not speak TLS 1.3"),
         ("eofDuringHandshake", "the peer closed the connection during the TLS handshake"),
         ("readInInvalidTLSState", "the peer closed the connection"),
-        ("uncleanShutdown", "the peer closed the connection without a word"),
+        ("uncleanShutdown", "the peer closed the connection without a TLS shutdown"),
         ("EOF during handshake", "the peer closed the connection during the TLS handshake"),
     ]
     return known.first { text.contains($0.sign) }?.meaning ?? "TLS: \(text)"

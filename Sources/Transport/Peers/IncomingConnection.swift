@@ -117,7 +117,7 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
             context.delegate?.disconnected(hello.node, lane: lane, direction: .incoming, reason: reason)
         case .securing, .greeting:
             let host = address.prefix { $0 != ":" }
-            context.say(.info, "a connection was not accepted", about: "whoever is at \(host)", reason: reason)
+            context.say(.info, "a connection was not accepted", about: "client at \(host)", reason: reason)
         case .syncing, .closed: break
         }
         phase = .closed

@@ -99,7 +99,7 @@ package final class PeerNetwork: Sendable {
             context.set(delegate: nil)
             throw TransportError(
                 .unreachable, "listen for peers at", "\(host):\(port)", cause: describe(error),
-                advice: "choose another port, or stop what uses this one")
+                advice: "choose another port, or stop the process that uses this one")
         }
     }
 
