@@ -21,7 +21,7 @@ package struct AdviceRun: Sendable {
         let layouts = Self.layouts(of: PlannedCluster(map: base.world.map, nodesPerRegion: base.world.nodesPerRegion), for: clients)
         let chosen = Self.shortlist(layouts, for: clients)
         guard let first = chosen.first else { throw ComparisonError("no layout of a volume is possible on this map") }
-        progress("\(layouts.count) layouts compared by distance; both kinds of file systems with their home in \(first.home)")
+        progress("\(layouts.count) layouts compared by distance; comparing both kinds of file systems with their home in \(first.home)")
         var report = try await comparison(first.home.name).run(progress: progress)
         var choices = chosen.map(choice)
         var notes: [String] = []
@@ -39,7 +39,7 @@ package struct AdviceRun: Sendable {
             clients: clients.entries.map { .init(region: $0.region.name, count: $0.count) }, writeBytes: clients.writeBytes,
             compared: layouts.count, choices: choices)
         if let best = advice.choices.first?.home, best != first.home.name, !Task.isCancelled {
-            progress("both kinds of file systems with their home in \(best)")
+            progress("comparing both kinds of file systems with their home in \(best)")
             do {
                 let other = try await comparison(best).run(progress: progress)
                 if !Task.isCancelled { report = other }
@@ -47,11 +47,11 @@ package struct AdviceRun: Sendable {
                 // The report of the other home is there.
             }
         }
-        if Task.isCancelled { notes.append("The advice was interrupted: what it had not come to is told by distance alone.") }
+        if Task.isCancelled { notes.append("The advice was interrupted: the remaining layouts are estimated from distance only.") }
         report.advice = advice
         report.notes += notes
         report.notes.append(
-            "Tables and verdict are those of clients one after the other, with the home in \(report.map.primary): small files, commits and reloads."
+            "Tables and verdict are for sequential clients, with the home in \(report.map.primary): small files, commits and reloads."
         )
         return report
     }

@@ -191,7 +191,7 @@ extension Calibration {
 
         mutating func open(_ path: FilePath, _ mode: OpenMode) async throws -> HandleID {
             guard case .opened(let handle, _) = try await call(.open(path: path, mode: mode)) else {
-                throw ComparisonError("the calibration opened \(path) and got no handle")
+                throw ComparisonError("the calibration opened \(path) but received no handle")
             }
             return handle
         }

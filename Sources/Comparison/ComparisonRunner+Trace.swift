@@ -48,7 +48,7 @@ extension ComparisonRunner {
         let locks = trace.events.count { $0.verb == .lock || $0.verb == .lockShared }
         if kind == .volume, locks > 0 {
             gathered.notes.append(
-                "\(trace.name), volume: its \(locks) locks are left out. A volume refuses them: where two clients change a file at the same "
+                "\(trace.name), volume: its \(locks) locks are left out. Volumes have no locks: if two clients change a file at the same "
                     + "time, the last commit wins.")
         }
         gathered.traffic += traffic(workload, kind, "measure", from: before, to: try await client.linkBytes())

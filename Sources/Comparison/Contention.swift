@@ -35,7 +35,7 @@ struct Contention: Sendable {
                 "\(line.workload), \(line.kind.noun): \(line.clients) clients at once changed the record \(line.updates) times in "
                 + "\(Figure.duration(line.took.inMilliseconds)), \(Figure.count(Double(line.updates) / seconds)) a second"
             if line.kind == .volume {
-                text += "; \(line.refused) commits were refused because another was first, and tried again"
+                text += "; \(line.refused) commits were refused because of a conflict and retried"
                 if let refusal = line.refusal { text += ". A lock is refused: “\(refusal)”" }
             }
             return text + "."

@@ -53,11 +53,11 @@ struct FaultPhase: Sendable {
     func run() async -> Outcome {
         var outcome = Outcome(section: FaultsSection())
         guard regions.count > 1 else {
-            outcome.section.leftOut = "with one region there is nothing to cut off, and nobody left where it is lost"
+            outcome.section.leftOut = "with one region there is nothing to partition and no region to fail over to"
             return outcome
         }
         do {
-            progress("faults: files to read")
+            progress("faults: writing test files")
             try await prepare()
             var written: [[FaultProof.File]] = filesystems.map { _ in [] }
             for plan in plans {
@@ -69,7 +69,7 @@ struct FaultPhase: Sendable {
                     written[place] += probe.acknowledged.map(probe.file)
                 }
             }
-            progress("faults: reading again what was acknowledged")
+            progress("faults: verifying acknowledged writes")
             outcome.section.proofs = await prove(written)
         } catch let error as Unmended {
             outcome.unmended = error
@@ -100,7 +100,7 @@ struct FaultPhase: Sendable {
             return Cell(ScriptedClient(steps, title: "preparation of faults", kind: kind, region: primary), at: place(index))
         }
         for result in await cells.run(clients, note: { _ in }) {
-            if let failure = result.gaveUp { throw ComparisonError("the files for it could not be written: \(failure)") }
+            if let failure = result.gaveUp { throw ComparisonError("the test files could not be written: \(failure)") }
         }
     }
 

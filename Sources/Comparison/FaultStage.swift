@@ -85,7 +85,7 @@ struct LiveFaultStage: FaultStage {
         let injector = injector
         let mending = await Task { try await injector.mend() }.result
         marks.mended = clock.now()
-        if case .success = mending { note(plan.kind == .partition ? "mended" : "the nodes are started again") }
+        if case .success = mending { note(plan.kind == .partition ? "healed" : "nodes restarted") }
         let results = await work
         if case .failure(let error) = mending { throw Unmended(cause: "\(error)") }
         // Whoever is interrupted while breaking something fails for that reason.
@@ -106,7 +106,7 @@ struct LiveFaultStage: FaultStage {
 package struct Unmended: Error, Sendable, CustomStringConvertible {
     package let cause: String
     package var description: String {
-        "the fault could not be mended: \(cause); `atoll fault heal` mends links, `atoll up` starts nodes that are missing"
+        "the fault could not be cleared: \(cause); `atoll fault heal` restores links, `atoll up` starts missing nodes"
     }
 }
 

@@ -36,7 +36,7 @@ package struct ScenarioPlanning: Sendable {
         let base = SimulatedComparison(options: options, world: world)
         progress("comparing both kinds of file systems on the scenario's map")
         var report = try await base.run { _ in }
-        progress("the same at other round trips")
+        progress("repeating at other round-trip times")
         report.sweep = try await SweepRun(base, map: map, plan: .roundTrip(Self.factors)).run { _ in }.sweep
         return report
     }

@@ -48,7 +48,7 @@ package enum SweepPlan: Sendable, Hashable {
                 try words.map { word throws(Mistake) in
                     let most = min(32, map.regions.count)
                     guard let count = Int(word), (1...most).contains(count) else {
-                        throw Mistake("regions=\(word): give numbers from 1 to \(most), what the map \(map.name) has")
+                        throw Mistake("regions=\(word): give numbers from 1 to \(most), the number of regions in the map \(map.name)")
                     }
                     return count
                 })
@@ -85,8 +85,8 @@ package enum SweepPlan: Sendable, Hashable {
     package var meaning: String {
         switch self {
         case .home: "the primary region"
-        case .regions: "how many regions there are: the primary one and those nearest to it"
-        case .roundTrip: "every round trip of the map times this"
+        case .regions: "number of regions: the primary and those nearest to it"
+        case .roundTrip: "factor applied to every round-trip time of the map"
         case .fileSize: "size of a large file, and of a checkpoint"
         }
     }
@@ -128,7 +128,7 @@ package struct SweepRun: Sendable {
         var options = base.options
         options.workloads.removeAll { $0.inputs.largeFiles == 0 }
         guard !options.workloads.isEmpty else {
-            throw SweepPlan.Mistake("file-size: no workload of these has large files; dataset, podcast, checkpoint and revision have")
+            throw SweepPlan.Mistake("file-size: none of these workloads has large files; use dataset, podcast, checkpoint or revision")
         }
         options.inputs = nil
         return SimulatedComparison(options: options, world: base.world)
@@ -159,7 +159,7 @@ package struct SweepRun: Sendable {
         }
         guard var first = reports.first else { throw CancellationError() }
         first.sweep = Sweep(parameter: plan.parameter, meaning: plan.meaning, points: plan.points, reports: reports)
-        first.notes.append("Tables and verdict are those of the sweep’s first point.")
+        first.notes.append("Tables and verdict are for the sweep’s first point.")
         if !failure.isEmpty {
             first.notes.append(failure)
         } else if isPartial {

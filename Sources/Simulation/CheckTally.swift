@@ -48,10 +48,10 @@ extension Violation.Kind {
         switch self {
         case .answers: "answers"
         case .election: "elections"
-        case .durability: "chunks of what was acknowledged"
+        case .durability: "chunks of acknowledged writes"
         case .volume: "commits, reads and lists"
         case .linearizability: "operations and locks"
-        case .content: "reads, and chunks that are named or swept"
+        case .content: "reads, and referenced or swept chunks"
         case .convergence: "replicas and members"
         case .liveness: "clients"
         case .format: "starts"

@@ -46,7 +46,7 @@ struct DiskLosses {
         for (place, loss) in losses.enumerated() where !known.contains(where: { $0.node == loss.node }) {
             known.append(loss)
             let together = losses.filter { other in other.at == loss.at }.reduce(into: Set<Int>()) { $0.insert($1.node) }
-            if known.count == count || together.count == count { return (place, "would destroy all copies of everything") }
+            if known.count == count || together.count == count { return (place, "would destroy all copies of all data") }
             if let group = group(lostWith: known, at: loss.at) {
                 return (
                     place,
@@ -61,10 +61,10 @@ struct DiskLosses {
     func contentObjection(_ losses: [Loss], decays: [Duration]) -> (place: Int, reason: String)? {
         guard !losses.isEmpty else { return nil }
         if let volume = volumeInOnePlace {
-            return (0, "may destroy the only copy of what \(volume) holds, which lies in fewer than three regions")
+            return (0, "may destroy the only copy of the data in \(volume), which spans fewer than three regions")
         }
         guard let decay = decays.min(), let place = losses.firstIndex(where: { $0.at >= decay }) else { return nil }
-        return (place, "may destroy the last sound copy of what has decayed elsewhere")
+        return (place, "may destroy the last intact copy of data that is corrupt elsewhere")
     }
 
     /// A volume whose content may lie on one machine: durable is what regions with a majority of the voters hold, and with fewer
@@ -74,7 +74,7 @@ struct DiskLosses {
     }
 
     private var remedy: String {
-        "replicas need \((grace + Self.moving).inNanoseconds / 1_000_000_000) s, and a machine that has none, to move"
+        "replicas need \((grace + Self.moving).inNanoseconds / 1_000_000_000) s, and a machine without a replica, to move"
     }
 
     /// A group that has no majority without these machines, for however long they have been gone.
@@ -167,7 +167,7 @@ extension DiskLosses {
         if let group = demanded.group(lostWith: nodes.map { Loss(node: $0, at: end) }, at: end) {
             return "would leave \(group.name) no majority: \(group.lost) of its \(group.voters) voters may be among them"
         }
-        return volumeInOnePlace.map { "may leave out the only copy of what \($0) holds, which lies in fewer than three regions" }
+        return volumeInOnePlace.map { "may exclude the only copy of the data in \($0), which spans fewer than three regions" }
     }
 
     /// All of a network file system is on these machines.

@@ -34,8 +34,8 @@ extension FaultReader {
         if try ledFilesystem(node, word) != nil { return [Fault.leader] }
         let found = try places(node)
         guard let at, found.count == 1, let one = found.first, options.late.contains(one), word != "join" else { return found }
-        guard let joined = joins[one] else { throw node.error("\(name(of: one)) is not there", hint: "let it join before") }
-        guard joined <= at else { throw node.error("\(name(of: one)) is not there yet", hint: "it joins later") }
+        guard let joined = joins[one] else { throw node.error("\(name(of: one)) has not joined", hint: "add an earlier join") }
+        guard joined <= at else { throw node.error("\(name(of: one)) has not joined yet", hint: "it joins later") }
         return found
     }
 
@@ -44,7 +44,7 @@ extension FaultReader {
     /// The file system whose leader is named, by its place among them; nil where machines are.
     func ledFilesystem(_ node: SettingsNode, _ word: String) throws(SettingsError) -> Int? {
         guard case .scalar = node.value, let text = try? node.text(limit: 80), text.hasPrefix(Self.leaderPrefix) else { return nil }
-        guard Self.ofLeaders.contains(word) else { throw node.error("\(word) needs machines that are known before", hint: "name one") }
+        guard Self.ofLeaders.contains(word) else { throw node.error("\(word) needs a fixed target", hint: "name a node") }
         let name = String(text.dropFirst(Self.leaderPrefix.count))
         guard let place = filesystems.firstIndex(where: { $0.name == name }) else {
             throw node.error("there is no file system \(name)", hint: Suggestion.sentence(for: name, among: filesystems.map(\.name)))
@@ -60,12 +60,12 @@ extension FaultReader {
         if !found.isEmpty {
             if parts.count == 1 { return found }
             guard parts.count == 2, let number = Int(parts[1]), (1...found.count).contains(number) else {
-                throw node.error("\(text) is no node", hint: "\(parts[0])/1 to \(parts[0])/\(found.count)")
+                throw node.error("unknown node \(text)", hint: "\(parts[0])/1 to \(parts[0])/\(found.count)")
             }
             return [found[number - 1]]
         }
         throw node.error(
-            "\(text) is no region or node", hint: Suggestion.sentence(for: String(parts[0]), among: machines.map(\.region.name)))
+            "unknown region or node \(text)", hint: Suggestion.sentence(for: String(parts[0]), among: machines.map(\.region.name)))
     }
 
     func pair(_ node: SettingsNode) throws(SettingsError) -> ([Int], [Int]) {
@@ -95,9 +95,9 @@ extension FaultReader {
         guard let node = table["what"] else { return nil }
         let text = try node.text(limit: 16)
         guard text != "chunks" else { return nil }
-        guard let part = RottenPart(rawValue: text) else { throw node.error("\(text) is none of chunks, log and snapshots") }
-        guard options.storage == .real else { throw node.error("a stand-in has none that could decay", hint: "set storage: real") }
-        if let chunks = table["chunks"] { throw chunks.error("counts chunks, and \(text) decays", hint: "leave it out") }
+        guard let part = RottenPart(rawValue: text) else { throw node.error("expected chunks, log or snapshots, found '\(text)'") }
+        guard options.storage == .real else { throw node.error("stand-in storage has no files to corrupt", hint: "set storage: real") }
+        if let chunks = table["chunks"] { throw chunks.error("applies only to chunks, not to \(text)", hint: "remove it") }
         return part
     }
 
@@ -111,16 +111,16 @@ extension FaultReader {
         }
         let value = try table.required(state.rawValue)
         let machines = try places(value)
-        guard machines.count < options.nodeCount else { throw value.error("leaves nobody to go on") }
+        guard machines.count < options.nodeCount else { throw value.error("leaves no healthy node") }
         if faults.contains(where: { if case .decay = $0.fault { true } else { false } }) {
-            throw value.error("would perhaps leave out the last sound copy of what decays", hint: "leave out the fault decay")
+            throw value.error("may exclude the last intact copy of corrupted data", hint: "remove the decay fault")
         }
         let losses = faults.compactMap { fault -> DiskLosses.Loss? in
             fault.fault.lostDisk.map { DiskLosses.Loss(node: $0, at: fault.at) }
         }
         let check = DiskLosses(options, filesystems: filesystems, joins: joins)
         if let reason = check.objection(leavingOut: machines, besides: losses) {
-            throw value.error(reason, hint: "the others must be able to go on")
+            throw value.error(reason, hint: "the remaining nodes must be able to make progress")
         }
         return Scenario.Minority(machines: machines, state: state)
     }

@@ -52,11 +52,11 @@ struct FaultReader {
         let order = losses.enumerated().sorted { ($0.element.loss.at, $0.offset) < ($1.element.loss.at, $1.offset) }.map(\.element)
         let check = DiskLosses(options, filesystems: filesystems, joins: joins)
         if let (place, reason) = check.objection(order.map(\.loss)) {
-            throw order[place].from.error(reason, hint: "leave a machine its disk, or let more time pass")
+            throw order[place].from.error(reason, hint: "replace fewer disks, or allow more time between replacements")
         }
         let decays = out.compactMap { fault in if case .decay = fault.fault { fault.at } else { nil } }
         if let (place, reason) = check.contentObjection(order.map(\.loss), decays: decays) {
-            throw order[place].from.error(reason, hint: "leave the machine its disk")
+            throw order[place].from.error(reason, hint: "do not replace this disk")
         }
         return out.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
     }
@@ -68,7 +68,7 @@ struct FaultReader {
         let at = try seconds(try table.required("at_s"))
         for node in try places(value, of: "join", at: nil) {
             guard options.late.contains(node) else {
-                throw value.error("\(name(of: node)) is there from the beginning", hint: "only machines of late join")
+                throw value.error("\(name(of: node)) is a member from the start", hint: "only machines listed under late can join")
             }
             joins[node] = min(joins[node] ?? at, at)
         }
@@ -93,7 +93,9 @@ struct FaultReader {
         let times = try table["times"]?.integer(in: 1...10_000) ?? 1
         let every = try table["every_s"].map { node throws(SettingsError) in try seconds(node) } ?? .zero
         if times > 1, every == .zero { throw item.error("is repeated without every_s") }
-        if times == 1, let node = table["every_s"] { throw node.error("repeats nothing", hint: "say how often with times") }
+        if times == 1, let node = table["every_s"] {
+            throw node.error("has no effect without times", hint: "set times to the number of repetitions")
+        }
         let value = try table.required(word)
         for round in 0..<times {
             let at = first + every * round
@@ -108,15 +110,15 @@ struct FaultReader {
         let own = Self.keys.first { $0.word == word }?.keys ?? []
         let taken = [word] + own + Self.always
         for entry in try item.entries() where !taken.contains(entry.key) {
-            throw entry.value.error("\(word) does not take it", hint: "it takes \((Self.always + own).joined(separator: ", "))")
+            throw entry.value.error("not allowed with \(word)", hint: "allowed keys: \((Self.always + own).joined(separator: ", "))")
         }
         let value = try table.required(word)
         if gossipOnly, !Self.ofGossip.contains(word) {
-            throw value.error("membership alone has no such fault", hint: "one of \(Self.ofGossip.joined(separator: ", "))")
+            throw value.error("not available in a gossip-only scenario", hint: "one of \(Self.ofGossip.joined(separator: ", "))")
         }
-        if gossipOnly, let node = table["sudden"] { throw node.error("membership alone has no disks: a crash is a crash") }
+        if gossipOnly, let node = table["sudden"] { throw node.error("has no effect in a gossip-only scenario, which has no disks") }
         if !gossipOnly, word == "starve" {
-            throw value.error("only a scenario of gossip only starves members", hint: "stop the process instead: pause")
+            throw value.error("requires a gossip-only scenario", hint: "stop the process instead: pause")
         }
     }
 
@@ -144,7 +146,7 @@ struct FaultReader {
         case "isolate", "mute", "deafen":
             let inside = try places(value, of: word, at: at)
             let outside = all.filter { !inside.contains($0) }
-            guard !outside.isEmpty else { throw value.error("leaves nobody outside") }
+            guard !outside.isEmpty else { throw value.error("leaves no node on the other side") }
             if word != "deafen" { try add(.cut(from: inside, to: outside), .uncut(from: inside, to: outside)) }
             if word != "mute" { try add(.cut(from: outside, to: inside), .uncut(from: outside, to: inside)) }
         case "partition", "one_way":
@@ -169,7 +171,7 @@ struct FaultReader {
         case "full_disk":
             for node in try places(value, of: word, at: at) { try add(.fillDisk(node, isFull: true), .fillDisk(node, isFull: false)) }
         case "fail_sync":
-            guard options.storage == .real else { throw value.error("no sync of a stand-in fails", hint: "set storage: real") }
+            guard options.storage == .real else { throw value.error("stand-in storage cannot fail a sync", hint: "set storage: real") }
             for node in try places(value, of: word, at: at) { try add(.failSync(node), nil) }
         case "decay":
             let part = try rottenPart(table)

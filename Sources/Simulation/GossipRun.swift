@@ -342,11 +342,11 @@ struct GossipRun {
         return switch fault {
         case .crash(let node, _): "\(name(node)) is killed"
         case .restart(let node): "\(name(node)) starts"
-        case .pause(let node, let span): "\(name(node)) stands still for \(span / 1_000_000) ms"
-        case .stallPackets(let node, let span): "packets of \(name(node)) wait for \(span / 1_000_000) ms"
-        case .cut(let from, let to): "nothing gets from \(from.count) members to \(to.count)"
+        case .pause(let node, let span): "\(name(node)) is paused for \(span / 1_000_000) ms"
+        case .stallPackets(let node, let span): "packets of \(name(node)) are delayed for \(span / 1_000_000) ms"
+        case .cut(let from, let to): "traffic from \(from.count) members to \(to.count) is dropped"
         case .uncut(let from, let to): "\(from.count) members reach \(to.count) again"
-        default: "all is mended"
+        default: "all faults are cleared"
         }
     }
 

@@ -6,14 +6,14 @@ extension Scenario {
     /// What membership alone does not have would be passed over.
     static func checkGossip(_ table: SettingsTable) throws(SettingsError) {
         if let node = table["filesystems"] ?? table["clients"] ?? table["nfs_clients"] {
-            throw node.error("a scenario of gossip only has no file systems", hint: "leave filesystems and clients out")
+            throw node.error("a gossip-only scenario has no file systems", hint: "remove filesystems and clients")
         }
         for key in ["late", "idle_volumes", "disk", "storage", "clocks", "nodes_settings", "stays_broken"] {
-            if let node = table[key] { throw node.error("a scenario of gossip only has none of it", hint: "leave \(key) out") }
+            if let node = table[key] { throw node.error("not allowed in a gossip-only scenario", hint: "remove \(key)") }
         }
         func refuse(_ key: String, _ known: [String]) throws(SettingsError) {
             for entry in try table[key]?.entries() ?? [] where !known.contains(entry.key) {
-                throw entry.value.error("a scenario of gossip only does not know it", hint: "it takes \(known.joined(separator: ", "))")
+                throw entry.value.error("not allowed in a gossip-only scenario", hint: "allowed keys: \(known.joined(separator: ", "))")
             }
         }
         try refuse("network", ["loss_percent", "jitter_percent"])
@@ -26,7 +26,7 @@ extension Scenario {
             minority != nil || faults.contains(where: { $0.fault.lostDisk != nil })
         else { return }
         throw node.error(
-            "file systems are cloned only where all machines and disks come back", hint: "leave clones out, or what is lost for good")
+            "clones require that all machines and disks recover", hint: "remove clones or the permanent faults")
     }
 
     /// Some of what clients do only those of one kind do.
@@ -37,7 +37,8 @@ extension Scenario {
         for key in others {
             guard let node = table[key] else { continue }
             throw node.error(
-                "\(filesystem.name) is \(filesystem.kind == .nfs ? "a network file system" : "a volume"): its clients do no such thing")
+                "\(filesystem.name) is \(filesystem.kind == .nfs ? "a network file system" : "a volume"): unsupported operation"
+            )
         }
     }
 }

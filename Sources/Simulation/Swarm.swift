@@ -106,7 +106,7 @@ private struct SwarmDraw {
         }
         var options = WorldOptions(map: map, machines: machines)
         drawOptions(&options)
-        var scenario = Scenario(name: "swarm", title: "Everything drawn from the seed", options: options)
+        var scenario = Scenario(name: "swarm", title: "Scenario generated from the seed", options: options)
         drawLoad(&scenario, regions)
         drawFaults(&scenario)
         return scenario

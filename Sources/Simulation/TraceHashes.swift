@@ -19,7 +19,7 @@ package struct TraceHashes: Sendable {
         }
     }
 
-    package static let advice = "where runs were meant to change, record them anew with `make record-hashes`; else look for what differs"
+    package static let advice = "if the change is intended, run `make record-hashes`; otherwise find where the runs diverge"
     private static let header = """
         # Trace hashes of runs: every build must come to them, debug and release. After a change of what runs do
         # `make record-hashes` writes this file anew.
@@ -35,7 +35,7 @@ package struct TraceHashes: Sendable {
             let place = SettingsNode(.scalar(String(line)), file: file, line: number + 1, path: "")
             guard words.count == 5, let seed = UInt64(words[3]), words[1] == "-" || WorldOptions.StorageKind(rawValue: words[1]) != nil,
                 words[2] == "-" || Int(words[2]).map({ $0 > 0 && $0 < 100_000 }) == true
-            else { throw place.error("is no scenario, storage, seconds, seed and hash") }
+            else { throw place.error("expected scenario, storage, seconds, seed and hash") }
             lines.append(
                 Line(
                     scenario: words[0], storage: WorldOptions.StorageKind(rawValue: words[1]), seconds: Int(words[2]), seed: seed,

@@ -89,7 +89,7 @@ package struct WorkloadRun {
         world.create(place, at: node)
         let isMade = world.run(until: world.now + 60_000_000_000) { $0.filesystems[place].id != nil && $0.isSettled }
         guard isMade, let id = world.filesystems[place].id else {
-            throw Failure(description: "the simulated file system \(filesystem.name) was not made within a minute")
+            throw Failure(description: "the simulated file system \(filesystem.name) was not created within a minute")
         }
         // Its group elects a leader, which moves home.
         pass(.seconds(5))
@@ -123,7 +123,7 @@ package struct WorkloadRun {
             if shouldStop() { return nil }
         }
         defer { world.cells = [] }
-        if let violation = world.violations.first { throw Failure(description: "the simulated cluster broke its promise: \(violation)") }
+        if let violation = world.violations.first { throw Failure(description: "the simulated cluster failed a check: \(violation)") }
         return world.cells.map { CellResult(samples: $0.samples, cursor: $0.cursor) }
     }
 

@@ -116,7 +116,7 @@ extension RegionMap {
                 indices.append(index)
             }
             guard indices[0] != indices[1] else {
-                throw ends.error("both ends are \(names[indices[0]])", hint: "same_region has those figures")
+                throw ends.error("both ends are \(names[indices[0]])", hint: "use same_region for traffic within a region")
             }
             guard seen.insert(indices.sorted().map { names[$0] }).inserted else { throw ends.error("duplicate pair") }
             guard let roundTrip = try table["rtt_ms"]?.milliseconds(to: 10_000) else { continue }

@@ -40,7 +40,7 @@ extension Trace {
                 throw MoveError(
                     object: object, description: "the trace \(name) has no region \(wish.from)",
                     hint: regions.isEmpty
-                        ? "it names none: home, near and far fit every map" : Suggestion.sentence(for: wish.from, among: regions))
+                        ? "it names no regions: home, near and far fit every map" : Suggestion.sentence(for: wish.from, among: regions))
             }
             guard present.contains(wish.to) else {
                 throw MoveError(
@@ -49,7 +49,7 @@ extension Trace {
             }
             guard !wished[..<place].contains(where: { $0.from == wish.from }) else {
                 throw MoveError(
-                    object: object, description: "\(wish.from) is put somewhere already", hint: "name each region of the trace once")
+                    object: object, description: "\(wish.from) is already mapped", hint: "name each region of the trace once")
             }
         }
         func fixed(_ region: String) -> RegionID? { wished.first { $0.from == region }?.to ?? present.first { $0.name == region } }
@@ -61,8 +61,8 @@ extension Trace {
             throw MoveError(
                 object: "",
                 description:
-                    "its regions \(regions.joined(separator: ", ")) are more than there are here: \(known.joined(separator: ", "))",
-                hint: "put several into one, such as `--map-region \(last)=\(known.last ?? "")`, or name more with --regions")
+                    "its regions \(regions.joined(separator: ", ")) outnumber the available regions: \(known.joined(separator: ", "))",
+                hint: "map several to one, such as `--map-region \(last)=\(known.last ?? "")`, or name more with --regions")
         }
         return regions.map { region in Move(from: region, to: fixed(region) ?? free.removeFirst()) }
     }

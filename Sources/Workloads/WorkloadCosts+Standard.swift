@@ -37,6 +37,6 @@ extension WorkloadCosts {
             .init(.volume, .readPartAgain, microseconds: 443.2),
             .init(.volume, .list, microseconds: 449.6, nanosecondsPerUnit: 11082.925),
         ],
-        origin: "the program’s own table: measured on 2026-11-21 by `atoll compare --both`, release build, 2 virtual cores of an AMD EPYC "
-            + "that other work used too; a report of --both has one’s own machine’s, see --costs")
+        origin: "built-in table: measured on 2026-11-21 by `atoll compare --both`, release build, 2 virtual cores of an AMD EPYC "
+            + "shared with other work; for your machine’s costs, pass a --both report to --costs")
 }

@@ -11,7 +11,7 @@ struct Bench: AsyncParsableCommand {
     /// Said beside every figure of a program that was built without optimisation.
     static let buildNote: String? = {
         #if DEBUG
-            "This program is a debug build: its figures say nothing of a release build."
+            "This is a debug build: its results do not represent a release build."
         #else
             nil
         #endif

@@ -69,7 +69,7 @@ struct BenchCluster: Sendable {
     /// Figures of so many nodes are figures of so many nodes to the end.
     private func requireAll() throws {
         for node in file.nodes where ReadyFile.read(directory.ready(node.name))?.process.state != .running {
-            throw CommandFailure("bench", node.name, "it ended or was paused while it was measured", hint: "run it again")
+            throw CommandFailure("bench", node.name, "the node exited or was paused during the measurement", hint: "run it again")
         }
     }
 
@@ -131,8 +131,8 @@ struct BenchCluster: Sendable {
             try await Task.sleep(for: .milliseconds(100))
         }
         throw CommandFailure(
-            "bench raft", "group \(group.rawValue)", "no node leads it with \(Self.nodeCount) voters after 20 s",
-            hint: "run it again on a machine with less other work")
+            "bench raft", "group \(group.rawValue)", "no leader with \(Self.nodeCount) voters after 20 s",
+            hint: "run it again on a less busy machine")
     }
 
     /// Processor time of the three nodes since they began, in nanoseconds (`utime` and `stime` of `/proc/PID/stat`).

@@ -13,7 +13,7 @@ struct BenchDirectory: Sendable {
         let place = LocalFiles.absolute(place ?? ProcessInfo.processInfo.environment["TMPDIR"] ?? "/var/tmp")
         var template = Array("\(place)/atoll-bench-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw CommandFailure(operation, place, String(cString: strerror(errno)), hint: "name a writable directory by --scratch")
+            throw CommandFailure(operation, place, String(cString: strerror(errno)), hint: "pass a writable directory with --scratch")
         }
         path = template.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }
         let mount = Self.mount(of: path)
@@ -31,14 +31,14 @@ struct BenchDirectory: Sendable {
         if statvfs(directory.path, &status) == 0, UInt64(status.f_bavail) * UInt64(status.f_frsize) < bytes {
             throw CommandFailure(
                 operation, directory.path, "it needs \(Show.bytes(bytes)) of free space",
-                hint: "free some, or name a directory of another disk by --scratch")
+                hint: "free some space, or pass a directory on another disk with --scratch")
         }
         return try await body(directory)
     }
 
     /// What figures of this place do not tell.
     var note: String? {
-        isInMemory ? "\(disk) lies in memory, where fdatasync costs nothing; name a directory on a disk by --scratch." : nil
+        isInMemory ? "\(disk) is in memory, where fdatasync costs nothing; pass a directory on a disk with --scratch." : nil
     }
 
     private static func mount(of path: String) -> (type: String, device: String) {

@@ -43,7 +43,7 @@ struct BenchInput: Sendable {
     static func file(_ path: String, _ count: Int) throws -> BenchInput {
         var isDirectory = ObjCBool(false)
         guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else {
-            throw CommandFailure("bench chunks", path, "there is no such file", hint: "--input takes a file or a directory")
+            throw CommandFailure("bench chunks", path, "no such file", hint: "--input takes a file or a directory")
         }
         var paths = [path]
         if isDirectory.boolValue {
@@ -53,8 +53,8 @@ struct BenchInput: Sendable {
         let (bytes, used) = try read(paths, limit: count)
         guard bytes.count >= minimumBytes else {
             throw CommandFailure(
-                "bench chunks", path, "it has \(bytes.count) bytes, a measurement needs \(minimumBytes) at least",
-                hint: "name a larger file, or a directory")
+                "bench chunks", path, "it has \(bytes.count) bytes; the benchmark needs at least \(minimumBytes)",
+                hint: "use a larger file, or a directory")
         }
         return BenchInput(name: "input", source: isDirectory.boolValue ? "\(used) files of \(path)" : path, bytes: bytes)
     }

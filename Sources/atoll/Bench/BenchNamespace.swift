@@ -64,7 +64,7 @@ struct BenchNamespace: AsyncParsableCommand {
         var table = Table("Command", ">Per second")
         for figure in figures { table.add(figure.name, figure.rate.text) }
         table.show()
-        Terminal.line("Digest of the whole after one change: \(digest.precise) ms.")
+        Terminal.line("Namespace digest after one change: \(digest.precise) ms.")
     }
 
     private struct Round: Sendable {
@@ -84,7 +84,7 @@ struct BenchNamespace: AsyncParsableCommand {
         func apply(_ operation: NamespaceOperation) throws -> NamespaceReply {
             switch state.apply(operation, context: context) {
             case .success(let reply): return reply
-            case .failure(let error): throw CommandFailure("bench namespace", "", "\(error)", hint: "this is a fault of the program")
+            case .failure(let error): throw CommandFailure("bench namespace", "", "\(error)", hint: "this is a bug in atoll")
             }
         }
         func measure(_ name: String, _ count: Int, _ body: (Int) throws -> Void) throws {

@@ -58,7 +58,7 @@ struct BenchSimulator: AsyncParsableCommand {
         }
         // A figure of a run in which something broke is none.
         guard let broken = records.first(where: { !$0.violations.isEmpty }) else { return }
-        throw CommandFailure(verb, "\(broken.scenario) seed \(seed)", broken.violations[0], hint: "`\(broken.repeatLine)` shows it")
+        throw CommandFailure(verb, "\(broken.scenario) seed \(seed)", broken.violations[0], hint: "`\(broken.repeatLine)` reproduces it")
     }
 
     private func show(_ records: [RunRecord]) {

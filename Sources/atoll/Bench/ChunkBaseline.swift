@@ -17,7 +17,7 @@ struct ChunkBaseline {
         let room = ZSTD_compressBound(ChunkPolicy.standard.maximumLength)
         let target = UnsafeMutableRawPointer.allocate(byteCount: room, alignment: 64)
         defer { target.deallocate() }
-        guard let context = ZSTD_createCCtx() else { throw CommandFailure("bench chunks", "zstd", "there is no memory for it") }
+        guard let context = ZSTD_createCCtx() else { throw CommandFailure("bench chunks", "zstd", "out of memory") }
         defer { ZSTD_freeCCtx(context) }
         var seen: Set<ChunkID> = []
         var chunker = Chunker(.standard)

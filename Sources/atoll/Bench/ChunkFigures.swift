@@ -64,16 +64,16 @@ struct ChunkFigures: Sendable, JSONEncodable {
         Terminal.line(
             "\(input.name.capitalizedFirst): \(Show.bytes(UInt64(input.bytes.count))) of \(input.source); \(chunks) chunks, stored in \(percent) %."
         )
-        var table = Table("Step", ">MB/s per core", ">MB/s by the clock")
+        var table = Table("Step", ">MB/s per core", ">MB/s wall clock")
         func add(_ step: String, _ rate: Rate) { table.add(step, rate.perCore.text, rate.byClock.text) }
-        add("chunk, hash, compress: one after the other, one thread", sequential)
+        add("chunk, hash, compress: sequential, one thread", sequential)
         add("ingest into a new store, durable", ingest)
-        add("chunk, hash: one after the other, one thread", hashing)
-        add("ingest of what the store has", repeated)
+        add("chunk, hash: sequential, one thread", hashing)
+        add("ingest of duplicate data", repeated)
         table.add("write and fdatasync of the same bytes, nothing else", "-", write.byClock.text)
         table.show()
         Terminal.line(
-            "Ingest per core is \(ingestShare.percent) of the steps one after the other (at least \(Int(Self.goal * 100)) % wanted: \(ingestShare.median >= Self.goal ? "met" : "missed")); by the clock \(writeShare.precise) times the plain write."
+            "Ingest per core is \(ingestShare.percent) of the sequential steps (target \(Int(Self.goal * 100)) %: \(ingestShare.median >= Self.goal ? "met" : "missed")); wall-clock speed is \(writeShare.precise) times the plain write."
         )
         let gigabytes = String(format: "%.2f", repeated.byClock.median / 1_000)
         let verdict =
@@ -81,7 +81,7 @@ struct ChunkFigures: Sendable, JSONEncodable {
             ? "above 1 GB/s"
             : ceiling.median < Self.repeatedGoal ? "below 1 GB/s, as is the ceiling" : "below 1 GB/s, though the ceiling is above"
         Terminal.line(
-            "Known bytes go in at \(gigabytes) GB/s by the clock (\(verdict)): chunking and hashing alone on \(cores) cores allow \(String(format: "%.2f", ceiling.median / 1_000)) GB/s; per core \(repeatedShare.percent) of these two steps."
+            "Duplicate data is ingested at \(gigabytes) GB/s wall clock (\(verdict)): chunking and hashing alone on \(cores) cores allow \(String(format: "%.2f", ceiling.median / 1_000)) GB/s; per core \(repeatedShare.percent) of these two steps."
         )
     }
 

@@ -20,7 +20,7 @@ struct OtherWork: Sendable {
     static func note(_ cores: Double) -> String? {
         guard cores >= 0.1 else { return nil }
         return "Other programs used \(String(format: "%.1f", cores)) of \(ProcessInfo.processInfo.activeProcessorCount) cores meanwhile: "
-            + "times by the clock are too long; measure again on an idle machine."
+            + "wall-clock times are inflated; measure again on an idle machine."
     }
 
     /// Of all cores, since boot: the first line of `/proc/stat` without idle and the wait for disks.

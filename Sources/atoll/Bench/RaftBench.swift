@@ -119,7 +119,7 @@ struct RaftBench: Sendable {
             clientNanoseconds: BenchClock.processorNanoseconds - own, nodeNanoseconds: cluster.processorNanoseconds - nodes)
         guard outcome.latencies.count > 0 else {
             throw CommandFailure(
-                "bench raft", step.words, "all \(outcome.failures) requests failed: \(outcome.firstFailure ?? "no cause told")")
+                "bench raft", step.words, "all \(outcome.failures) requests failed: \(outcome.firstFailure ?? "no cause reported")")
         }
         var whole = row
         whole.log = try await LogCounters.read(client) - before
@@ -138,8 +138,8 @@ struct RaftBench: Sendable {
             let now = try await cluster.leader(of: filesystem.group)
             guard now == leader else {
                 throw CommandFailure(
-                    "bench raft", filesystem.label, "its leader moved from \(leader.name) to \(now.name) while it was measured",
-                    hint: "run it again on a machine with less other work")
+                    "bench raft", filesystem.label, "its leader moved from \(leader.name) to \(now.name) during the measurement",
+                    hint: "run it again on a less busy machine")
             }
             return rows
         } catch {

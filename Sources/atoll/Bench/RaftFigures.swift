@@ -21,7 +21,7 @@ struct RaftFigures: Sendable, JSONEncodable {
         Terminal.line("fdatasync of a 4 KiB overwrite, nothing else running: \(Self.text(syncAlone)).")
         Terminal.line("The same by three writers at once, as three nodes share this disk: \(Self.text(syncTogether)).")
         var table = Table(
-            ">Clients", "Request", ">Answers", ">Per second", ">p50 ms", ">p99 ms", ">Failed", ">Log syncs", ">Mean sync ms",
+            ">Clients", "Request", ">Replies", ">Per second", ">p50 ms", ">p99 ms", ">Failed", ">Log syncs", ">Mean sync ms",
             ">CPU µs client",
             ">CPU µs nodes")
         for row in rows {
@@ -52,9 +52,9 @@ struct RaftFigures: Sendable, JSONEncodable {
     private var explanation: [String] {
         let cores = ProcessInfo.processInfo.activeProcessorCount
         var lines = [
-            "A latency is from the client's call to its answer: HTTP and JSON on loopback to the leader's node, and for a change the command in "
+            "Latency is from request to reply: HTTP and JSON on loopback to the leader's node, and for a change the command in "
                 + "Raft's log, durable on a majority of the three nodes, and applied.",
-            "Per second counts answers, from the first request to the last answer. Log syncs and their mean are the leader's. CPU is per answer, "
+            "Per second counts replies, from first request to last reply. Log syncs and their mean are the leader's. CPU is per reply, "
                 + "of this process and of the three nodes together; all of them share \(cores) cores and one disk.",
         ]
         if let change = median(1, .change), let roundTrip = median(1, .roundTrip), let sync = syncAlone.disk.milliseconds(0.5), sync > 0 {
@@ -75,17 +75,17 @@ struct RaftFigures: Sendable, JSONEncodable {
         var lines: [String] = []
         if let others = OtherWork.note(coresOfOthers) { lines.append(others) }
         if syncAlone.isDisturbed {
-            lines.append("fdatasync mostly waited for a core, not for the disk; no ratio to it is drawn. Measure again on an idle machine.")
+            lines.append("fdatasync mostly waited for a core, not for the disk; the ratio is omitted. Measure again on an idle machine.")
         }
         for row in rows {
             let name = "\(row.clients) \(row.clients == 1 ? "client" : "clients"), \(row.step.words)"
             if row.outcome.isTooShort {
-                lines.append("\(name): only \(row.outcome.latencies.count) answers, which tell no steady state; use a longer --seconds.")
+                lines.append("\(name): only \(row.outcome.latencies.count) replies, too few for a steady state; use a longer --seconds.")
             }
-            if let failure = row.outcome.firstFailure { lines.append("\(name): \(row.outcome.failures) failed, the first by: \(failure)") }
+            if let failure = row.outcome.firstFailure { lines.append("\(name): \(row.outcome.failures) failed; first error: \(failure)") }
         }
         if !skipped.isEmpty {
-            lines.append("\(skipped.map(String.init).joined(separator: ", ")) clients left out: a process may open too few files here.")
+            lines.append("\(skipped.map(String.init).joined(separator: ", ")) clients left out: the open file limit is too low.")
         }
         return lines
     }

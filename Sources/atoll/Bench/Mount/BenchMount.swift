@@ -10,7 +10,7 @@ struct BenchMount: AsyncParsableCommand {
             Requires FUSE. Starts temporary clusters and stops them afterwards.
 
             On one node, it runs the same measurements in turn on a network file system, a volume and libfuse's passthrough_ll example \
-            (compiled with gcc). "Asked of the mount" means that the file was first evicted from the kernel's page cache; the mount \
+            (compiled with gcc). "Served by the mount" means that the file was first evicted from the kernel's page cache; the mount \
             process or its node still has the data.
 
             With two regions on the aws map, it measures the first read of a file from the remote region, and a tree of small files that \

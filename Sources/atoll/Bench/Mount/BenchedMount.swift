@@ -51,7 +51,7 @@ struct BenchedMount: Sendable {
                     "bench", source, NodeLauncher.lastLines(log, 1).first ?? "its mount \(NodeLauncher.words(status))")
             }
             do {
-                guard ContinuousClock.now < end else { throw CommandFailure("bench", source, "it is not mounted within 60 s") }
+                guard ContinuousClock.now < end else { throw CommandFailure("bench", source, "mount timed out after 60 s") }
                 try await Task.sleep(for: .milliseconds(10))
             } catch {
                 await mount.end()

@@ -42,11 +42,11 @@ struct MountFigures: Sendable, JSONEncodable {
 
     func show() {
         if let note { Terminal.error(note) }
-        if let obstacle { Terminal.error("There is no passthrough to compare with: \(obstacle).") }
+        if let obstacle { Terminal.error("Skipping the passthrough baseline: \(obstacle).") }
         if !rows.isEmpty { showComparison() }
         if let far {
             Terminal.line(
-                "\nA file of \(Show.bytes(UInt64(bytes))) of \(MountBench.home), read for the first time in \(MountBench.far): "
+                "\nA file of \(Show.bytes(UInt64(bytes))) from \(MountBench.home), read for the first time in \(MountBench.far): "
                     + "\(Show.figure(far.speed)) MB/s; the link carries \(Show.figure(far.link)) MB/s for one flow: "
                     + "\(Self.percent(far.share)) (aim \(Self.percent(Self.farAim)))")
         }
@@ -70,10 +70,10 @@ struct MountFigures: Sendable, JSONEncodable {
     }
 
     private func showCold() {
-        Terminal.line("\nA file of \(Show.bytes(UInt64(cold[0].bytes))) of another region, read for the first time:")
+        Terminal.line("\nA file of \(Show.bytes(UInt64(cold[0].bytes))) from another region, read for the first time:")
         var table = Table(
-            "Mount", ">Link, Mbit/s", ">Round trip, ms", ">1 MiB, s", ">16 MiB, s", ">All, s", ">Here before", ">Of the link", ">Aim",
-            ">Crossed it")
+            "Mount", ">Link, Mbit/s", ">Round trip, ms", ">1 MiB, s", ">16 MiB, s", ">All, s", ">Already local", ">Link use", ">Aim",
+            ">Transfers")
         for row in cold {
             let crossings = row.crossings.map { "\(Show.figure($0)) ×" } ?? "-"
             table.add(
@@ -86,9 +86,9 @@ struct MountFigures: Sendable, JSONEncodable {
 
     private func showTrees() {
         Terminal.line(
-            "\nA tree of \(files) files, made in \(MountBench.home), where its file system lives, and visited from \(MountBench.far):")
+            "\nA tree of \(files) files, created in \(MountBench.home), the primary region, and accessed from \(MountBench.far):")
         var table = Table(
-            "Mount", "Region", "Step", ">Files", ">Seconds", ">Requests", ">Of the node", ">Waits for afar", ">A file", ">Between regions")
+            "Mount", "Region", "Step", ">Files", ">Seconds", ">Requests", ">Node calls", ">Remote waits", ">Per file", ">Between regions")
         for tree in trees {
             for step in tree.steps {
                 table.add(
@@ -101,7 +101,7 @@ struct MountFigures: Sendable, JSONEncodable {
     }
 
     private func showMemory() {
-        Terminal.line("\nMemory of a mount's process:")
+        Terminal.line("\nMemory of the mount process:")
         var table = Table("Mount", "During", ">At first", ">Peak", ">MB/s")
         for one in memory {
             table.add(one.source, one.what, Show.bytes(one.idle), Show.bytes(one.peak), one.speed.map(Show.figure) ?? "-")

@@ -12,13 +12,13 @@ enum MountMeasure: String, CaseIterable, Sendable {
 
     var words: String {
         switch self {
-        case .statKnown: "stat, answered by the kernel"
-        case .statAsked: "stat, asked of the mount"
-        case .randomKnown: "4 KiB reads at random, from the kernel's pages"
-        case .randomAsked: "4 KiB reads at random, asked of the mount"
-        case .orderlyKnown: "1 MiB reads in order, from the kernel's pages"
-        case .orderlyAsked: "1 MiB reads in order, asked of the mount"
-        case .write: "1 MiB writes in order, fsync at the end"
+        case .statKnown: "stat, kernel cache"
+        case .statAsked: "stat, served by the mount"
+        case .randomKnown: "4 KiB random reads, page cache"
+        case .randomAsked: "4 KiB random reads, served by the mount"
+        case .orderlyKnown: "1 MiB sequential reads, page cache"
+        case .orderlyAsked: "1 MiB sequential reads, served by the mount"
+        case .write: "1 MiB sequential writes, fsync at the end"
         case .create: "files created"
         case .createDurable: "files created, fsync of each and of the directory"
         }

@@ -10,12 +10,12 @@ struct Passthrough: Sendable {
 
     /// Compiles it into `folder`; says why where that can not be.
     static func build(in folder: String) -> (program: String?, obstacle: String?) {
-        guard LocalFiles.exists(source) else { return (nil, "\(source) is not here: install libfuse3-dev") }
+        guard LocalFiles.exists(source) else { return (nil, "\(source) not found: install libfuse3-dev") }
         let program = folder + "/passthrough_ll"
         switch MountPoint.run(["gcc", "-O2", "-w", source, "-o", program, "-I/usr/include/fuse3", "-lfuse3", "-lpthread"]) {
         case 0?: return (program, nil)
-        case nil: return (nil, "there is no gcc")
-        case let status?: return (nil, "gcc does not compile \(source): it \(NodeLauncher.words(status))")
+        case nil: return (nil, "gcc not found")
+        case let status?: return (nil, "gcc cannot compile \(source): it \(NodeLauncher.words(status))")
         }
     }
 
@@ -32,7 +32,7 @@ struct Passthrough: Sendable {
             let end = ContinuousClock.now + .seconds(10)
             while mount.point.mounted == nil {
                 guard ContinuousClock.now < end else {
-                    throw CommandFailure("bench mount", path, "libfuse's example is not mounted within 10 s")
+                    throw CommandFailure("bench mount", path, "libfuse's example did not mount within 10 s")
                 }
                 try await Task.sleep(for: .milliseconds(10))
             }

@@ -41,7 +41,7 @@ struct TreeWalk: Sendable {
             try git("init", "-q")
             steps.append(try step("git add (reads all)", files) { try git("add", "-A") })
         } else {
-            Terminal.error("git is not here: it is not tried")
+            Terminal.error("git not found: skipping the git steps")
         }
         if isVolume { steps.append(try step("commit", files, commit)) }
         return steps
@@ -111,7 +111,7 @@ struct TreeWalk: Sendable {
     private func git(_ words: String...) throws {
         let all = ["git", "--git-dir", folder + "/git", "--work-tree", root, "-C", root] + words
         guard MountPoint.run(all) == 0 else {
-            throw CommandFailure("bench mount", root, "`\(all.joined(separator: " "))` failed", hint: "run it by hand to see why")
+            throw CommandFailure("bench mount", root, "`\(all.joined(separator: " "))` failed", hint: "run it manually to see why")
         }
     }
 

@@ -20,6 +20,6 @@ enum BenchNetwork {
         sigemptyset(&none)
         pthread_sigmask(SIG_SETMASK, &none, nil)
         execvp(words[0], &list)
-        throw CommandFailure("bench nfs", words[0], String(cString: strerror(errno)), hint: "install the package util-linux, which has it")
+        throw CommandFailure("bench nfs", words[0], String(cString: strerror(errno)), hint: "install the util-linux package")
     }
 }

@@ -23,7 +23,7 @@ final class ClientKernel: Sendable {
         let missing = Set(programs.filter { MountPoint.run(["sh", "-c", "command -v \($0.0)"]) != 0 }.map(\.1)).sorted()
         guard missing.isEmpty else {
             throw CommandFailure(
-                "bench nfs", "", "the client's kernel needs what is not installed: \(missing.joined(separator: ", "))",
+                "bench nfs", "", "the client's kernel needs packages that are not installed: \(missing.joined(separator: ", "))",
                 hint: "apt-get install \(missing.joined(separator: " "))")
         }
         guard geteuid() == 0, LocalFiles.exists("/dev/net/tun"), MountPoint.run(["unshare", "-n", "-m", "true"]) == 0 else {
@@ -67,14 +67,14 @@ final class ClientKernel: Sendable {
                 throw CommandFailure("bench nfs", "the client's kernel", "no answer within \(bound.components.seconds) s\(said("console"))")
             }
             guard !LocalFiles.exists(folder + "/ended") else {
-                throw CommandFailure("bench nfs", "the client's kernel", "it has ended\(said("console"))")
+                throw CommandFailure("bench nfs", "the client's kernel", "it exited\(said("console"))")
             }
             try await Task.sleep(for: .milliseconds(10))
         }
         let status = try LocalFiles.text(step + ".status").trimmingCharacters(in: .whitespacesAndNewlines)
         guard status == "0" else {
             let words = String(step.dropFirst(folder.count + 1)) + ".errors"
-            throw CommandFailure("bench nfs", "the client", "a step of it ended with status \(status)\(said(words))")
+            throw CommandFailure("bench nfs", "the client", "a step exited with status \(status)\(said(words))")
         }
         return try LocalFiles.text(step + ".output")
     }

@@ -9,7 +9,7 @@ import Primitives
 struct FailoverBench: Sendable {
     enum Lost: String, Sendable {
         case server, leader
-        var words: String { self == .server ? "the node that serves the client, started again at once" : "the leader" }
+        var words: String { self == .server ? "the node that serves the client, restarted immediately" : "the leader" }
     }
 
     struct Part: Sendable {
@@ -44,7 +44,7 @@ struct FailoverBench: Sendable {
                     let first = try await loseServer(others[0], cluster, kernel, filesystem, witness)
                     try await expectLocked(kernel)
                     guard try await cluster.leader(of: group).name == leader.name else {
-                        throw CommandFailure("bench nfs", Self.export, "another node leads it now", hint: "run it again")
+                        throw CommandFailure("bench nfs", Self.export, "its leader changed", hint: "run it again")
                     }
                     let second = try await loseLeader(leader, cluster, kernel, filesystem, witness)
                     try await expectLocked(kernel)
@@ -75,7 +75,7 @@ struct FailoverBench: Sendable {
             if let found = try await client.status().groups.first(where: { $0.filesystem == filesystem }) { return found.id }
             try await Task.sleep(for: .milliseconds(50))
         }
-        throw CommandFailure("bench nfs", Self.export, "its group is not at its first node after 20 s")
+        throw CommandFailure("bench nfs", Self.export, "its Raft group is not led by the first node after 20 s")
     }
 
     // MARK: The client
@@ -145,13 +145,15 @@ struct FailoverBench: Sendable {
         var outage = try await follow(.leader, kernel, parts, last: "first write") { try await kill(node, cluster) }
         // A client that had to reclaim would be registered anew.
         guard try await witness.nfsState(filesystem).clients.map(\.number) == known else {
-            throw CommandFailure("bench nfs", Self.export, "its clients were registered anew with another leader")
+            throw CommandFailure("bench nfs", Self.export, "its clients re-registered with another leader")
         }
         outage.parts.insert(Part(name: "grace", milliseconds: 0), at: parts.count)
         try start(node, cluster)
         let end = ContinuousClock.now + Self.bound
         while ReadyFile.read(cluster.directory.ready(node.name)) == nil {
-            guard ContinuousClock.now < end else { throw CommandFailure("bench nfs", node.name, "it is not ready again") }
+            guard ContinuousClock.now < end else {
+                throw CommandFailure("bench nfs", node.name, "it did not become ready after the restart")
+            }
             try await Task.sleep(for: .milliseconds(50))
         }
         return outage
@@ -177,7 +179,7 @@ struct FailoverBench: Sendable {
             guard ContinuousClock.now < limit else {
                 let writer = (try? LocalFiles.text(kernel.folder + "/writer")) ?? ""
                 throw CommandFailure(
-                    "bench nfs", lost.words, "the client's writes do not go on after \(Self.bound.components.seconds) s. \(writer)")
+                    "bench nfs", lost.words, "the client's writes did not resume within \(Self.bound.components.seconds) s. \(writer)")
             }
             try await Task.sleep(for: .milliseconds(1))
         }
@@ -225,7 +227,7 @@ struct FailoverBench: Sendable {
 extension FailoverBench.Outage: JSONEncodable {
     static func show(_ outages: [Self]) {
         Terminal.line(
-            "\nThree nodes, and a client that holds a lock and has 8 MB not committed: the time between two synced lines around a loss.")
+            "\nThree nodes, and a client that holds a lock and has 8 MB uncommitted: time between two synced lines across a node failure.")
         var table = Table("Killed", ">Without service, ms", "Of that, ms")
         for one in outages {
             let parts = one.parts.map { "\($0.name) \(Show.milliseconds($0.milliseconds))" }

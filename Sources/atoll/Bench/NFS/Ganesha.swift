@@ -15,7 +15,8 @@ struct Ganesha: Sendable {
         }
         for name in [synced, plain, "recovery"] { try LocalFiles.makeDirectory("\(folder)/\(name)") }
         guard MountPoint.run(["chattr", "+D", "\(folder)/\(synced)"]) == 0 else {
-            return "The file system of \(folder) does not make names durable at once (chattr +D): name a directory on ext4 by --scratch"
+            return
+                "The file system of \(folder) lacks synchronous directory updates (chattr +D): pass an ext4 directory with --scratch"
         }
         return nil
     }
@@ -30,7 +31,7 @@ struct Ganesha: Sendable {
         while (try? LocalFiles.text(folder + "/log").contains("NFS SERVER INITIALIZED")) != true {
             guard ContinuousClock.now < end else {
                 let last = (try? LocalFiles.text(folder + "/log"))?.split(separator: "\n").last.map { ": \($0)" } ?? ""
-                throw CommandFailure("bench nfs", "NFS-Ganesha", "it does not serve within \(startBound.components.seconds) s\(last)")
+                throw CommandFailure("bench nfs", "NFS-Ganesha", "it did not start within \(startBound.components.seconds) s\(last)")
             }
             try await Task.sleep(for: .milliseconds(20))
         }

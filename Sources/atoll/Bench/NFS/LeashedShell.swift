@@ -16,7 +16,7 @@ final class LeashedShell: Sendable {
         process.standardInput = leash
         process.standardOutput = traces
         process.standardError = FileHandle.nullDevice
-        do { try process.run() } catch { throw CommandFailure("bench nfs", "/bin/bash", "it does not start: \(error)") }
+        do { try process.run() } catch { throw CommandFailure("bench nfs", "/bin/bash", "cannot start: \(error)") }
     }
 
     /// Returns when all of them are gone: each has an end of the pipe.

@@ -114,7 +114,7 @@ struct ModelledClient: Sendable {
 
     private func handle(_ outcome: FileOutcome) throws -> HandleID {
         guard case .opened(let handle, _) = outcome.value else {
-            throw CommandFailure("bench nfs", root, "a file was opened and there is no handle")
+            throw CommandFailure("bench nfs", root, "OPEN returned no file handle")
         }
         return handle
     }

@@ -21,12 +21,13 @@ struct NFSFigures: Sendable, JSONEncodable {
 
     /// Said beside the comparison: speeds of different promises can not be compared.
     static let durability =
-        "Before they answer, Atoll and Ganesha have synced what fsync was asked for, and every change of names; Ganesha as it comes, not the names. "
-        + "How often the disk's cache was written out for it is counted, where there is one."
+        "Atoll and Ganesha persist fsynced data and directory changes before replying. "
+        + "\"Ganesha as it comes\" (default settings) does not sync directory changes. "
+        + "Disk cache flushes are counted if the disk has a write cache."
 
     func show() {
         if let note { Terminal.error(note) }
-        if let obstacle { Terminal.error("There is no other server to compare with. \(obstacle)") }
+        if let obstacle { Terminal.error("Skipping the baseline server. \(obstacle)") }
         if !servers.isEmpty { showServers() }
         if let distances {
             showDistances(distances)
@@ -39,7 +40,7 @@ struct NFSFigures: Sendable, JSONEncodable {
         Terminal.line(
             "One node; \(disk); a file of \(Show.bytes(UInt64(bytes))), \(files) files. Median of \(rounds) "
                 + "\(rounds == 1 ? "round" : "rounds") (lowest–highest); times of single calls in ms, p50 and p99. \(Self.durability) "
-                + (polls ? "Between short requests Atoll stays awake (nfs.poll_us), and Ganesha sleeps." : "Both sleep between requests."))
+                + (polls ? "Between short requests Atoll busy-polls (nfs.poll_us), and Ganesha sleeps." : "Both sleep between requests."))
         var table = Table("What", "Server", ">", ">Speed", ">p50", ">p99", ">Flushes", ">Atoll ÷ Ganesha")
         for row in servers {
             for (place, one) in row.figures.enumerated() {
@@ -53,15 +54,15 @@ struct NFSFigures: Sendable, JSONEncodable {
         let unequal = servers.filter(\.isUnequal).map(\.measure.words)
         guard !unequal.isEmpty else { return }
         Terminal.line(
-            "Durability is not equal in: \(unequal.joined(separator: "; ")). Ganesha has answered while the change was in the disk's cache, as on "
-                + "ext4 without a journal: name a directory on one with a journal by --scratch.")
+            "Durability is not equal in: \(unequal.joined(separator: "; ")). Ganesha replied while the change was in the disk's cache, as on "
+                + "ext4 without a journal: pass a directory on a journaling file system with --scratch.")
     }
 
     private func showDistances(_ distances: DistanceBench.Figures) {
         let connects = distances.connects.map(Show.figure).joined(separator: ", ")
         Terminal.line(
-            "\nFiles of another region, by file: round trips and ms of the client that `atoll compare` models; requests at the server, waits and ms of "
-                + "the kernel's client with that way to the server (a connection takes \(connects) ms); and of the same client beside a node of the "
+            "\nFiles in another region, per file: round trips and ms of the client that `atoll compare` models; requests at the server, waits and ms of "
+                + "the kernel's client at that RTT to the server (a connection takes \(connects) ms); and of the same client beside a node of the "
                 + "far region, with that node's waits for the other region.")
         var table = Table(
             "What", ">Way, ms", ">Model", ">ms", ">Far server", ">Waits", ">ms", ">Near node", ">Its waits", ">ms",
@@ -79,7 +80,7 @@ struct NFSFigures: Sendable, JSONEncodable {
     }
 
     private func showThroughput(_ distances: DistanceBench.Figures) {
-        Terminal.line("\nA file of \(Show.bytes(UInt64(bytes))) through a node of the far region, beside window ÷ round trip:")
+        Terminal.line("\nA file of \(Show.bytes(UInt64(bytes))) through a node of the far region, compared with window ÷ round trip:")
         var table = Table(">Way, ms", ">Read, MB/s", ">Write, MB/s", ">Link, MB/s")
         for one in distances.throughput {
             table.add("\(one.way)", Show.figure(one.read), Show.figure(one.write), one.link.map(Show.figure) ?? "-")

@@ -20,10 +20,10 @@ enum NFSMeasure: String, CaseIterable, Sendable, ExpressibleByArgument {
 
     var words: String {
         switch self {
-        case .write: "1 MiB writes in order, fsync at the end"
-        case .writeSynced: "1 MiB writes in order, fsync after each"
-        case .read: "1 MiB reads in order"
-        case .random: "4 KiB reads at random"
+        case .write: "1 MiB sequential writes, fsync at the end"
+        case .writeSynced: "1 MiB sequential writes, fsync after each"
+        case .read: "1 MiB sequential reads"
+        case .random: "4 KiB random reads"
         case .create: "files created, empty"
         case .stat: "attributes of files, by name"
         case .remove: "files removed"
@@ -32,9 +32,9 @@ enum NFSMeasure: String, CaseIterable, Sendable, ExpressibleByArgument {
         case .openAgain: "open, read 4 KiB, close: again"
         case .rename: "rename"
         case .makeDirectory: "make a directory"
-        case .walk: "walk a tree with all attributes, by file"
+        case .walk: "walk a tree with all attributes, per file"
         case .plant: "make a tree"
-        case .settle: "open a file now and then"
+        case .settle: "open a file occasionally"
         case .connect: "connect"
         }
     }
