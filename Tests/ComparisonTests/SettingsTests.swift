@@ -69,7 +69,7 @@ import Workloads
         ("rtt_ms: 10", "rtt_ms: 0", "t.yaml:12: links[0].rtt_ms: must be above 0"),
         ("rtt_ms: 10", "rtt_ms: -4", "t.yaml:12: links[0].rtt_ms: -4 is out of range; 0 to 10000"),
         ("[a, b]", "[a, bb]", "t.yaml:12: links[0].between[1]: bb is not among the regions; did you mean b or a?"),
-        ("[a, b]", "[a, a]", "t.yaml:12: links[0].between: both ends are a; same_region has those figures"),
+        ("[a, b]", "[a, a]", "t.yaml:12: links[0].between: both ends are a; use same_region for traffic within a region"),
         (
             "  - {between: [a, b], rtt_ms: 10, gbps: 1}", "  []",
             "t.yaml:11: links: no link between a and b; every pair of regions needs one"

@@ -149,8 +149,8 @@ import Workloads
         trace.home = nil
         for (wished, regions, expected) in [
             ([("nort", "rome")], here, "has no region nort"), ([("north", "mars")], here, "mars is not among"),
-            ([("north", "rome"), ("north", "oslo")], here, "north is put somewhere already"),
-            ([], Array(here.prefix(2)), "its regions north, east, south are more than there are here: paris, south"),
+            ([("north", "rome"), ("north", "oslo")], here, "north is already mapped"),
+            ([], Array(here.prefix(2)), "its regions north, east, south outnumber the available regions: paris, south"),
         ] as [([(String, String)], [RegionID], String)] {
             let error = #expect(throws: Trace.MoveError.self) { try moves(wished, to: regions) }
             #expect(error?.description.contains(expected) == true && error?.hint.isEmpty == false, "\(error.map { "\($0)" } ?? "none")")

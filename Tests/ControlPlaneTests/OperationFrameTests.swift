@@ -127,12 +127,12 @@ extension Fixture {
             }
             let twice = frame(Frame(.message, header: UInt64(5).xdrBytes + Self.lock(session)))
             for (bytes, cause) in [
-                (frame(Frame(.syncRequest)), "kind 6"), (frame(Frame(.message, header: [1, 2])), "without a number"),
-                (Array("GET / HTTP/1.1\r\n".utf8), "wire version"), ([0, 0, 0, 8, 1, 99, 0, 0, 0, 0, 0, 0], "99 is no kind"),
+                (frame(Frame(.syncRequest)), "kind 6"), (frame(Frame(.message, header: [1, 2])), "has no number"),
+                (Array("GET / HTTP/1.1\r\n".utf8), "wire version"), ([0, 0, 0, 8, 1, 99, 0, 0, 0, 0, 0, 0], "unknown frame kind 99"),
                 // 4 MiB and a byte of content; a header of 1 MiB and a byte.
                 ([0, 0x40, 0, 9, 1, 2, 0, 1, 0, 0, 0, 0], "attachment of 4194305"),
                 ([0, 0x10, 0, 9, 1, 2, 0, 0, 0, 0x10, 0, 1], "header of 1048577"),
-                (twice + twice, "5 is under way"),
+                (twice + twice, "5 is already in flight"),
             ] {
                 try await fixture.raw { stream in
                     try await stream.send(bytes)

@@ -262,7 +262,8 @@ import Testing
         try put(cluster, session, "small", 5, on: 0)
         let failure = #expect(throws: FileFailure.self) { try commit(cluster, session, on: 0) }
         #expect(
-            failure?.code == .unavailable && failure?.cause.hasSuffix("no replica answers in ap") == true, "\(String(describing: failure))")
+            failure?.code == .unavailable && failure?.cause.hasSuffix("no replica is reachable in ap") == true,
+            "\(String(describing: failure))")
         #expect(versions()[0] == VersionID(3), "nothing was published")
         cluster.cut = { _, _ in false }
         #expect(cluster.run(for: .seconds(60)) { (try? lag(cluster, session, on: 0))?.values.allSatisfy(\.isInTouch) == true })

@@ -53,14 +53,14 @@ import Testing
         #expect(waits.count == 1)
         #expect(wait.operation == "commit" && wait.object == "volume 'data'" && wait.filesystem == id && wait.session == session)
         #expect(
-            wait.waitsFor.contains("no leader of volume 'data' is heard; of its voters' regions ap, eu, us only us is alive"), "\(wait)")
+            wait.waitsFor.contains("volume 'data' has no known leader; of its voters' regions ap, eu, us only us is alive"), "\(wait)")
         #expect(wait.waited > .seconds(8) && wait.waited < .seconds(10) && wait.waited + wait.left == .seconds(20))
         let said = try #require(failure)
         #expect(said.code == .timedOut && said.object == "volume 'data'")
-        #expect(said.cause == "no answer before the deadline, waiting for \(wait.waitsFor)")
+        #expect(said.cause == "timed out waiting for \(wait.waitsFor)")
         // A reload of the newest version needs a leader too.
         let (_, reload) = try look(.reload(.latest, discard: true), session, on: 0, cluster)
-        #expect(reload?.cause.contains("no leader of volume 'data' is heard") ?? false, "\(String(describing: reload))")
+        #expect(reload?.cause.contains("volume 'data' has no known leader") ?? false, "\(String(describing: reload))")
         cluster.cut = { _, _ in false }
         cluster.run(for: .seconds(60))
         let end = cluster.now + .seconds(20)
@@ -78,7 +78,7 @@ import Testing
         try put(cluster, session, "large", 300_000, on: 0)
         let (waits, failure) = try look(.commit(CommitOptions()), session, on: 0, cluster)
         #expect(
-            waits.first?.waitsFor == "copies of the content in other places: us holds it, not yet ap, eu; ap, eu do not answer", "\(waits)")
+            waits.first?.waitsFor == "data replication: us holds it, not yet ap, eu; ap, eu are unreachable", "\(waits)")
         #expect(failure?.cause.contains("us holds it, not yet ap, eu") ?? false)
     }
 
@@ -96,7 +96,8 @@ import Testing
         cluster.slowness = { _ in .seconds(100) }
         let (waits, failure) = try look(.read(handle: handle, offset: 0, length: 1_000), reader, on: 2, cluster, after: 1)
         let words = try #require(waits.first).waitsFor
-        #expect(words.hasPrefix("chunks from other nodes: ") && words.contains("asked ") && words.contains("node1 in us"), "\(words)")
+        #expect(
+            words.hasPrefix("chunks from other nodes: ") && words.contains("requested from ") && words.contains("node1 in us"), "\(words)")
         #expect(waits.first?.object.hasSuffix(" in volume 'data'") ?? false)
         #expect(failure?.cause.contains("n1") ?? false || failure?.cause.contains("node1") ?? false, "\(String(describing: failure))")
     }

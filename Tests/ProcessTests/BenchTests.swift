@@ -46,7 +46,7 @@ extension Processes {
             // A row a step and input, with its two figures.
             let rows = table.result.output.split(separator: "\n").map { $0.split(separator: "\t") }
             #expect(rows.count { $0.count == 3 } == 10, "\(table.result.output)")
-            for words in ["ingest into a new store, durable", "ingest of what the store has", "GB/s", "wanted"] {
+            for words in ["ingest into a new store, durable", "ingest of duplicate data", "GB/s", "(target "] {
                 #expect(table.result.output.contains(words), "\(words): \(table.result.output)")
             }
         }

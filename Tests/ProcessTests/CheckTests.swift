@@ -61,10 +61,10 @@ extension Processes {
             let share = try #require(all.filesystems.first { $0.name == "share" })
             #expect(share.kind == "nfs" && share.files == 1 && share.chunks > 1 && share.lost == 0, "\(share)")
             let table = cluster.run(["check", "namespace", "\(cluster.directory)/nodes/\(cluster.nodes[0].name)"])
-            #expect(table.status == 0 && table.output.hasSuffix("Sound.\n") && table.output.contains("\tshare\t"), "\(table)")
+            #expect(table.status == 0 && table.output.hasSuffix("No damage found.\n") && table.output.contains("\tshare\t"), "\(table)")
             for part in ["store", "log"] {
                 let one = cluster.run(["check", part, "\(cluster.directory)/nodes/\(cluster.nodes[1].name)"])
-                #expect(one.status == 0 && one.output.hasSuffix("Sound.\n"), "\(one)")
+                #expect(one.status == 0 && one.output.hasSuffix("No damage found.\n"), "\(one)")
             }
 
             // A chunk decays: found, named with the file that it belongs to, and only there.
@@ -84,8 +84,9 @@ extension Processes {
                 atPath: "\(cluster.directory)/nodes/\(cluster.nodes[0].name)/data/chunks", toPath: copy)
             let repaired = cluster.run(["check", "store", copy, "--repair"])
             #expect(repaired.status == 1 && repaired.output.hasSuffix("Damaged.\n"), "\(repaired)")
-            #expect(repaired.output.contains("The index is rebuilt from the sound chunks.\n"), "\(repaired.output)")
-            #expect(repaired.errors.contains("1 lost chunks that can not be mended here; lost chunks come back"), "\(repaired.errors)")
+            #expect(repaired.output.contains("The index was rebuilt from the intact chunks.\n"), "\(repaired.output)")
+            #expect(
+                repaired.errors.contains("1 lost chunks that cannot be repaired locally; lost chunks are restored"), "\(repaired.errors)")
 
             // A pack is gone.
             try FileManager.default.removeItem(atPath: pack)

@@ -63,7 +63,7 @@ extension Processes {
             let pieces = try #require(pack["pieces"] as? [[String: Any]])
             #expect(pieces.filter { $0["what"] as? String == "chunk" }.count >= 1)
             let check = cluster.run(["check", "store", "\(folder)/chunks"])
-            #expect(check.status == 0 && check.output.contains("Sound"), "\(check)")
+            #expect(check.status == 0 && check.output.contains("No damage found"), "\(check)")
         }
 
         @Test func mistakesAreToldInOneLineAndChangeNothing() throws {

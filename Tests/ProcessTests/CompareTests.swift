@@ -104,7 +104,7 @@ extension Processes {
             }
             #expect(has("queue", "nfs", "east", "acquire-lock") != nil && has("queue", "volume", "east", "lock-refused") != nil)
             let notes = (report["notes"] as? [String] ?? []).joined(separator: "\n")
-            #expect(notes.contains("a volume has no locks that hold between hosts"), "\(notes)")
+            #expect(notes.contains("volumes do not support locks across hosts"), "\(notes)")
             // The primary region was lost for two seconds: nobody had the network file system, the volume was read on.
             #expect(has("faults", "nfs", "south", "primary-lost-read")?["unavailable_ms"] as? Double ?? 0 > 1_500)
             #expect(has("faults", "volume", "south", "primary-lost-read")?["unavailable_ms"] as? Double == 0)

@@ -146,7 +146,7 @@ extension Processes {
                 let name = verb.split(separator: " ").prefix(2).joined(separator: " ")
                 #expect(result.status == 1 && result.errors.split(separator: "\n").count == 1, "\(verb): \(result)")
                 #expect(result.errors.hasPrefix("atoll: \(name) ") && !result.errors.contains("catalog"), "\(verb): \(result.errors)")
-                #expect(result.errors.contains(": the node's disk is full; free some space; reads go on"), "\(verb): \(result.errors)")
+                #expect(result.errors.contains(": the node's disk is full; free some space; reads still work"), "\(verb): \(result.errors)")
             }
         }
 

@@ -64,7 +64,7 @@ extension Processes {
             let sound = try String(contentsOfFile: path, encoding: .utf8)
             try "no keys\n".write(toFile: path, atomically: false, encoding: .utf8)
             let refused = cluster.run(["keys", "reload"])
-            #expect(refused.status == 1 && refused.errors.contains("did not read its keys again"), "\(refused.errors)")
+            #expect(refused.status == 1 && refused.errors.contains("the keys were not reloaded"), "\(refused.errors)")
             #expect(try await clients[0].gossipKeys().opens == [3])
             try sound.write(toFile: path, atomically: false, encoding: .utf8)
             for client in clients { await client.shutdown() }

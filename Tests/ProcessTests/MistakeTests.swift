@@ -78,7 +78,7 @@ extension Processes {
                         Mistake("\(kind) get \(name) \(endless) -", 2, "…"), Mistake("\(kind) rm \(name) /a/../b", 2, ".."),
                         Mistake("\(kind) rm \(name) \(longPath)", 2, "255"), Mistake("\(kind) rm \(name) \(endless)", 2, "4,096"),
                         Mistake("\(kind) rename missing x -y", 1, "missing"), Mistake("\(kind) rename \(name) \(longName) -y", 2, "name"),
-                        Mistake("\(kind) rename \(name) \(name) -y", 2, "'\(name)': this is its name already"),
+                        Mistake("\(kind) rename \(name) \(name) -y", 2, "'\(name)': it already has this name"),
                         Mistake("\(kind) clone missing x", 1, "missing"), Mistake("\(kind) clone \(other) x", 1, "'\(other)': it is a "),
                         Mistake("\(kind) clone \(name) \(other)", 2, other), Mistake("\(kind) clone \(name) \(name)", 2, name),
                         Mistake("\(kind) clone \(name) \(longName)", 2, "name"),
@@ -95,10 +95,10 @@ extension Processes {
                     // Regions that do not exist are not found, whoever names them.
                     Mistake("volume create x --home mars", 1, "mars"), Mistake("volume clone data x --home mars", 1, "mars"),
                     Mistake("volume rm data /dir/f --wait mars", 1, "volume rm volume/data: it has no replica in mars"),
-                    Mistake("volume create x --max-lag -1", 2, "volume create --max-lag -1.0: it takes 0.1 to 86400 seconds"),
+                    Mistake("volume create x --max-lag -1", 2, "volume create --max-lag -1.0: must be 0.1 to 86400 seconds"),
                     Mistake("volume create x --durability bounded", 2, "--max-lag"),
-                    Mistake("volume create x --voter-regions 2", 2, "volume create --voter-regions 2: it is 1, 3 or 5"),
-                    Mistake("volume create x --durability nonsense", 2, "it is region, majority, all or bounded"),
+                    Mistake("volume create x --voter-regions 2", 2, "volume create --voter-regions 2: must be 1, 3 or 5"),
+                    Mistake("volume create x --durability nonsense", 2, "expected region, majority, all or bounded"),
                     Mistake("volume reload data --max-staleness -1", 2, "--max-staleness -1.0"),
                     // In the command line's words, not in those of the API.
                     Mistake("volume history data --limit 0", 2, "see `atoll volume history --help`"),
@@ -124,7 +124,7 @@ extension Processes {
                     Mistake("volume clone data x --at v99", 1, "volume clone volume/data: version v99 is not kept"),
                     Mistake("app list -e nowhere", 1, "environment 'nowhere': there is no such environment"),
                     Mistake("app stop nobody -y -e nowhere", 1, "environment 'nowhere'"),
-                    Mistake("app stop \(id("nfs", "share"))", 2, "app stop share: it needs a confirmation"),
+                    Mistake("app stop \(id("nfs", "share"))", 2, "app stop share: confirmation is required"),
                     Mistake("app stop \(id("volume", "data")) -y", 1, "volume delete"),
                     Mistake("app stop sv-0000000000000000000000 -y", 1, "sv-0000000000000000000000"),
                     Mistake("environment create \(longName)", 2, "name"), Mistake("environment create main", 2, "main"),
@@ -168,7 +168,7 @@ extension Processes {
                     Mistake("up --regions a,a --data-dir \(missing)", 2, "a"), Mistake("up --regions --data-dir \(missing)", 2, "regions"),
                     Mistake("up --nodes-per-region 0 --data-dir \(missing)", 2, "nodes-per-region"),
                     Mistake("up --map \(missing) --data-dir \(missing)", 2, missing),
-                    Mistake("up --map none --regions a --detach --data-dir \(text)", 2, "up \(text): it is no directory"),
+                    Mistake("up --map none --regions a --detach --data-dir \(text)", 2, "up \(text): not a directory"),
                     Mistake("doctor --data-dir \(text)", 1, "checks failed"), Mistake("status --data-dir \(text)", 1, text),
                     Mistake("run --region a --data-dir \(missing) -- true", 1, missing),
                     Mistake("compare --live --data-dir \(missing)", 1, missing), Mistake("node list --data-dir \(missing)", 1, missing),
@@ -193,9 +193,9 @@ extension Processes {
                     Mistake("check nonsense \(missing)", 2, "nonsense"), Mistake("bench chunks --input \(missing)", 1, missing),
                     Mistake("bench nonsense", 2, "nonsense"), Mistake("compare --workload nonsense", 2, "nonsense"),
                     Mistake(
-                        "status --endpoint 127.0.0.1:1 --token-file \(missing)", 1, "status --token-file \(missing): it can not be read: "),
+                        "status --endpoint 127.0.0.1:1 --token-file \(missing)", 1, "status --token-file \(missing): it cannot be read: "),
                     Mistake("status --endpoint 127.0.0.1:1", 1, "atoll: status 127.0.0.1:1: nothing listens at"),
-                    Mistake("compare --report /proc/atoll", 1, "compare --report /proc/atoll: it can not be made: "),
+                    Mistake("compare --report /proc/atoll", 1, "compare --report /proc/atoll: it cannot be created: "),
                     Mistake("compare -e nowhere", 1, "compare --env nowhere: there is no such environment"),
                     Mistake("compare -e main --simulated", 2, "--env"),
                     Mistake("compare --nfs nobody --report \(cluster.folder.path)", 1, "compare --nfs nobody: "),
@@ -210,7 +210,7 @@ extension Processes {
             check([Mistake("nfs list --region a", 1, "\(cluster.nodes[0].name) is paused; `atoll fault resume ")], on: cluster)
             let up = cluster.run(["up", "--detach"])
             #expect(up.status == 0 && up.output.contains("fault resume \(cluster.nodes[0].name)"), "\(up)")
-            check([Mistake("fault isolate b", 1, "fault isolate \(cluster.nodes[0].name): paused, and so not told")], on: cluster)
+            check([Mistake("fault isolate b", 1, "fault isolate \(cluster.nodes[0].name): paused, so not notified")], on: cluster)
             #expect(cluster.run(["fault", "heal"]).status == 0 && cluster.run(["nfs", "list", "--region", "a"]).status == 0)
         }
 
@@ -222,17 +222,17 @@ extension Processes {
             let file = try cluster.write("f", "content")
             for (kind, name) in [("nfs", "share"), ("volume", "data")] {
                 #expect(cluster.run([kind, "put", name, file, "/dir/f"]).status == 0)
-                let look = "`atoll \(kind) ls \(name)` lists what there is"
+                let look = "`atoll \(kind) ls \(name)` lists the existing files"
                 for (words, says) in [
                     (["ls", name, "/nope"], "ls \(kind)/\(name):/nope: there is no such file or directory; \(look)"),
                     (["get", name, "/nope", "-"], "get \(kind)/\(name):/nope: there is no such file or directory; \(look)"),
                     (["rm", name, "/nope"], "rm \(kind)/\(name):/nope: there is no such file or directory; \(look)"),
                     (["cp", name, "/nope", "/x"], "cp \(kind)/\(name):/nope: there is no such file or directory; \(look)"),
                     (["put", name, file, "/dir/f/g"], "put \(kind)/\(name):/dir/f/g: "),
-                    (["rm", name, "/dir"], "rm \(kind)/\(name):/dir: it is a directory; add -r to remove it with all that is in it"),
+                    (["rm", name, "/dir"], "rm \(kind)/\(name):/dir: it is a directory; add -r to remove it and its contents"),
                     (
                         ["get", name, "/dir/f", "/no/such/folder/f"],
-                        "get /no/such/folder/f: there is no local directory /no/such/folder; make it first, or name another place"
+                        "get /no/such/folder/f: there is no local directory /no/such/folder; create it first, or choose another path"
                     ), (["get", name, "/dir", file + "/x"], "get \(file)"),
                     (["put", name, "/no/file", "/x"], "put /no/file: there is no such local"),
                 ] {
@@ -246,7 +246,7 @@ extension Processes {
             #expect(cluster.run(["volume", "put", "data", "--stage", file, "/staged"]).status == 0)
             #expect(cluster.run(["fault", "restart", cluster.nodes[0].name]).status == 0)
             let lost = cluster.run(["volume", "commit", "data"])
-            #expect(lost.status == 1 && lost.errors.contains("what was staged in it is gone"), "\(lost)")
+            #expect(lost.status == 1 && lost.errors.contains("its staged changes are lost"), "\(lost)")
             let empty = cluster.run(["volume", "commit", "data"])
             #expect(empty.status == 0 && empty.output.hasPrefix("Nothing to commit"), "\(empty)")
         }
@@ -275,7 +275,7 @@ extension Processes {
             #expect(cluster.run(["volume", "get", "data", "/piped", "-"]).output == "through a pipe")
             // A folder of somebody else's does not become a cluster's.
             let foreign = cluster.run(["up", "--detach", "--map", "none", "--regions", "a", "--data-dir", folder])
-            #expect(foreign.status == 2 && foreign.errors.contains("other things"), "\(foreign)")
+            #expect(foreign.status == 2 && foreign.errors.contains("unrelated files"), "\(foreign)")
             #expect(!FileManager.default.fileExists(atPath: folder + "/lock") && !FileManager.default.fileExists(atPath: folder + "/ca"))
             // What somebody broke on purpose is told.
             #expect(cluster.run(["fault", "isolate", "b"]).status == 0)
@@ -350,7 +350,7 @@ extension Processes {
             #expect(put.process.terminationStatus == 1)
             let lines = put.output.split(separator: "\n")
             #expect(lines.count == 1 && put.output.hasPrefix("atoll: nfs put"), "\(put.output)")
-            #expect(put.output.contains("before the answer was here") || put.output.contains("nothing listens at"), "\(put.output)")
+            #expect(put.output.contains("before the response arrived") || put.output.contains("nothing listens at"), "\(put.output)")
         }
 
         @Test func dataOfANewerVersionIsRefused() throws {

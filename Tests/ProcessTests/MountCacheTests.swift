@@ -97,7 +97,7 @@ extension Processes {
             // A file is no directory.
             let without = try LiveMount(cluster, "volume/data", at: "without", ["--cache-dir", local])
             defer { without.end() }
-            #expect(without.mounted.errors.contains("warning: nothing is kept of what is read"), "\(without.mounted)")
+            #expect(without.mounted.errors.contains("warning: the disk cache is disabled"), "\(without.mounted)")
             #expect(LiveMount.shell("cmp '\(local)' f", in: without.path).status == 0)
             #expect(try told(without).chunks == nil)
             #expect(without.unmount().status == 0)

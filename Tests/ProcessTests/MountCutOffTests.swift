@@ -58,7 +58,7 @@ extension Processes {
             #expect(await LocalCluster.eventually { !writer.isRunning })
             let process = try #require((mount.record["owner"] as? [String: Any])?["pid"] as? Int)
             let unmount = try RunningCommand(["unmount", mount.path], cluster: cluster.directory, in: cluster.folder)
-            let isTold = await unmount.says("`kill -9 \(process)` gives that up: what was written last is lost", within: 20)
+            let isTold = await unmount.says("`kill -9 \(process)` aborts the flush: the latest writes are lost", within: 20)
             #expect(isTold && unmount.process.isRunning, "\(unmount.output)")
             kill(pid_t(process), SIGKILL)
             #expect(await unmount.ends())

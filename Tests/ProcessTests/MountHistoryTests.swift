@@ -19,7 +19,7 @@ extension Processes {
         /// The model is right where the kernel's own file systems behave as it does.
         @Test func aLocalDirectoryBehavesAsTheModel() throws {
             let result = try check(["--operations", "4000"])
-            #expect(result.status == 0 && result.output.contains("as the model has them"), "\(result)")
+            #expect(result.status == 0 && result.output.contains("all matching the model"), "\(result)")
         }
 
         @Test(arguments: ["-1", "9223372036854775808"]) func aSeedOutOfRangeIsRefused(seed: String) throws {
@@ -31,14 +31,14 @@ extension Processes {
             .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"), arguments: ["nfs", "volume"])
         func aMountBehavesAsTheModel(kind: String) throws {
             let result = try check(["--operations", "\(Self.operations)", "--kind", kind])
-            #expect(result.status == 0 && result.output.contains("as the model has them"), "\(result)")
+            #expect(result.status == 0 && result.output.contains("all matching the model"), "\(result)")
         }
 
         @Test(
             .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"), arguments: ["nfs", "volume"])
         func aMountBehavesSoThoughNodesAndLinksFail(kind: String) throws {
             let result = try check(["--operations", "\(Self.operations)", "--kind", kind, "--faults", "2"])
-            #expect(result.status == 0 && result.output.contains("underneath"), "\(result)")
+            #expect(result.status == 0 && result.output.contains(" injected"), "\(result)")
         }
 
         @Test(.enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))

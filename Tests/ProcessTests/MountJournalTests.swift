@@ -88,7 +88,7 @@ extension Processes {
                     close(file)
                     #expect(await LocalCluster.eventually { published(mount).contains("later-\(round)") }, "\(mount.log)")
                     let told = commit()
-                    #expect(told.status == 1 && (told.output.contains("Input/output") || told.errors.contains("is lost")), "\(told)")
+                    #expect(told.status == 1 && (told.output.contains("Input/output") || told.errors.contains("were lost")), "\(told)")
                     #expect(commit().status == 0)
                 }
             }

@@ -29,7 +29,7 @@ extension Processes {
 
             let second = try LiveMount(cluster, "volume/data", at: "v", ["--commit-every", "1"])
             defer { second.end() }
-            #expect(second.mounted.errors.contains("takes up"), "\(second.mounted)")
+            #expect(second.mounted.errors.contains("recovered"), "\(second.mounted)")
             #expect(second.text("log") == text)
             #expect(LiveMount.shell("echo more >> log", in: second.path).status == 0)
             let isPublished = await LocalCluster.eventually(within: 30) {
@@ -57,7 +57,7 @@ extension Processes {
 
             let second = try LiveMount(cluster, "volume/data", at: "v", ["--commit-every", "0"])
             defer { second.end() }
-            #expect(second.mounted.errors.contains("takes up"), "\(second.mounted)")
+            #expect(second.mounted.errors.contains("recovered"), "\(second.mounted)")
             #expect(second.text("staged") == "not committed")
             #expect(second.unmount().status == 0)
             #expect(cluster.run(["volume", "get", "data", "/staged", "-"]).output == "not committed")
@@ -80,7 +80,7 @@ extension Processes {
             kill(try #require(pid_t(ready.dropLast(6))), SIGKILL)
             #expect(await command.ends(within: 30))
             let next = cluster.run(["run", "--mount", "volume/data:\(place)", "--", "cat", place + "/file"])
-            #expect(next.status == 0 && next.output == "text\n" && next.errors.contains("takes up"), "\(next)")
+            #expect(next.status == 0 && next.output == "text\n" && next.errors.contains("recovered"), "\(next)")
             #expect(cluster.run(["volume", "get", "data", "/file", "-"]).output == "text\n")
         }
     }

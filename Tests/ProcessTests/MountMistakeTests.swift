@@ -21,21 +21,21 @@ extension Processes {
 
             refuses(
                 cluster.run(["mount", "volume/data", mount.path]),
-                "mount \(mount.path): something is mounted there: volume/data (fuse.atoll); `atoll unmount \(mount.path)` takes it away")
+                "mount \(mount.path): something is mounted there: volume/data (fuse.atoll); `atoll unmount \(mount.path)` unmounts it")
             #expect(LiveMount.shell("mount -t tmpfs nobodys '\(other)'").status == 0)
             refuses(
                 cluster.run(["mount", "volume/data", other]),
-                "mount \(other): something is mounted there: nobodys (tmpfs); choose another place")
+                "mount \(other): something is mounted there: nobodys (tmpfs); choose another mount point")
             refuses(
                 cluster.run(["unmount", other]),
-                "unmount \(other): nobodys (tmpfs) is mounted there, which is not this program's; use umount")
+                "unmount \(other): nobodys (tmpfs) is mounted there and is not an Atoll mount; use umount")
             #expect(LiveMount.shell("umount '\(other)'").status == 0)
             // In use by who has only gone there.
             let inUse = "cd '\(mount.path)' && '\(LocalCluster.program)' unmount '\(mount.path)'"
             refuses(
                 LiveMount.shell(inUse),
                 "unmount \(mount.path): it is busy: a program has a file or its working directory there; "
-                    + "end it (`fuser -vm \(mount.path)` shows it), or say --lazy")
+                    + "stop it (`fuser -vm \(mount.path)` shows it), or use --lazy")
 
             // A machine without FUSE, and a container that may not mount.
             let (verb, run) = ("mount volume/data '\(other)'", "run --mount 'volume/data:\(other)' -- true")
@@ -45,7 +45,7 @@ extension Processes {
             for words in [verb, run] {
                 refuses(
                     asked(words, by: "unshare --mount /bin/sh -c 'mount -t tmpfs none /dev && exec \"$@\"' sh"),
-                    "mount /dev/fuse: there is no FUSE on this machine; modprobe fuse; in a container, give it the device /dev/fuse")
+                    "mount /dev/fuse: FUSE is not available on this machine; modprobe fuse; in a container, give it the device /dev/fuse")
             }
             guard LiveMount.has("setpriv") else { return print("setpriv is not here: mounts without CAP_SYS_ADMIN are not tried") }
             refuses(
@@ -53,7 +53,7 @@ extension Processes {
                 "mount \(other): mount failed: Operation not permitted; in a container, give it the device /dev/fuse and CAP_SYS_ADMIN")
             refuses(
                 asked(run, by: "setpriv --bounding-set=-sys_admin"),
-                "run --mount: this process may not make a mount namespace; in a container, give it CAP_SYS_ADMIN")
+                "run --mount: not permitted to create a mount namespace; in a container, give it CAP_SYS_ADMIN")
             #expect(mount.unmount().status == 0)
             #expect(LiveMount.shell("grep -c '\(cluster.folder.path)' /proc/mounts").output == "0\n")
         }
@@ -72,11 +72,11 @@ extension Processes {
 
             refuses(
                 user.run("./atoll mount nfs/share \(foreign)"),
-                "mount \(foreign): user has no write access to mountpoint \(foreign); choose a directory of your own, or run it as root (sudo)"
+                "mount \(foreign): user has no write access to mountpoint \(foreign); choose a directory that you own, or run it as root (sudo)"
             )
             refuses(
                 user.run("PATH=/nowhere ./atoll mount nfs/share \(own)"),
-                "mount fusermount3: it is not here, and without it this user may not mount; install the package fuse3, or run it as root (sudo)"
+                "mount fusermount3: not found, and this user cannot mount without it; install the package fuse3, or run it as root (sudo)"
             )
             refuses(
                 user.run("./atoll unmount \(roots.path)"),
@@ -91,7 +91,7 @@ extension Processes {
                 user.run(
                     "unshare --user --map-current-user --keep-caps /bin/sh -c \"\(none) && exec ./atoll run --mount nfs/share:\(own) -- true\""
                 ),
-                "run --mount: this machine gives users no namespaces of their own; run it as root (sudo), or allow them: "
+                "run --mount: unprivileged user namespaces are disabled; run it as root (sudo), or allow them: "
                     + "sysctl kernel.unprivileged_userns_clone=1, kernel.apparmor_restrict_unprivileged_userns=0, user.max_user_namespaces above 0"
             )
         }

@@ -72,7 +72,7 @@ extension Processes {
             let again = run()
             #expect(again.status == 1 && again.errors.contains("File exists"), "\(again)")
             let two = run(["--mount", "volume/other:\(cluster.folder.path)/other"])
-            #expect(two.status == 2 && two.errors.contains("a trace is of one file system"), "\(two)")
+            #expect(two.status == 2 && two.errors.contains("a trace covers one file system"), "\(two)")
         }
     }
 }

@@ -81,7 +81,7 @@ extension Processes {
             // By a link, and by a name that nobody has asked for.
             #expect(LiveMount.shell("mkdir d && ln -s ../file d/link", in: far.path).status == 0)
             #expect(cluster.run(["explain", far.at("d/link")]).output.contains(" ms  create by "), "\(words)")
-            #expect(cluster.run(["explain", far.at("d/none/file")]).output.contains("nothing is remembered"))
+            #expect(cluster.run(["explain", far.at("d/none/file")]).output.contains("no recent requests recorded"))
 
             // It is written behind the requests, and whole when the mount has ended.
             #expect(far.unmount().status == 0)
@@ -92,7 +92,7 @@ extension Processes {
 
             for words in [["mount", "stats"], ["mount", "profile"], ["explain"]] {
                 let elsewhere = cluster.run(words + [cluster.folder.path])
-                #expect(elsewhere.status == 1 && elsewhere.errors.contains("it is not in a mount of this program"), "\(elsewhere)")
+                #expect(elsewhere.status == 1 && elsewhere.errors.contains("it is not in an Atoll mount"), "\(elsewhere)")
             }
         }
 

@@ -130,7 +130,7 @@ extension Processes {
             #expect(pread(reader, &buffer, 8, 1) == 4, "\(String(cString: strerror(errno)))")
             #expect(mount.text("y") == "other")
             #expect(pwrite(locked, "x", 1, 0) == -1 && errno == EIO)
-            #expect(mount.log.contains("locks on 1 file are lost"), "\(mount.log)")
+            #expect(mount.log.contains("locks on 1 file were lost"), "\(mount.log)")
             #expect(flock(locked, LOCK_UN) == 0)
             #expect(flock(locked, LOCK_EX) == 0 && pwrite(locked, "T", 1, 0) == 1 && fsync(locked) == 0)
             for file in [plain, locked, reader] { close(file) }

@@ -125,7 +125,7 @@ extension Processes {
             let address = try #require(mount.record["address"] as? String)
             let node = try #require(cluster.nodes.first { $0.http == address })
             #expect(cluster.run(["fault", "kill", node.name]).status == 0)
-            #expect(await LocalCluster.eventually { mount.log.contains("does not serve this mount") }, "\(mount.log)")
+            #expect(await LocalCluster.eventually { mount.log.contains("no longer serves this mount") }, "\(mount.log)")
             #expect(fsync(root) == -1 && errno == ETIMEDOUT, "\(String(cString: strerror(errno)))")
             let isWritten = pwrite(file, "text", 4, 0) == 4 && fsync(file) == 0
             let number = errno
@@ -295,8 +295,8 @@ extension Processes {
             let isStale = await LocalCluster.eventually(within: 10) { FileManager.default.contents(atPath: killed.at("staged")) == nil }
             #expect(isStale)
             let again = try LiveMount(cluster, "volume/data", at: "killed", ["--commit-every", "0"])
-            #expect(again.mounted.errors.contains("took away a stale mount of volume/data"), "\(again.mounted)")
-            #expect(again.mounted.errors.contains("takes up"), "\(again.mounted)")
+            #expect(again.mounted.errors.contains("removed a stale mount of volume/data"), "\(again.mounted)")
+            #expect(again.mounted.errors.contains("recovered"), "\(again.mounted)")
             #expect(again.text("staged") == "not committed")
             let busy = open(again.at("staged"), O_RDONLY)
             let refused = again.unmount()
@@ -307,7 +307,7 @@ extension Processes {
             let dead = try LiveMount(cluster, "nfs/share", at: "killed")
             kill(try #require(dead.process), SIGKILL)
             let cleaned = dead.unmount()
-            #expect(cleaned.status == 0 && cleaned.errors.contains("took away a stale mount"), "\(cleaned)")
+            #expect(cleaned.status == 0 && cleaned.errors.contains("removed a stale mount"), "\(cleaned)")
 
             let front = try RunningCommand(
                 ["mount", "volume/data", killed.path, "--foreground"], cluster: cluster.directory, in: cluster.folder)
@@ -325,8 +325,9 @@ extension Processes {
             let folder = cluster.folder.path
             #expect(mkdir(folder + "/empty", 0o755) == 0 && mkdir(folder + "/full", 0o755) == 0 && mkdir(folder + "/full/x", 0o755) == 0)
             let cases: [(words: [String], status: Int32, says: String)] = [
-                (["volume/data", folder + "/missing"], 1, "make it: mkdir -p"), (["volume/data", folder + "/full"], 1, "it is not empty"),
-                (["volume/data", folder + "/cluster/cluster.json"], 1, "it is no directory"),
+                (["volume/data", folder + "/missing"], 1, "create it: mkdir -p"),
+                (["volume/data", folder + "/full"], 1, "it is not empty"),
+                (["volume/data", folder + "/cluster/cluster.json"], 1, "not a directory"),
                 (["volume/none", folder + "/empty"], 1, "there is no such volume"), (["nfs/data", folder + "/empty"], 1, "it is a volume"),
                 (["disk/data", folder + "/empty"], 2, "volume/NAME or nfs/NAME"),
                 (["data", folder + "/empty"], 2, "volume/NAME or nfs/NAME"),
@@ -342,7 +343,7 @@ extension Processes {
                 #expect(result.status == status && result.errors.contains(says), "\(words): \(result)")
                 #expect(result.errors.split(separator: "\n").count == 1, "\(words): \(result)")
             }
-            for (point, says) in [(folder + "/empty", "nothing is mounted there"), ("/proc", "not this program's")] {
+            for (point, says) in [(folder + "/empty", "nothing is mounted there"), ("/proc", "not an Atoll mount")] {
                 let result = cluster.run(["unmount", point])
                 #expect(result.status == 1 && result.errors.contains(says), "\(result)")
             }

@@ -127,12 +127,12 @@ extension Processes {
                 try text.replacing("rules: []", with: "rules: [\(rules)]").write(toFile: config, atomically: true, encoding: .utf8)
             }
             for (rule, why) in [
-                ("{network: 10.0.0.0/33, access: none}", "nfs.rules[0].network: \"10.0.0.0/33\" is no network"),
+                ("{network: 10.0.0.0/33, access: none}", "nfs.rules[0].network: \"10.0.0.0/33\" is not a valid network"),
                 (
                     "{network: '::/0', access: none}, {network: 10.0.0.1, access: rw}",
-                    "nfs.rules[1].access: is read-write, read-only or none"
+                    "nfs.rules[1].access: must be read-write, read-only or none"
                 ),
-                ("{network: 10.0.0.1, access: none, squash: some}", "nfs.rules[0].squash: is root, none or all"),
+                ("{network: 10.0.0.1, access: none, squash: some}", "nfs.rules[0].squash: must be root, none or all"),
                 ("{network: 10.0.0.1}", "nfs.rules[0].access: is missing"),
                 ("{network: 10.0.0.1, access: none, sqash: all}", "nfs.rules.sqash: "),
             ] {

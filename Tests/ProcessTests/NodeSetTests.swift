@@ -66,7 +66,7 @@ extension Processes {
             let early = cluster.run(["node", "remove", "a-1", "-y"])
             #expect(early.status == 1 && early.errors.contains("drain it first"), "\(early)")
             let drain = cluster.run(["node", "drain", "a-1"])
-            #expect(drain.status == 0 && drain.output.contains("a-1 (n1) drains"), "\(drain)")
+            #expect(drain.status == 0 && drain.output.contains("a-1 (n1) is draining"), "\(drain)")
             #expect(cluster.run(["status"]).output.contains("draining"))
             #expect(cluster.run(["members"]).output.contains("draining"))
             let third = cluster.run(["up", "--detach", "--nodes-per-region", "3"])

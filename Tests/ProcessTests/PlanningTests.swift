@@ -21,7 +21,7 @@ extension Processes {
             (["--simulated", "--sweep", "regions=3,300"], "regions=300: give numbers from 1 to"),
             (["--simulated", "--sweep", "home=us-east-1,moon"], "region moon: the map aws has no such region"),
             (["--simulated", "--sweep", "file-size=1MiB,2 miles"], "file-size=2 miles: give sizes from 4KiB to 256MiB"),
-            (["--simulated", "-w", "small-files", "--sweep", "file-size=1MiB,2MiB"], "no workload of these has large files"),
+            (["--simulated", "-w", "small-files", "--sweep", "file-size=1MiB,2MiB"], "none of these workloads has large files"),
             (["--simulated", "--sweep", "rtt=1,2", "--advise"], "--sweep and --advise exclude each other"),
             (["--simulated", "--advise", "--clients", "us-east-1"], "--clients us-east-1: expected REGION=COUNT"),
             (
@@ -186,7 +186,7 @@ extension Processes {
                     (["--map-region", "paris"], "--map-region paris: is not REGION=REGION"),
                     (
                         ["--regions", "north,east"],
-                        "--trace t.jsonl: its regions paris, south, oslo are more than there are here: north, east"
+                        "--trace t.jsonl: its regions paris, south, oslo outnumber the available regions: north, east"
                     ),
                 ] {
                     let result = run(arguments + more, in: folder)

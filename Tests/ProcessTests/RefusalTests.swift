@@ -42,7 +42,7 @@ extension Processes {
             for verb in ["nfs ls share", "volume rm data /f", "status", "members", "regions", "app list"] {
                 let result = cluster.run(verb.split(separator: " ").map(String.init) + ["--token-file", wrong])
                 #expect(result.status == 1 && result.output == "", "\(verb): \(result)")
-                #expect(result.errors.contains("the token is not valid here; is \(wrong) that"), "\(verb): \(result)")
+                #expect(result.errors.contains("the token is not valid here; is \(wrong) this cluster's token"), "\(verb): \(result)")
             }
             // A local cluster whose file of the token is another's: those too that ask all nodes at once.
             let file = cluster.directory + "/admin-token"

@@ -43,14 +43,14 @@ extension Processes {
             let torn = cluster.run(["check", "log", data(cluster, victim), "--repair"])
             #expect(torn.status == 0 && torn.output.hasSuffix("Repaired.\n"), "\(torn)")
             #expect(torn.output.contains("\(log) at offset ") && torn.output.contains("wal.tmp: removed"), "\(torn.output)")
-            #expect(cluster.run(["check", "log", data(cluster, victim)]).output.hasSuffix("Sound.\n"))
+            #expect(cluster.run(["check", "log", data(cluster, victim)]).output.hasSuffix("No damage found.\n"))
 
             // A header: nothing in it is known from it alone.
             try change(log) { $0[20] ^= 0xff }
             let refused = cluster.run(["fault", "restart", victim.name])
             #expect(refused.status == 1 && refused.errors.contains("\(log) at offset 0"), "\(refused)")
             let headed = cluster.run(["check", "log", data(cluster, victim), "--repair", "--json"])
-            #expect(headed.status == 0 && headed.output.contains("header anew"), "\(headed)")
+            #expect(headed.status == 0 && headed.output.contains("rebuilt the segment's header"), "\(headed)")
             #expect(cluster.run(["fault", "restart", victim.name]).status == 0)
             #expect(await cluster.digestsDiffer() == "")
             #expect(cluster.run(["fault", "kill", victim.name]).status == 0)
@@ -61,7 +61,7 @@ extension Processes {
             let before = try Data(contentsOf: URL(fileURLWithPath: log))
             let dead = cluster.run(["check", "log", data(cluster, victim), "--repair"])
             #expect(dead.status == 1 && dead.errors.split(separator: "\n").count == 1, "\(dead)")
-            #expect(dead.errors.contains("\(log) at offset ") && dead.errors.contains("nothing of it was dropped"), "\(dead.errors)")
+            #expect(dead.errors.contains("\(log) at offset ") && dead.errors.contains("the log was left unchanged"), "\(dead.errors)")
             #expect(try Data(contentsOf: URL(fileURLWithPath: log)) == before, "it was changed")
             _ = try await LocalCluster.put(client, volume, "meanwhile", [7])
             let commands = dead.errors.split(separator: "`").map(String.init).filter { $0.hasPrefix("atoll ") }
@@ -150,8 +150,8 @@ extension Processes {
             let asked = cluster.run(["check", "namespace", home, "--repair"])
             #expect(asked.status == 2 && asked.errors.contains("--yes"), "\(asked)")
             let filled = cluster.run(["check", "namespace", home, "--repair", "-y"])
-            #expect(filled.status == 0 && filled.output.contains("volume 'data' was taken from"), "\(damage): \(filled)")
-            #expect(filled.output.hasSuffix("Sound.\n"), "\(filled.output)")
+            #expect(filled.status == 0 && filled.output.contains("volume 'data' was restored from"), "\(damage): \(filled)")
+            #expect(filled.output.hasSuffix("No damage found.\n"), "\(filled.output)")
             #expect(try files(folder, ".damaged").isEmpty == (damage == "gone"))
             #expect(cluster.run(["fault", "restart", victim.name]).status == 0)
             #expect(await cluster.digestsDiffer() == "")

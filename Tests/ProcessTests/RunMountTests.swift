@@ -37,7 +37,8 @@ extension Processes {
             try inheritance(cluster, other)
             try await whileItRuns(cluster, other)
             let refused: [([String], Int32, String)] = [
-                (["--mount", "share:\(one)", "--", "true"], 2, "--mount"), (["--mount", "nfs/share:/tmp", "--", "true"], 2, "no place"),
+                (["--mount", "share:\(one)", "--", "true"], 2, "--mount"),
+                (["--mount", "nfs/share:/tmp", "--", "true"], 2, "not allowed as a mount point"),
                 (["--mount", "nfs/share:x", "--", "true"], 2, "absolute"),
                 (["--mount", "nfs/none:\(one)", "--", "true"], 1, "there is no such"),
                 (["--mount", "nfs/share:\(one)", "--", "no-such-program"], 1, "No such file"),
@@ -67,7 +68,7 @@ extension Processes {
             for (source, list) in [("nfs/share", ["nfs", "ls", "share"]), ("volume/data", ["volume", "ls", "data"])] {
                 let line = "cd \(place) && exec python3 \(cluster.folder.path)/program.py"
                 let result = cluster.run(["run", "--mount", "\(source):\(place)", "--region", "b", "--", "/bin/sh", "-c", line])
-                #expect(result.status == 0 && !result.errors.contains("does not serve"), "\(source): \(result)")
+                #expect(result.status == 0 && !result.errors.contains("no longer serves"), "\(source): \(result)")
                 #expect(cluster.run(list).output == "kept\n", "\(source)")
             }
         }

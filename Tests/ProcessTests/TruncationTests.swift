@@ -26,7 +26,7 @@ extension Processes {
                     environment: ["ATOLL_TOKEN_FILE": cluster.directory + "/admin-token"], in: cluster.folder)
                 #expect(result.status == 1 && result.errors.split(separator: "\n").count == 1, "\(result)")
                 #expect(result.errors.hasPrefix("atoll: \(kind) get \(kind)/\(name):/large: "), "\(result.errors)")
-                #expect(result.errors.contains("before the answer was here; "), "\(result.errors)")
+                #expect(result.errors.contains("before the response arrived; "), "\(result.errors)")
                 #expect(try left() == [], "it left something")
                 #expect(proxy.wasCut, "nothing was cut off")
             }

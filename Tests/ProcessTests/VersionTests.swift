@@ -123,7 +123,9 @@ extension Processes {
             let healed = LocalCluster.json(desk.volume("commit", "data", "--region", "a", "--wait", "all", "--json"))
             #expect((healed["complete_regions"] as? [String])?.sorted() == ["a", "b", "c"], "\(healed)")
             let mixed = desk.volume("commit", "data", "--wait", "local,c")
-            #expect(mixed.status == 2 && mixed.errors.contains("say local, majority, all, or regions"), "\(mixed)")
+            #expect(
+                mixed.status == 2 && mixed.errors.contains("expected local, majority, all, or a comma-separated list of regions"),
+                "\(mixed)")
         }
 
         @Test func stagedChangesWaitForTheirCommit() throws {

@@ -134,11 +134,11 @@ import Workloads
         ("home: north", "home: east", "s.yaml:7: filesystems[0].home: no node is in east"),
         ("filesystem: data", "filesystem: dta", "s.yaml:9: clients[0].filesystem: there is no file system dta; did you mean data?"),
         ("duration_s: 10", "duration: 10", "s.yaml:10: duration: unknown key; did you mean duration_s?"),
-        ("crash: north/1", "crash: north/3", "s.yaml:12: faults[0].crash: north/3 is no node; north/1 to north/2"),
+        ("crash: north/1", "crash: north/3", "s.yaml:12: faults[0].crash: unknown node north/3; north/1 to north/2"),
         ("crash: north/1", "crush: north/1", "s.yaml:12: faults[0].crush: unknown key; did you mean crash?"),
         ("crash: north/1", "decay: north/1, crash: south", "s.yaml:12: faults[0]: names 2 faults"),
         ("at_s: 1,", "at_s: 11,", "s.yaml:12: faults[0].at_s: is after the end of the scenario"),
-        ("crash: north/1", "replace_disk: all", "s.yaml:12: faults[0].replace_disk: would destroy all copies of everything"),
+        ("crash: north/1", "replace_disk: all", "s.yaml:12: faults[0].replace_disk: would destroy all copies of all data"),
         (
             "  - {at_s: 1, crash: north/1}", "  - {at_s: 1, replace_disk: north}\n  - {at_s: 5, replace_disk: south}",
             "s.yaml:12: faults[0].replace_disk: would leave data fewer than a majority of voters with their disks: it may destroy 2 of 3"
@@ -151,51 +151,51 @@ import Workloads
         (
             "north: 2, south: 1}\nfilesystems:\n  - {name: data, kind: volume, home: north}\nclients:\n  - {filesystem: data}\nduration_s: 10\nfaults:\n  - {at_s: 1, crash: north/1}",
             "north: 3, south: 2}\nfilesystems:\n  - {name: data, kind: nfs, home: north}\nduration_s: 10\nfaults:\n  - {at_s: 1, replace_disk: north/1}\n  - {at_s: 2, replace_disk: north/2}",
-            "s.yaml:11: faults[1].replace_disk: would leave data fewer than a majority of voters with their disks: it may destroy 2 of 3, and replicas need 330 s, and a machine that has none, to move"
+            "s.yaml:11: faults[1].replace_disk: would leave data fewer than a majority of voters with their disks: it may destroy 2 of 3, and replicas need 330 s, and a machine without a replica, to move"
         ),
         (
             "crash: north/1", "crash: north/1, factor: 3, ppm: 7",
-            "s.yaml:12: faults[0].factor: crash does not take it; it takes at_s, every_s, times, for_s, sudden"
+            "s.yaml:12: faults[0].factor: not allowed with crash; allowed keys: at_s, every_s, times, for_s, sudden"
         ),
-        ("crash: north/1", "leave: north/1, for_s: 3", "s.yaml:12: faults[0].for_s: leave does not take it"),
-        ("crash: north/1", "crash: north/1, every_s: 3", "s.yaml:12: faults[0].every_s: repeats nothing"),
-        ("crash: north/1", "join: north/1", "s.yaml:12: faults[0].join: north/1 is there from the beginning"),
-        ("crash: north/1", "starve: north/1, for_s: 1", "s.yaml:12: faults[0].starve: only a scenario of gossip only starves members"),
+        ("crash: north/1", "leave: north/1, for_s: 3", "s.yaml:12: faults[0].for_s: not allowed with leave"),
+        ("crash: north/1", "crash: north/1, every_s: 3", "s.yaml:12: faults[0].every_s: has no effect without times"),
+        ("crash: north/1", "join: north/1", "s.yaml:12: faults[0].join: north/1 is a member from the start"),
+        ("crash: north/1", "starve: north/1, for_s: 1", "s.yaml:12: faults[0].starve: requires a gossip-only scenario"),
         (
             "  - {filesystem: data}", "  - {filesystem: data, lock_percent: 3}",
-            "s.yaml:9: clients[0].lock_percent: data is a volume: its clients do no such thing"
+            "s.yaml:9: clients[0].lock_percent: data is a volume: unsupported operation"
         ),
         (
             "kind: volume, home: north}\nclients:\n  - {filesystem: data}\nduration_s: 10\nfaults:\n  - {at_s: 1, crash: north/1}",
             "kind: nfs, home: north}\nclients:\n  - {filesystem: data, clones: 2}\nduration_s: 10\nstays_broken: {crash: south}",
-            "s.yaml:8: clients: file systems are cloned only where all machines and disks come back"
+            "s.yaml:8: clients: clones require that all machines and disks recover"
         ),
         ("map: toy", "map: toy\nswarm: true", "s.yaml:6: nodes: not allowed with swarm, which generates it from the seed"),
         (
             "crash: north/1}", "crash: north/1}\nstays_broken: {crash: north}",
             "s.yaml:13: stays_broken.crash: would leave data no majority: 2 of its 3 voters may be among them"
         ),
-        ("crash: north/1}", "crash: north/1}\nstays_broken: {pause: south}", "s.yaml:13: stays_broken.pause: may leave out the only copy"),
-        ("crash: north/1}", "crash: north/1}\nstays_broken: {isolate: all}", "s.yaml:13: stays_broken.isolate: leaves nobody to go on"),
+        ("crash: north/1}", "crash: north/1}\nstays_broken: {pause: south}", "s.yaml:13: stays_broken.pause: may exclude the only copy"),
+        ("crash: north/1}", "crash: north/1}\nstays_broken: {isolate: all}", "s.yaml:13: stays_broken.isolate: leaves no healthy node"),
         ("crash: north/1}", "crash: north/1}\nstays_broken: {}", "s.yaml:13: stays_broken: names 0 states"),
-        ("crash: north/1", "fail_sync: north/1", "s.yaml:12: faults[0].fail_sync: no sync of a stand-in fails"),
+        ("crash: north/1", "fail_sync: north/1", "s.yaml:12: faults[0].fail_sync: stand-in storage cannot fail a sync"),
         ("map: toy", "map: toy\nstorage: tape", "s.yaml:5: storage: expected real or stand-in, found 'tape'"),
-        ("crash: north/1", "isolate: all", "s.yaml:12: faults[0].isolate: leaves nobody outside"),
+        ("crash: north/1", "isolate: all", "s.yaml:12: faults[0].isolate: leaves no node on the other side"),
         (
             "nodes: {north: 2, south: 1}", "nodes: {north: 2, south: 1}\nlate: {south: 1}",
             "s.yaml:6: late.south: a region must start with at least one machine"
         ),
         ("crash: north/1", "upgrade: north/1", "s.yaml:12: faults[0].wire: "),
         ("crash: north/1", "crash: leader:dta", "s.yaml:12: faults[0].crash: there is no file system dta; did you mean data?"),
-        ("crash: north/1", "leave: leader:data", "s.yaml:12: faults[0].leave: leave needs machines that are known before"),
+        ("crash: north/1", "leave: leader:data", "s.yaml:12: faults[0].leave: leave needs a fixed target"),
         (
             "crash: north/1", "replace_disk: south/1",
-            "s.yaml:12: faults[0].replace_disk: may destroy the only copy of what data holds, which lies in fewer than three regions"
+            "s.yaml:12: faults[0].replace_disk: may destroy the only copy of the data in data, which spans fewer than three regions"
         ),
         (
             "north: 2, south: 1}\nfilesystems:\n  - {name: data, kind: volume, home: north}\nclients:\n  - {filesystem: data}\nduration_s: 10\nfaults:\n  - {at_s: 1, crash: north/1}",
             "north: 3, south: 2}\nfilesystems:\n  - {name: data, kind: nfs, home: north}\nduration_s: 10\nfaults:\n  - {at_s: 3, replace_disk: north/1}\n  - {at_s: 2, decay: north/2}",
-            "s.yaml:10: faults[0].replace_disk: may destroy the last sound copy of what has decayed elsewhere"
+            "s.yaml:10: faults[0].replace_disk: may destroy the last intact copy of data that is corrupt elsewhere"
         ),
         ("map: toy", "map: mars", "unknown map 'mars'"),
     ])
@@ -211,21 +211,21 @@ import Workloads
 
     /// Machines that come late, and membership alone, take less than others.
     @Test(arguments: [
-        ("faults:", "late: {north: 1}\nfaults:", "s.yaml:13: faults[0].crash: north/2 is not there; let it join before"),
+        ("faults:", "late: {north: 1}\nfaults:", "s.yaml:13: faults[0].crash: north/2 has not joined; add an earlier join"),
         (
             "faults:", "late: {north: 1}\nfaults:\n  - {at_s: 5, join: north/2}",
-            "s.yaml:14: faults[1].crash: north/2 is not there yet; it joins later"
+            "s.yaml:14: faults[1].crash: north/2 has not joined yet; it joins later"
         ),
         ("faults:", "late: {north: 1}\nfaults:\n  - {at_s: 1, join: north/2}", ""),
         ("filesystems:\n  - {name: data, kind: volume, home: north}\nclients:\n  - {filesystem: data}", "gossip_only: true", ""),
         (
             "filesystems:\n  - {name: data, kind: volume, home: north}\nclients:\n  - {filesystem: data}",
-            "gossip_only: true\nclocks: {drift_ppm: 3}", "s.yaml:7: clocks: a scenario of gossip only has none of it"
+            "gossip_only: true\nclocks: {drift_ppm: 3}", "s.yaml:7: clocks: not allowed in a gossip-only scenario"
         ),
         (
             "filesystems:\n  - {name: data, kind: volume, home: north}\nclients:\n  - {filesystem: data}",
             "gossip_only: true\nnetwork: {reorder_percent: 3}",
-            "s.yaml:7: network.reorder_percent: a scenario of gossip only does not know it"
+            "s.yaml:7: network.reorder_percent: not allowed in a gossip-only scenario"
         ),
     ])
     func whatDoesNotApplyIsRefused(old: String, new: String, expected: String) throws {
@@ -238,7 +238,7 @@ import Workloads
         }
     }
 
-    /// With a grace and a machine that has none, replicas move before the next disk goes.
+    /// With a grace and a machine without a replica, replicas move before the next disk goes.
     @Test(arguments: [
         (5, "25", "60", true), (5, "25", "59", false), (5, "25", "26", false), (3, "25", "60", false), (5, "300", "60", false),
     ])

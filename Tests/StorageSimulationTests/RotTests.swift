@@ -57,10 +57,10 @@ import Workloads
     }
 
     @Test(arguments: [
-        ("[{at_s: 1, decay: all, what: log}]", "would destroy all copies of everything"),
+        ("[{at_s: 1, decay: all, what: log}]", "would destroy all copies of all data"),
         ("[{at_s: 1, decay: us-east-1/1, what: log}, {at_s: 2, decay: us-east-1/2, what: snapshots}]", "fewer than a majority of voters"),
-        ("[{at_s: 1, decay: us-east-1/1, what: packs}]", "packs is none of chunks, log and snapshots"),
-        ("[{at_s: 1, decay: us-east-1/1, what: log, chunks: 3}]", "counts chunks, and log decays"),
+        ("[{at_s: 1, decay: us-east-1/1, what: packs}]", "expected chunks, log or snapshots, found 'packs'"),
+        ("[{at_s: 1, decay: us-east-1/1, what: log, chunks: 3}]", "applies only to chunks, not to log"),
     ])
     func whatCannotBeSurvivedIsRefused(faults: String, expected: String) {
         let error = #expect(throws: SettingsError.self) { try scenario(faults) }

@@ -60,7 +60,7 @@ import Testing
         let error = #expect(throws: TransportError.self) {
             try TLSIdentity(certificatePEM: one.certificatePEM, keyPEM: two.keyPEM, authorityPEM: one.authorityPEM)
         }
-        #expect(error?.cause == "the private key is not that of the certificate")
+        #expect(error?.cause == "the private key does not match the certificate")
     }
 
     @Test func whatIsNotThereIsNamed() {

@@ -44,7 +44,7 @@ import Testing
         }
         let b = try await makePeer(2)
         let reason = await refusal(a, b)
-        #expect(reason.contains("refused our certificate") || reason.contains("does not believe our certificate"), "\(reason)")
+        #expect(reason.contains("refused our certificate") || reason.contains("does not trust our certificate"), "\(reason)")
     }
 
     @Test func anotherNode() async throws {
