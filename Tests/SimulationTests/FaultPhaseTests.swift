@@ -51,7 +51,7 @@ import Workloads
         let rows = report.results.filter { $0.workload == "faults" }
         #expect(rows.count == 2 * 2 * 2 * 3)
         #expect(report.row("faults", "nfs", "eu-west-1", "primary-lost-write", "warm")?.unavailableMs ?? 0 > 7_000)
-        #expect(report.verdict.sentences.contains { $0.hasPrefix("With us-east-1, the primary region, lost for 8.00 s") })
+        #expect(report.verdict.sentences.contains { $0.hasPrefix("The primary region, us-east-1, was lost for 8.00 s") })
         #expect(try ComparisonReport(json: report.json()) == report)
     }
 
