@@ -6,10 +6,6 @@ import Replication
 // Where content goes: copies pushed to where placement wants them. The core sees ids and lengths only.
 
 extension NodeState {
-    /// Chunks in one push, and bytes where it has more than one. What a reader there has fetched by the time that a push is offered is
-    /// not sent again, and no push fills the link for long.
-    private static let (pushLimit, pushBytes): (Int, UInt64) = (1_024, 4 << 20)
-
     func placement(of group: GroupID) -> ChunkPlacement? {
         withRecord(of: group) { record in
             ChunkPlacement(plan: record.plan, policy: record.policy, table: regionTable(from: record.plan.home))
@@ -22,7 +18,7 @@ extension NodeState {
         upkeep.touches.record(chunks, for: group, now: now)
         let id = nextPlacement
         nextPlacement += 1
-        var entry = Placement(chunks: chunks, rule: wanted.rule, home: settings.region, now: now)
+        var entry = Placement(chunks: chunks, group: group, targets: wanted, home: settings.region, now: now)
         var byNode = OrderedTable<NodeID, (region: RegionID, indices: [Int])>()
         for (index, chunk) in chunks.enumerated() {
             for destination in wanted.destinations(of: chunk.id) where destination.node != settings.id {
@@ -31,28 +27,24 @@ extension NodeState {
                 byNode[destination.node] = share
             }
         }
-        var shares: [ChunkPush] = []
-        for (node, share) in byNode {
-            let first = shares.count
-            var part: [Int] = []
-            var bytes: UInt64 = 0
-            for index in share.indices {
-                let length = UInt64(chunks[index].length)
-                if !part.isEmpty, part.count == Self.pushLimit || bytes + length > Self.pushBytes {
-                    shares.append(ChunkPush(placement: id, group: group, node: node, region: share.region, indices: part))
-                    (part, bytes) = ([], 0)
-                }
-                part.append(index)
-                bytes += length
-            }
-            shares.append(ChunkPush(placement: id, group: group, node: node, region: share.region, indices: part))
-            // From the end: a reader who can not wait fetches from the beginning, and what both send crosses the link twice.
-            shares[first...].reverse()
-        }
+        let shares = byNode.flatMap { entry.pushes(id, of: $0.value.indices, to: $0.key, in: $0.value.region) }
         entry.pushesLeft = shares.count
         placements[id] = entry
         for share in shares { push(share, into: &effects) }
         return id
+    }
+
+    /// A target in this region has failed. If the commit depends on it, the next node in line takes the copy.
+    private mutating func pushToSpares(_ id: UInt64, into effects: inout [Effect]) {
+        guard let entry = placements[id], !entry.isSatisfied, !entry.hasUsedSpares else { return }
+        let region = settings.region
+        let spares = entry.spareCopies(in: region, excluding: settings.id)
+        let extra = spares.flatMap { entry.pushes(id, of: $0.value, to: $0.key, in: region) }
+        _ = placements.update(id) {
+            $0.hasUsedSpares = true
+            $0.pushesLeft += extra.count
+        }
+        for share in extra { push(share, into: &effects) }
     }
 
     private mutating func push(_ push: ChunkPush, into effects: inout [Effect]) {
@@ -79,7 +71,9 @@ extension NodeState {
                     continue
                 }
                 let together = next.indices.reduce(bytes) { $0 + UInt64(entry.chunks[$1].length) }
-                guard parts.isEmpty || chunks.count + next.indices.count <= Self.pushLimit && together <= Self.pushBytes else { break }
+                guard parts.isEmpty || chunks.count + next.indices.count <= ChunkPush.chunkLimit && together <= ChunkPush.byteLimit else {
+                    break
+                }
                 _ = outbox.waiting.pop()
                 parts.append(next)
                 for index in next.indices where seen.insert(entry.chunks[index].id).inserted {
@@ -117,6 +111,7 @@ extension NodeState {
             // A placement that a commit may wait for is never given up; one whose rule is kept already is,
             // after some minutes: the regions fetch what they lack when they apply the commit.
             push.attempts += 1
+            if push.region == settings.region { pushToSpares(push.placement, into: &effects) }
             guard placements[push.placement]?.isSatisfied == false || push.attempts <= 60 else {
                 endPush(push)
                 continue
@@ -138,6 +133,9 @@ extension NodeState {
     /// Sends again what failed a while ago, or what nobody has answered in time.
     mutating func retryPushes(into effects: inout [Effect]) {
         for (token, flight) in pushes where flight.timeoutAt <= now { pushed(token, ok: false, into: &effects) }
+        // A push to a node that hangs fails only at its timeout; gossip notices sooner.
+        let isStalled = pushes.contains { region(of: $0.value.node) == settings.region && swim.member($0.value.node)?.status != .alive }
+        if isStalled { for (id, _) in placements { pushToSpares(id, into: &effects) } }
         let due = pushRetries.filter { $0.at <= now }
         pushRetries.removeAll { $0.at <= now }
         for retry in due { push(retry.push, into: &effects) }

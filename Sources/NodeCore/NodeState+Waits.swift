@@ -167,6 +167,7 @@ extension NodeState {
         let away = missing.filter { region in !directory.contains { $0.value.region == region && isAlive($0.key) } }
         var words =
             holding.isEmpty ? "no region holds all of it" : "\(Self.list(holding.map(\.name))) hold\(holding.count == 1 ? "s" : "") it"
+        if missing.isEmpty { words += ", but not yet on a second node" }
         if !missing.isEmpty { words += ", not yet \(Self.list(missing.map(\.name)))" }
         if !away.isEmpty { words += "; \(Self.list(away.map(\.name))) \(away.count == 1 ? "is" : "are") unreachable" }
         return words

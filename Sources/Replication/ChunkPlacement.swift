@@ -15,10 +15,13 @@ package struct PlacementRule: Hashable, Sendable {
     package let commit: CommitRule
     /// By region name; a region that is not listed needs one copy.
     package let shares: [Share]
+    /// Copies required in total, in any regions. With fewer than three regions, one region is a majority by itself.
+    package let minimumCopies: Int
 
-    package init(commit: CommitRule, shares: [Share]) {
+    package init(commit: CommitRule, shares: [Share], minimumCopies: Int = 1) {
         self.commit = commit
         self.shares = shares
+        self.minimumCopies = minimumCopies
     }
 
     /// The regions that hold a chunk of which copies lie in `regions`, one entry for each copy.
@@ -32,7 +35,7 @@ package struct PlacementRule: Hashable, Sendable {
     }
 
     package func isSatisfied(copiesIn regions: [RegionID]) -> Bool {
-        commit.isSatisfied(regionsHolding: holding(copiesIn: regions))
+        regions.count >= minimumCopies && commit.isSatisfied(regionsHolding: holding(copiesIn: regions))
     }
 }
 
@@ -56,9 +59,8 @@ package struct ChunkDestination: Hashable, Sendable, CustomStringConvertible {
 ///   follows capacity and a node that joins takes only its share. Whoever shall hold a chunk thus knows
 ///   its name from the volume's own log: it can find out what it lacks, and what nobody needs any more.
 ///   A volume that is to be spread over more nodes gets more replicas a region. The default is two copies where a region
-///   has two nodes, else one. One copy makes a region count as holding the chunk when the rule asks
-///   for several regions (the other regions are what covers the loss of a node until the second copy
-///   is there); under durability `region` all copies must be there.
+///   has two nodes, else one. One copy makes a region count as holding the chunk; under durability `region` all copies must be
+///   there. If the log survives the loss of a node, so must the content: a commit then waits for at least two copies.
 ///
 /// Nodes believed dead are passed over while others are there: the next by lot takes their place.
 /// Whoever reads looks in the same order; anti-entropy brings copies back to where they belong.
@@ -123,8 +125,11 @@ package struct ChunkPlacement: Sendable {
         purpose = plan.purpose
         shares = table.nearestFirst(from: plan.home).compactMap { Share($0, plan: plan, policy: policy, table: table) }
         let needs = shares.map { PlacementRule.Share(region: $0.region, needed: $0.needed) }
+        // Independent of liveness: a node that is cut off considers all others dead, and must not accept its own copy as enough.
+        let minimumCopies = min(2, plan.majority, shares.reduce(0) { $0 + $1.copies })
         rule = PlacementRule(
-            commit: CommitRule(durability: policy.durability, plan: plan), shares: needs.sorted { $0.region < $1.region })
+            commit: CommitRule(durability: policy.durability, plan: plan), shares: needs.sorted { $0.region < $1.region },
+            minimumCopies: minimumCopies)
     }
 
     /// The regions that get copies, nearest to home first.
@@ -143,6 +148,12 @@ package struct ChunkPlacement: Sendable {
     package func holders(of chunk: ChunkID, in region: RegionID, count: Int) -> [NodeID] {
         guard let share = shares.first(where: { $0.region == region }) else { return [] }
         return share.pick(count, chunk, ignoringLiveness: false)
+    }
+
+    /// The node of a region that is next in line after the chunk's targets, if there is one.
+    package func spare(for chunk: ChunkID, in region: RegionID) -> NodeID? {
+        let copies = copies(in: region)
+        return holders(of: chunk, in: region, count: copies + 1).dropFirst(copies).first
     }
 
     /// All nodes that shall hold the chunk, nearest region first.

@@ -82,9 +82,7 @@ def read(handle, path):
 def test_a_download_resumes(faulty, name):
     """The file is larger than the connection's buffers."""
     data = os.urandom(24 * MIB)
-    # In a cluster of one region, only this durability makes a commit wait for the second copy of every chunk.
-    options = {"experimental_options": {"durability": "region"}}
-    volume = atoll.Volume.from_name(name, create_if_missing=True, create_options=options, client=faulty.client())
+    volume = new(atoll.Volume, name, faulty.client())
     put(volume, "/f", data)
     blocks = iter(volume.read_file("/f"))
     first = next(blocks)

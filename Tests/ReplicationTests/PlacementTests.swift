@@ -154,6 +154,13 @@ import Testing
         #expect(placement.rule.isSatisfied(copiesIn: [home, home]))
     }
 
+    @Test(arguments: [(nodes: 3, copies: 0, needed: 2), (3, 3, 2), (3, 1, 1), (1, 0, 1)])
+    func aVolumeInOneRegionNeedsASecondCopy(nodes: Int, copies: Int, needed: Int) throws {
+        let rule = try placement(table(Array(repeating: 100, count: nodes)), copies: UInt32(copies)).rule
+        #expect(rule.isSatisfied(copiesIn: Array(repeating: home, count: needed)))
+        #expect(!rule.isSatisfied(copiesIn: Array(repeating: home, count: needed - 1)))
+    }
+
     @Test func fetchPlansPreferTheRegion() throws {
         let west = RegionID("west")
         let north = RegionID("north")
