@@ -11,24 +11,41 @@ let mixed: [SwiftSetting] = [
 ]
 let strict = mixed + [.enableUpcomingFeature("MemberImportVisibility")]
 
-/// A target of Atoll with the project's language settings.
-func module(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: strict)
+/// The folders of `Sources`, from the bottom up. A target imports only from its own layer and those below it.
+enum Layer: String {
+    case base = "Base"
+    case api = "API"
+    case core = "Core"
+    case node = "Node"
+    case client = "Client"
+    case frontends = "Frontends"
+    case lab = "Lab"
+    case tools = "Tools"
 }
+
+/// A target of Atoll with the project's language settings.
+func module(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = strict) -> Target {
+    .target(name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)", swiftSettings: settings)
+}
+
+/// A library behind commands of the program. Like the program, it imports several C modules.
+func tool(_ name: String, _ dependencies: [Target.Dependency]) -> Target { module(.tools, name, dependencies, settings: mixed) }
+
+/// A module map for a library of the system.
+func system(_ name: String) -> Target { .systemLibrary(name: name, path: "Sources/Base/\(name)") }
 
 /// A target that simulation runs millions of times, or that looks at each byte of what tests store: optimised in debug builds too,
 /// with every assertion and check of these.
 /// For a debugger's sake `ATOLL_PLAIN=1 swift build` leaves that out. Whole modules need threads there: their objects are
 /// per file then, which the index of a debug build wants.
-func core(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+func core(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]) -> Target {
     let fast: SwiftSetting = .unsafeFlags(
         [
             "-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-enable-default-cmo",
             "-assert-config", "Debug",
         ],
         .when(configuration: .debug))
-    return .target(
-        name: name, dependencies: dependencies, swiftSettings: strict + (Context.environment["ATOLL_PLAIN"] == nil ? [fast] : []))
+    return module(layer, name, dependencies, settings: strict + (Context.environment["ATOLL_PLAIN"] == nil ? [fast] : []))
 }
 
 /// The tests of one target; scripts lie beside them in `Scripts` and are read from the source tree.
@@ -40,7 +57,7 @@ func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
 
 /// The targets whose tests have a `Scripts` folder.
 let scripted: Set<String> = [
-    "Primitives", "Consensus", "Membership", "Namespace", "Chunks", "Replication", "Filesystem", "NodeCore", "NFSProtocol", "Workloads",
+    "Primitives", "Chunks", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "NodeCore", "NFSProtocol", "Workloads",
 ]
 
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
@@ -75,69 +92,82 @@ let package = Package(
     ],
     targets: [
         // Bottom-up: imports only go down this list (Tests/TidyTests holds it to that).
-        .systemLibrary(name: "COpenSSL"),
-        .systemLibrary(name: "CSQLite"),
-        .systemLibrary(name: "CZstd"),
-        .systemLibrary(name: "CISAL"),
-        .systemLibrary(name: "CLinux"),
-        .systemLibrary(name: "CFuse"),
+        system("COpenSSL"),
+        system("CSQLite"),
+        system("CZstd"),
+        system("CISAL"),
+        system("CLinux"),
+        system("CFuse"),
         // Optimised in debug builds too, like the cores that call it.
-        .target(name: "CVector", cSettings: [.unsafeFlags(["-O2"])], linkerSettings: [.linkedLibrary("crypto")]),
-        core("Primitives", ["COpenSSL", deque]),
-        core("Chunks", ["Primitives", "CISAL", "CVector"]),
-        core("Namespace", ["Primitives"]),
-        core("Consensus", ["Primitives"]),
-        core("Membership", ["Primitives"]),
-        core("Replication", ["Primitives"]),
-        core("Filesystem", ["Primitives", "Namespace"]),
-        core("NodeCore", ["Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Replication", "Filesystem"]),
-        module("NFSProtocol", ["Primitives", "Filesystem"]),
-        core("Workloads", ["Primitives", "Filesystem"]),
+        .target(
+            name: "CVector", path: "Sources/Base/CVector", cSettings: [.unsafeFlags(["-O2"])], linkerSettings: [.linkedLibrary("crypto")]),
+        core(.base, "Primitives", ["COpenSSL", deque]),
+        core(.base, "Chunks", ["CISAL", "CVector", "Primitives"]),
+        module(.base, "Framing", [nioCore]),
+
+        core(.api, "FileAPI", ["Primitives"]),
+        core(.api, "APISchema", ["Primitives", "FileAPI"]),
+        core(.api, "FileTrace", ["Primitives", "FileAPI"]),
+
+        core(.core, "Catalog", ["Primitives"]),
+        core(.core, "Consensus", ["Primitives"]),
+        core(.core, "Namespace", ["Primitives"]),
+        core(.core, "FileServer", ["Primitives", "FileAPI", "Namespace"]),
+        core(.core, "Membership", ["Primitives"]),
+        core(.core, "Placement", ["Primitives", "Catalog"]),
+        core(.core, "NodeCore", ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"]),
+
+        module(.node, "NodeAPI", ["Primitives", "FileAPI", "Catalog", nioCore]),
+        core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks"]),
+        core(.node, "ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
+        module(.node, "Transport", ["COpenSSL", "Primitives", "Framing", logging, nioCore, nioPosix, nioSSL, nioTLS]),
+        module(
+            .node, "NodeRuntime",
+            [
+                "Primitives", "Chunks", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
+                "NodeAPI", "Storage", "ReplicaStorage", "Transport", deque, logging, nioCore, nioPosix,
+            ]),
+
+        module(.client, "APIClient", ["Primitives", "Framing", "FileAPI", "APISchema", httpClient, nioCore, nioHTTP1, nioPosix]),
+
+        module(.frontends, "FUSEMount", ["CFuse", "Primitives", "FileAPI", "FileTrace", nioCore]),
+        module(
+            .frontends, "HTTPAPI",
+            [
+                "Primitives", "Framing", "FileAPI", "APISchema", "Catalog", "Placement", "NodeAPI", "APIClient", httpClient, httpTypes,
+                hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1,
+            ]),
+        module(.frontends, "NFSProtocol", ["Primitives", "FileAPI"]),
+        module(
+            .frontends, "NFSServer",
+            [
+                "Primitives", "FileAPI", "Catalog", "NodeAPI", "Storage", "Transport", "NFSProtocol", deque, logging, nioCore, nioPosix,
+                nioTLS,
+            ]),
+
+        core(.lab, "Workloads", ["Primitives", "FileAPI", "FileTrace"]),
+        module(.lab, "Reports", ["Primitives", "Workloads"]),
         core(
-            "Simulation",
+            .lab, "Simulation",
             [
-                "Primitives", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "NFSProtocol", "Workloads",
+                "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
+                "NFSProtocol", "Workloads",
             ]),
-        // Everything above is pure; everything below does I/O.
-        core("Storage", ["Primitives", "Chunks", "CSQLite", "CZstd", "COpenSSL", "CLinux"]),
-        core("ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
+        module(
+            .lab, "Comparison", ["Primitives", "FileAPI", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation", yams]),
         core(
-            "StorageSimulation",
-            ["Primitives", "Chunks", "Consensus", "NodeCore", "ReplicaStorage", "Simulation", "Storage", "CSQLite"]),
-        module("Transport", ["Primitives", "COpenSSL", nioCore, nioPosix, nioTLS, nioSSL, logging]),
-        module("Router", ["Primitives", "Transport", "CLinux"]),
-        module(
-            "NodeRuntime",
-            [
-                "Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "Storage",
-                "ReplicaStorage", "Transport", deque, nioCore, nioPosix, logging,
-            ]),
-        module("Reports", ["Primitives", "Workloads"]),
-        module("Comparison", ["Primitives", "Replication", "Filesystem", "Workloads", "Simulation", "Reports", yams]),
-        core("APISchema", ["Primitives", "Filesystem"]),
-        module("APIClient", ["Primitives", "Filesystem", "Transport", "APISchema", httpClient, nioCore, nioPosix, nioHTTP1]),
-        module(
-            "ControlPlane",
-            [
-                "Primitives", "Filesystem", "Replication", "Transport", "NodeRuntime", "APISchema", "APIClient", httpClient, hummingbird,
-                hummingbirdCore, nioCore,
-                nioHTTP1, nioPosix, httpTypes, logging, lifecycle,
-            ]),
-        module(
-            "NFSServer",
-            [
-                "Primitives", "Filesystem", "Replication", "NFSProtocol", "Storage", "NodeRuntime", "Transport", nioCore, nioPosix, nioTLS,
-                logging, deque,
-            ]),
-        module("FUSEMount", ["Primitives", "Filesystem", "Workloads", "CFuse", nioCore]),
+            .lab, "StorageSimulation",
+            ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
+
+        module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport"]),
+
         .executableTarget(
             name: "atoll",
             dependencies: [
-                "Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "Workloads",
-                "Simulation", "Storage", "ReplicaStorage", "StorageSimulation", "Transport", "Router", "NodeRuntime", "Reports",
-                "Comparison", "APISchema", "ControlPlane", "APIClient", "FUSEMount", "NFSProtocol", "NFSServer", "CLinux", "CFuse",
-                arguments, logging, yams,
-                httpClient, lifecycle, nioCore, nioPosix,
+                "CZstd", "CLinux", "CFuse", "Primitives", "Chunks", "FileAPI", "APISchema", "FileTrace", "Catalog", "Consensus",
+                "Namespace", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport", "NodeRuntime", "APIClient", "FUSEMount",
+                "HTTPAPI", "NFSServer", "Workloads", "Reports", "Simulation", "Comparison", "StorageSimulation", "PacketRouter", arguments,
+                logging, nioCore, yams,
             ],
             swiftSettings: mixed,
             // Its instructions begin where a huge page can (`ProgramText`).
@@ -145,44 +175,47 @@ let package = Package(
         .target(name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict),
         tests("Primitives", []),
         tests("Chunks", ["Primitives"]),
-        tests("Namespace", ["Primitives"]),
+        tests("Catalog", ["Primitives", "Placement"]),
         tests("Consensus", ["Primitives"]),
+        tests("Namespace", ["Primitives"]),
+        tests("FileServer", ["Primitives", "FileAPI", "Namespace"]),
         tests("Membership", ["Primitives"]),
-        tests("Replication", ["Primitives"]),
-        tests("Filesystem", ["Primitives", "Namespace"]),
         tests(
             "NodeCore",
-            ["Primitives", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NFSProtocol", "Simulation"]),
-        tests("NFSProtocol", ["Primitives", "Filesystem", "Namespace", "Comparison", "Simulation", "Workloads"]),
-        tests(
-            "NFSServer", ["Primitives", "Filesystem", "Replication", "NodeRuntime", "Transport", nioCore, nioPosix, logging]),
-        tests("Workloads", ["Primitives", "Filesystem"]),
-        tests("Simulation", ["Primitives", "Filesystem", "Workloads", "Reports", "Comparison", "StorageSimulation"]),
+            [
+                "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NFSProtocol",
+                "Simulation",
+            ]),
         tests("Storage", ["Primitives", "Chunks"]),
-        tests(
-            "StorageSimulation",
-            ["Primitives", "Chunks", "Comparison", "Consensus", "NodeCore", "ReplicaStorage", "Simulation", "Storage", "Workloads"]),
-        tests("Transport", ["Primitives", nioCore, nioPosix, nioSSL, logging]),
+        tests("Transport", ["Primitives", "Framing", logging, nioCore, nioPosix, nioSSL]),
         tests(
             "NodeRuntime",
-            ["Primitives", "Chunks", "Consensus", "Filesystem", "NodeCore", "Storage", "Transport", nioCore, nioPosix, logging]),
-        tests("FUSEMount", ["Primitives", "Filesystem", "Workloads", nioCore]),
-        tests("Router", ["Primitives", "Transport"]),
-        tests("Reports", ["Primitives", "Workloads"]),
-        tests("Comparison", ["Primitives", "Filesystem", "Workloads", "Simulation", "Reports"]),
+            ["Primitives", "Chunks", "Consensus", "FileServer", "NodeCore", "Storage", "Transport", logging, nioCore, nioPosix]),
+        tests("FUSEMount", ["Primitives", "FileAPI", "FileTrace", nioCore]),
         tests(
-            "ControlPlane",
+            "HTTPAPI",
             [
-                "Primitives", "Filesystem", "Replication", "Transport", "NodeRuntime", "APISchema", "APIClient", httpClient, nioCore,
-                nioHTTP1, nioPosix, logging,
+                "Primitives", "Framing", "FileAPI", "APISchema", "Catalog", "NodeAPI", "APIClient", httpClient, logging, nioCore, nioHTTP1,
+                nioPosix,
             ]),
+        tests("NFSProtocol", ["Primitives", "FileAPI", "Namespace", "FileServer", "Workloads", "Simulation", "Comparison"]),
+        tests("NFSServer", ["Primitives", "FileAPI", "Catalog", "NodeAPI", "Transport", logging, nioCore, nioPosix]),
+        tests("Workloads", ["Primitives", "FileAPI", "FileTrace"]),
+        tests("Reports", ["Primitives", "Workloads"]),
+        tests(
+            "Simulation",
+            ["Primitives", "FileAPI", "Catalog", "Membership", "NodeCore", "Workloads", "Reports", "Comparison", "StorageSimulation"]),
+        tests("Comparison", ["Primitives", "FileAPI", "FileTrace", "Workloads", "Reports", "Simulation"]),
+        tests(
+            "StorageSimulation",
+            ["Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Workloads", "Simulation", "Comparison"]),
+        tests("PacketRouter", ["Primitives", "Transport"]),
         .testTarget(
             name: "ProcessTests",
             dependencies: [
-                "atoll", "Primitives", "Filesystem", "Transport", "APISchema", "APIClient", "FUSEMount", "Router", "CLinux", nioCore,
-            ],
-            exclude: ["Fixtures"],
-            swiftSettings: mixed),
+                "CLinux", "Primitives", "FileAPI", "APISchema", "Transport", "APIClient", "FUSEMount", "PacketRouter", "atoll", arguments,
+                nioCore,
+            ], exclude: ["Fixtures"], swiftSettings: mixed),
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]
 )

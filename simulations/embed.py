@@ -3,7 +3,7 @@
 
 usage: simulations/embed.py        (after changing a file here)
 
-Writes Sources/Comparison/BuiltinFiles.swift, so that an installed binary has them where there is
+Writes Sources/Lab/Comparison/Files/BuiltinFiles.swift, so that an installed binary has them where there is
 no source tree. A test compares the copy with the files.
 """
 import os
@@ -29,7 +29,7 @@ def entries(folder, names):
 
 workloads = ["dataset", "small-files", "shared-cache", "podcast", "checkpoint", "revision", "lock-contention"]
 scenarios = sorted(name[:-5] for name in os.listdir(os.path.join(here, "scenarios")) if name.endswith(".yaml"))
-target = os.path.join(root, "Sources", "Comparison", "BuiltinFiles.swift")
+target = os.path.join(root, "Sources", "Lab", "Comparison", "Files", "BuiltinFiles.swift")
 with open(target, "w", encoding="utf-8") as out:
     out.write("// Made by simulations/embed.py from the files under simulations/; change those.\n// swift-format-ignore-file\n\n")
     out.write("/// A file of `simulations/` as the program carries it.\n")

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Foundation
 
 /// The command line of Atoll: one binary, a type per verb.

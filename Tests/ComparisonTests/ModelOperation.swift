@@ -1,5 +1,5 @@
 import Comparison
-import Filesystem
+import FileAPI
 import Primitives
 import Workloads
 

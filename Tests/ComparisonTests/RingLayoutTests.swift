@@ -3,7 +3,6 @@ import Foundation
 import Primitives
 import Reports
 import Testing
-import Workloads
 
 @Suite struct RingLayoutTests {
     @Test func regionsWithoutCoordinatesFillThePicture() throws {

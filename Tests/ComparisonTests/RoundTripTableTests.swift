@@ -1,4 +1,5 @@
 import Comparison
+import FileTrace
 import Foundation
 import Primitives
 import Testing

@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import NIOCore
 import Primitives
 import Synchronization

@@ -1,8 +1,8 @@
-import Filesystem
+import FileAPI
+import FileTrace
 import Foundation
 import Primitives
 import Testing
-import Workloads
 
 @testable import FUSEMount
 

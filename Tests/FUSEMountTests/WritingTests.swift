@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Glibc
 import NIOCore
 import Primitives

@@ -11,8 +11,8 @@ out=$(cd "$out" && pwd)
 
 options="-swift-version 6 -package-name atoll -parse-as-library -wmo -enable-testing -sanitize=fuzzer -g -I $out
     -enable-upcoming-feature ExistentialAny -enable-upcoming-feature MemberImportVisibility -enable-upcoming-feature InternalImportsByDefault
-    -Xcc -fmodule-map-file=$PWD/Sources/COpenSSL/module.modulemap -Xcc -fmodule-map-file=$PWD/Sources/CISAL/module.modulemap
-    -Xcc -fmodule-map-file=$PWD/Sources/CVector/include/module.modulemap -module-cache-path $out/cache"
+    -Xcc -fmodule-map-file=$PWD/Sources/Base/COpenSSL/module.modulemap -Xcc -fmodule-map-file=$PWD/Sources/Base/CISAL/module.modulemap
+    -Xcc -fmodule-map-file=$PWD/Sources/Base/CVector/include/module.modulemap -module-cache-path $out/cache"
 objects=
 
 # module NAME OPTIMISATION FILE…: compiled again where a source is newer, or a module before it.
@@ -37,23 +37,23 @@ fast="-O -enable-default-cmo -assert-config Debug"
 module DequeModule "$fast" Tests/Fuzzing/Deque.swift
 case $target in
 nfs)
-    modules="Primitives Namespace Filesystem NFSProtocol TestSupport"
+    modules="Primitives FileAPI Namespace FileServer NFSProtocol TestSupport"
     fuzzed="Tests/Fuzzing/EntryNFS.swift $(find Tests/NFSProtocolTests -name '*.swift' ! -name '*Tests.swift' ! -name ClusterServer.swift | sort)"
     ;;
 wire)
-    for file in Sources/CVector/*.c; do
+    for file in Sources/Base/CVector/*.c; do
         object=$out/$(basename "$file").o
-        [ -e "$object" ] && [ -z "$(find "$file" -newer "$object")" ] || clang -O2 -fPIC -I Sources/CVector/include -c "$file" -o "$object"
+        [ -e "$object" ] && [ -z "$(find "$file" -newer "$object")" ] || clang -O2 -fPIC -I Sources/Base/CVector/include -c "$file" -o "$object"
         objects="$objects $object"
     done
-    modules="Primitives Namespace Filesystem Chunks Consensus Membership Replication NodeCore TestSupport"
+    modules="Primitives FileAPI Namespace FileServer Chunks Consensus Membership Catalog Placement NodeCore TestSupport"
     fuzzed="Tests/Fuzzing/EntryWire.swift Tests/NodeCoreTests/FuzzedBytes.swift Tests/NodeCoreTests/MessageSamples.swift
         Tests/MembershipTests/PacketSamples.swift"
     ;;
 *) echo "no target $target: nfs or wire" >&2 && exit 2 ;;
 esac
 for name in $modules; do
-    folder=Sources/$name
+    folder=$(echo Sources/*/"$name")
     [ -d "$folder" ] || folder=Tests/$name
     # shellcheck disable=SC2046
     module "$name" "$fast" $(find "$folder" -name '*.swift' | sort)

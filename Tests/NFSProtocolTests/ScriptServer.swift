@@ -1,4 +1,3 @@
-import Filesystem
 import NFSProtocol
 import Primitives
 import TestSupport

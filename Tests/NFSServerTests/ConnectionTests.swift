@@ -1,7 +1,7 @@
 import Foundation
 import NIOCore
 import NIOPosix
-import NodeRuntime
+import NodeAPI
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ConnectionTests {

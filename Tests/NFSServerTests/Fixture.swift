@@ -3,7 +3,7 @@ import Logging
 import NFSServer
 import NIOCore
 import NIOPosix
-import NodeRuntime
+import NodeAPI
 import Primitives
 import Transport
 

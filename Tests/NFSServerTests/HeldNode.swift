@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NIOCore
-import NodeRuntime
+import NodeAPI
 import Primitives
-import Replication
 import Synchronization
 
 /// A node without file systems, which says so when it is let to.

@@ -1,6 +1,6 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Primitives
-import Replication
 import Testing
 
 @testable import NodeCore

@@ -1,7 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NodeCore
+import Placement
 import Primitives
-import Replication
 import Testing
 
 /// Leases of apps and holds of removed files do not depend on any node's wall clock.

@@ -1,7 +1,7 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Clones of either kind into either kind.

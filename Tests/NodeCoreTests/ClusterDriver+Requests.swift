@@ -1,7 +1,6 @@
-import Filesystem
+import FileAPI
 import NodeCore
 import Primitives
-import Replication
 import TestSupport
 
 // Operations of the scripts: begun, waited for, and put into words.

@@ -1,7 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NodeCore
+import Placement
 import Primitives
-import Replication
 import TestSupport
 
 /// The commands of the scripts. Nodes are named by region and number (`us-1`), sessions and open

@@ -1,8 +1,7 @@
-import Filesystem
+import FileAPI
 import Foundation
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Whole nodes under virtual time: both kinds of file system, their costs in round trips, and what

@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Namespace
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Garbage collection beside a file system without a leader, and on request.

@@ -1,6 +1,6 @@
+import Catalog
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Nodes that come back without their data (docs/internals/cluster.md#a-node-is-its-disk).

@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Namespace
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// The cluster's feature level follows the levels that nodes declare in the catalog.

@@ -1,7 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NodeCore
+import Placement
 import Primitives
-import Replication
 import Testing
 
 /// What random worlds have found in the core (docs/internals/simulation.md#reproducibility), brought about without the chance that it took

@@ -1,9 +1,9 @@
+import Catalog
 import Consensus
-import Filesystem
+import FileAPI
 import Membership
 import NodeCore
 import Primitives
-import Replication
 
 /// Bytes that nodes send each other, or find on their disks, or that clients stream to them, whatever they are: the first says as what the
 /// others are read. They are refused, or read as something that is written and read the same way again; else the process ends. Fuzzers call it

@@ -1,8 +1,8 @@
+import Catalog
 import Consensus
-import Filesystem
+import FileAPI
 import Namespace
 import Primitives
-import Replication
 import Testing
 
 @testable import NodeCore

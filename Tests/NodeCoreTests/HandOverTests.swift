@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import NodeCore
 import Primitives
 import Testing

@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Namespace
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Content that somebody counts on though no replica's present state names it; and content that is hard

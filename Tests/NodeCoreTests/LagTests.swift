@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Membership
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// What a volume says of its regions: lag, the bound that it may put on it, and what a commit waits for.

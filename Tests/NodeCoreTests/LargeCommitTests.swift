@@ -1,7 +1,6 @@
-import Filesystem
+import FileAPI
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Commits that are larger than an entry of the log, and commits whose answer is lost.

@@ -1,7 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
+import FileServer
 import Namespace
 import Primitives
-import Replication
 
 @testable import Consensus
 @testable import NodeCore

@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import NFSProtocol
 import NodeCore
 import Primitives

@@ -1,4 +1,5 @@
-import Filesystem
+import FileAPI
+import FileServer
 import NodeCore
 import Primitives
 import Testing

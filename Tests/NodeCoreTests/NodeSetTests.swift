@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Foundation
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// The set of nodes changes while the cluster lives: nodes join, die for good, drain and are removed.

@@ -1,6 +1,4 @@
-import Filesystem
 import Primitives
-import Replication
 import Testing
 
 @testable import NodeCore

@@ -1,7 +1,5 @@
-import Filesystem
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Random operations of several clients on both kinds of file system while regions are cut off and

@@ -1,7 +1,7 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NodeCore
 import Primitives
-import Replication
 
 /// Clients, faults and what is known of both, for one seed.
 final class RandomWorld {

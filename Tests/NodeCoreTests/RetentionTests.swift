@@ -1,8 +1,8 @@
-import Filesystem
+import FileAPI
+import FileServer
 import Namespace
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Changing the retention of a volume, pruning it, and measuring its history.

@@ -1,8 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Namespace
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// File systems rebuilt from what a node's disk holds (`atoll check namespace`).

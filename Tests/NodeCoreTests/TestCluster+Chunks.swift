@@ -1,6 +1,6 @@
 import NodeCore
+import Placement
 import Primitives
-import Replication
 
 // The chunk stores of the hosts: copies from one to another, and what upkeep asks of a store.
 

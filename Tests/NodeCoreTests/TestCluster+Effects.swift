@@ -1,9 +1,9 @@
 import Consensus
-import Filesystem
+import FileAPI
+import FileServer
 import Membership
 import NodeCore
 import Primitives
-import Replication
 
 // What nodes want done, with messages that take their time, disks in memory, and dictionaries for content.
 

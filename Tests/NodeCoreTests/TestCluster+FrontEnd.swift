@@ -1,7 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
 import NodeCore
+import Placement
 import Primitives
-import Replication
 
 // What a front end does: requests, and waiting for what comes of them.
 

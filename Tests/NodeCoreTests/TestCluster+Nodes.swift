@@ -1,8 +1,8 @@
+import Catalog
 import Consensus
 import Membership
 import NodeCore
 import Primitives
-import Replication
 
 /// What a host's disk holds of its groups.
 struct TestDisk {

@@ -1,9 +1,8 @@
+import Catalog
 import Consensus
-import Filesystem
 import Membership
 import NodeCore
 import Primitives
-import Replication
 
 /// Several nodes under virtual time: messages take half the round trip of their regions, disks take
 /// a millisecond, content is kept in dictionaries. Everything is a function of the seed.

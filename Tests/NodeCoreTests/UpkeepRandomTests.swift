@@ -1,8 +1,7 @@
-import Filesystem
+import FileAPI
 import Namespace
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// Writers, long sessions, partitions, emptied stores and a lost node, by chance: nothing is swept that

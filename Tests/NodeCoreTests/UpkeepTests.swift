@@ -1,8 +1,9 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Namespace
 import NodeCore
+import Placement
 import Primitives
-import Replication
 import Testing
 
 /// What becomes of content after it was written: garbage goes, what is in use stays, what is missing

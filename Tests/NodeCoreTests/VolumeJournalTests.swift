@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Namespace
 import Primitives
 import Testing

@@ -1,6 +1,5 @@
-import Filesystem
+import FileAPI
 import Primitives
-import Replication
 import Testing
 
 @testable import NodeCore

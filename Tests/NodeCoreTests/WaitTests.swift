@@ -1,7 +1,6 @@
-import Filesystem
+import FileAPI
 import NodeCore
 import Primitives
-import Replication
 import Testing
 
 /// What a node says of requests that wait: which file system, and who is missing.

@@ -1,7 +1,8 @@
-import Filesystem
+import Catalog
+import FileAPI
+import FileServer
 import Namespace
 import Primitives
-import Replication
 import Testing
 
 @testable import Consensus

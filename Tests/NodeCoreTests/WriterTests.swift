@@ -1,7 +1,7 @@
-import Filesystem
+import Catalog
+import FileAPI
 import Membership
 import Primitives
-import Replication
 import Testing
 
 @testable import NodeCore

@@ -1,5 +1,5 @@
 import Chunks
-import Filesystem
+import FileServer
 import Foundation
 import NIOCore
 import Primitives

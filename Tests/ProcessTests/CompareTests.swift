@@ -1,4 +1,3 @@
-import Filesystem
 import Foundation
 import Primitives
 import Testing

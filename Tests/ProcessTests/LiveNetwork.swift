@@ -1,6 +1,6 @@
 import CLinux
 import Foundation
-import Router
+import PacketRouter
 
 /// The router of a cluster with network namespaces, and measurements inside of its regions.
 struct LiveNetwork: Sendable {

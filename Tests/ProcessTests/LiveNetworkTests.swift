@@ -1,6 +1,5 @@
 import APIClient
 import Foundation
-import Router
 import Testing
 
 extension Processes {

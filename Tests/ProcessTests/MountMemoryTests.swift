@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Foundation
 import NIOCore
 import Primitives

@@ -1,6 +1,5 @@
 import APIClient
 import CLinux
-import Filesystem
 import Foundation
 import Primitives
 import Testing

@@ -1,5 +1,4 @@
 import APIClient
-import Filesystem
 import Foundation
 import Primitives
 import Testing

@@ -1,6 +1,6 @@
 import APIClient
 import CLinux
-import Filesystem
+import FileAPI
 import Foundation
 import Testing
 

@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Filesystem
+import FileAPI
 import Foundation
 import Primitives
 import Testing

@@ -2,7 +2,6 @@ import Foundation
 import Primitives
 import Reports
 import Testing
-import Workloads
 
 /// The verdicts of `simulation.html`: what was not looked at, or not to the end, has not held.
 @Suite struct SimulationPageTests {

@@ -1,9 +1,8 @@
 import Comparison
-import Filesystem
+import FileAPI
 import Primitives
 import StorageSimulation
 import Testing
-import Workloads
 
 @testable import Simulation
 

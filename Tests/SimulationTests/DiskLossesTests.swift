@@ -1,7 +1,6 @@
 import Comparison
 import Primitives
 import Testing
-import Workloads
 
 @testable import Simulation
 

@@ -1,9 +1,8 @@
+import Catalog
 import Comparison
-import Filesystem
 import Membership
 import NodeCore
 import Primitives
-import Replication
 import Testing
 import Workloads
 

@@ -2,7 +2,6 @@ import Comparison
 import Membership
 import Primitives
 import Testing
-import Workloads
 
 @testable import Simulation
 

@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Testing
 
 @testable import Simulation

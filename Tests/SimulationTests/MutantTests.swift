@@ -3,7 +3,6 @@ import Foundation
 import Primitives
 import StorageSimulation
 import Testing
-import Workloads
 
 @testable import Simulation
 

@@ -3,7 +3,6 @@ import NodeCore
 import Primitives
 import StorageSimulation
 import Testing
-import Workloads
 
 @testable import Simulation
 

@@ -2,7 +2,6 @@ import Comparison
 import Primitives
 import StorageSimulation
 import Testing
-import Workloads
 
 @testable import Simulation
 

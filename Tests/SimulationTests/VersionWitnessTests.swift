@@ -1,4 +1,3 @@
-import Filesystem
 import Testing
 
 @testable import Simulation

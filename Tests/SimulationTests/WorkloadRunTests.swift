@@ -1,5 +1,4 @@
 import Comparison
-import Filesystem
 import Foundation
 import Primitives
 import Reports

@@ -5,7 +5,6 @@ import Simulation
 import Storage
 import StorageSimulation
 import Testing
-import Workloads
 
 /// Worlds whose machines run the storage's own code on disks that fail (docs/internals/simulation.md#storage).
 @Suite struct StoredWorldTests {

@@ -7,37 +7,44 @@ import Testing
     /// What each target may import of the project's own; a target that is missing here is a fault.
     static let table: [String: Set<String>] = [
         "Primitives": ["COpenSSL"],
-        "Chunks": ["Primitives", "CISAL", "CVector"],
-        "Namespace": ["Primitives"],
+        "Chunks": ["CISAL", "CVector", "Primitives"],
+        "Framing": [],
+        "FileAPI": ["Primitives"],
+        "APISchema": ["Primitives", "FileAPI"],
+        "FileTrace": ["Primitives", "FileAPI"],
+        "Catalog": ["Primitives"],
         "Consensus": ["Primitives"],
+        "Namespace": ["Primitives"],
+        "FileServer": ["Primitives", "FileAPI", "Namespace"],
         "Membership": ["Primitives"],
-        "Replication": ["Primitives", "Consensus"],
-        "Filesystem": ["Primitives", "Namespace"],
-        "NodeCore": ["Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Replication", "Filesystem"],
-        "NFSProtocol": ["Primitives", "Filesystem"],
-        "Workloads": ["Primitives", "Filesystem"],
-        "Simulation": [
-            "Primitives", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "NFSProtocol", "Workloads",
-        ],
-        "Storage": ["Primitives", "Chunks", "CSQLite", "CZstd", "COpenSSL", "CLinux"],
+        "Placement": ["Primitives", "Catalog"],
+        "NodeCore": ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"],
+        "NodeAPI": ["Primitives", "FileAPI", "Catalog"],
+        "Storage": ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks"],
         "ReplicaStorage": ["Primitives", "Consensus", "NodeCore", "Storage"],
-        "StorageSimulation": ["Primitives", "Chunks", "Consensus", "NodeCore", "ReplicaStorage", "Simulation", "Storage", "CSQLite"],
-        "Transport": ["Primitives", "COpenSSL"],
-        "Router": ["Primitives", "Transport", "CLinux"],
+        "Transport": ["COpenSSL", "Primitives", "Framing"],
         "NodeRuntime": [
-            "Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "Storage",
-            "ReplicaStorage", "Transport",
+            "Primitives", "Chunks", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
+            "NodeAPI", "Storage", "ReplicaStorage", "Transport",
         ],
+        "APIClient": ["Primitives", "Framing", "FileAPI", "APISchema"],
+        "FUSEMount": ["CFuse", "Primitives", "FileAPI", "FileTrace"],
+        "HTTPAPI": ["Primitives", "Framing", "FileAPI", "APISchema", "Catalog", "Placement", "NodeAPI", "APIClient"],
+        "NFSProtocol": ["Primitives", "FileAPI"],
+        "NFSServer": ["Primitives", "FileAPI", "Catalog", "NodeAPI", "Storage", "Transport", "NFSProtocol"],
+        "Workloads": ["Primitives", "FileAPI", "FileTrace"],
         "Reports": ["Primitives", "Workloads"],
-        "Comparison": ["Primitives", "Replication", "Filesystem", "Workloads", "Simulation", "Reports"],
-        "APISchema": ["Primitives", "Filesystem", "Replication"],
-        "ControlPlane": ["Primitives", "Filesystem", "Replication", "NodeCore", "Transport", "NodeRuntime", "APISchema", "APIClient"],
-        "APIClient": ["Primitives", "Filesystem", "Transport", "APISchema"],
-        "NFSServer": ["Primitives", "Filesystem", "Replication", "NFSProtocol", "Storage", "Transport", "NodeRuntime"],
-        "FUSEMount": ["Primitives", "Filesystem", "Workloads", "CFuse"],
+        "Simulation": [
+            "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
+            "NFSProtocol", "Workloads",
+        ],
+        "Comparison": ["Primitives", "FileAPI", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation"],
+        "StorageSimulation": ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"],
+        "PacketRouter": ["CLinux", "Primitives", "Transport"],
     ]
     static let pure: Set<String> = [
-        "Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Replication", "Filesystem", "NodeCore", "NFSProtocol",
+        "Primitives", "Chunks", "Namespace", "Consensus", "Membership", "Catalog", "Placement", "FileAPI", "FileServer", "FileTrace",
+        "NodeCore", "NFSProtocol",
         "Workloads", "Simulation",
     ]
     /// Modules outside the project that a pure target may use: collections, nothing that waits or reads a clock.
@@ -50,8 +57,17 @@ import Testing
 
     static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 
+    /// The folders of `Sources`, from the bottom up.
+    static let layers = ["Base", "API", "Core", "Node", "Client", "Frontends", "Lab", "Tools"]
+
+    static func targets(in layer: String) -> [String] {
+        ((try? FileManager.default.contentsOfDirectory(atPath: root.appendingPathComponent("Sources/\(layer)").path)) ?? []).sorted()
+    }
+
+    static func layer(of target: String) -> String? { layers.first { targets(in: $0).contains(target) } }
+
     static func sources(_ target: String) -> [URL] {
-        let folder = root.appendingPathComponent("Sources/\(target)")
+        let folder = root.appendingPathComponent(layer(of: target).map { "Sources/\($0)/\(target)" } ?? "Sources/\(target)")
         let walk = FileManager.default.enumerator(at: folder, includingPropertiesForKeys: nil)
         return (walk?.compactMap { $0 as? URL } ?? []).filter { $0.pathExtension == "swift" }.sorted { $0.path < $1.path }
     }
@@ -103,10 +119,9 @@ import Testing
     /// A table that says nothing of a target would let it import anything.
     @Test func everyTargetIsInTheTable() throws {
         let folders = try FileManager.default.contentsOfDirectory(atPath: Self.root.appendingPathComponent("Sources").path)
-        for name in folders
-        where !["atoll", "COpenSSL", "CSQLite", "CZstd", "CISAL", "CLinux", "CFuse", "CVector", "PythonSDK"].contains(name) {
-            #expect(Self.table[name] != nil, "Sources/\(name) is in no row of the table of imports")
-        }
+        #expect(Set(folders) == Set(Self.layers + ["atoll", "PythonSDK"]))
+        let swiftTargets = Self.layers.flatMap(Self.targets).filter { !Self.sources($0).isEmpty }
+        #expect(Set(swiftTargets) == Set(Self.table.keys))
     }
 
     /// The fuzzer is built apart from the tests, of their helpers and a few modules.

@@ -2,6 +2,7 @@ import NIOCore
 import Primitives
 import Testing
 
+@testable import Framing
 @testable import Transport
 
 @Suite struct FrameTests {

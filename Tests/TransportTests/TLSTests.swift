@@ -4,6 +4,7 @@ import NIOSSL
 import Primitives
 import Testing
 
+@testable import Framing
 @testable import Transport
 
 /// Who may talk to whom: each test has one thing wrong, and both sides must say what.

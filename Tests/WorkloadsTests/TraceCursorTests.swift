@@ -1,4 +1,5 @@
-import Filesystem
+import FileAPI
+import FileTrace
 import Primitives
 import Testing
 import Workloads

@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import Foundation
+import NodeAPI
 import NodeRuntime
 import Primitives
 import Yams

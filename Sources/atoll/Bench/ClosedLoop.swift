@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Foundation
 
 /// Clients that each send their next request when the last was answered, for so long.

@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Synchronization
 
 /// Sessions that are opened side by side, each at the place of its client.

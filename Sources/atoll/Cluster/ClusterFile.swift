@@ -1,7 +1,7 @@
 import APISchema
-import Filesystem
+import FileAPI
+import PacketRouter
 import Primitives
-import Router
 
 /// `cluster.json`: what a local cluster is, written once by `atoll up`.
 struct ClusterFile: Sendable {

@@ -1,8 +1,6 @@
 import Foundation
-import NodeRuntime
 import Primitives
 import Transport
-import Workloads
 
 /// Adds nodes to the directory of a local cluster: certificates and configurations, and their lines in
 /// `cluster.json`, which is written last. They join the cluster when they start.

@@ -1,7 +1,7 @@
 import Foundation
+import NodeAPI
 import NodeRuntime
 import Primitives
-import Router
 import Transport
 import Workloads
 import Yams

@@ -1,8 +1,6 @@
 import APIClient
 import APISchema
-import Filesystem
 import Foundation
-import NodeRuntime
 import Primitives
 
 /// Which node a verb talks to, and with which token.

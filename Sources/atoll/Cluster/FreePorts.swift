@@ -1,5 +1,5 @@
 import Foundation
-import Router
+import PacketRouter
 
 /// Ports of loopback that nobody uses. They are taken below the range from which the kernel takes
 /// the ports of outgoing connections, so that they are still free at the next start.

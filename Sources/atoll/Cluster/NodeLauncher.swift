@@ -1,5 +1,5 @@
 import Foundation
-import Router
+import PacketRouter
 
 /// Starts node processes. Each is the leader of a session of its own, so that Ctrl-C reaches `up`
 /// alone, which then ends them in order. A node that must not outlive `up` is on a leash: its

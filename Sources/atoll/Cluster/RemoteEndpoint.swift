@@ -1,5 +1,5 @@
 import Foundation
-import NodeRuntime
+import Primitives
 
 /// A node that the command line or the environment names, of a cluster that need not be on this machine.
 struct RemoteEndpoint: Sendable {

@@ -1,5 +1,5 @@
 import Comparison
-import Filesystem
+import FileTrace
 import Foundation
 import Primitives
 import Reports

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Comparison
+import FileTrace
 import Foundation
 import Primitives
 import Reports

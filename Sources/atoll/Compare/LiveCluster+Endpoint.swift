@@ -1,6 +1,5 @@
 import APIClient
 import APISchema
-import Filesystem
 import Primitives
 
 // A cluster that is reached through --endpoint.

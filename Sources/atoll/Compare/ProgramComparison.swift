@@ -1,6 +1,5 @@
 import Comparison
 import FUSEMount
-import Filesystem
 import Foundation
 import Primitives
 import Reports

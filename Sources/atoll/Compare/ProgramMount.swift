@@ -1,5 +1,4 @@
 import FUSEMount
-import Filesystem
 import Foundation
 import Primitives
 

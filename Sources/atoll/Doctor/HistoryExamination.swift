@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Filesystem
+import FileAPI
 import Primitives
 
 /// Warns when the version history of volumes takes much of a node's disk.

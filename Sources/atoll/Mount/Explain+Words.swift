@@ -1,5 +1,5 @@
 import FUSEMount
-import Filesystem
+import FileAPI
 
 extension PathExplanation.Wait {
     /// What was waited for, for people.

@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Filesystem
+import FileAPI
 import Primitives
 
 // A volume's staged changes outlive the process that staged them for as long as the node keeps the session: a mount at the

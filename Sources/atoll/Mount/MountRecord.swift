@@ -1,5 +1,4 @@
 import APISchema
-import Filesystem
 import Foundation
 import Primitives
 

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Filesystem
 import Foundation
 import Primitives
 

@@ -1,7 +1,7 @@
 import APIClient
 import CLinux
 import FUSEMount
-import Filesystem
+import FileAPI
 import Foundation
 import Primitives
 

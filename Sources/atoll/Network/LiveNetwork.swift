@@ -1,8 +1,7 @@
 import APISchema
 import Foundation
+import PacketRouter
 import Primitives
-import Router
-import Transport
 
 /// The running router of a cluster whose regions are network namespaces: `router.json`, which it writes.
 struct LiveNetwork: Sendable {

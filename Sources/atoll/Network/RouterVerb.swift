@@ -1,8 +1,8 @@
 import APISchema
 import ArgumentParser
 import Foundation
+import PacketRouter
 import Primitives
-import Router
 import Transport
 
 /// `atoll router`: carries packets between the regions of a cluster with network namespaces. `atoll up` starts it.

@@ -1,5 +1,6 @@
 import Comparison
 import Foundation
+import NodeAPI
 import NodeRuntime
 import Workloads
 import Yams

@@ -1,10 +1,10 @@
 import APISchema
 import CDispatch
-import ControlPlane
-import Filesystem
 import Foundation
+import HTTPAPI
 import Logging
 import NFSServer
+import NodeAPI
 import NodeRuntime
 import Primitives
 import Transport

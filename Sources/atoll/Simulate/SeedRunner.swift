@@ -2,7 +2,6 @@ import Foundation
 import Primitives
 import Simulation
 import Synchronization
-import Workloads
 
 /// Runs a scenario with many seeds, some at the same time, and prints each as it ends. Ctrl-C ends it
 /// with what is known so far.

@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 
 /// Why a verb failed, in one line.
 struct CommandFailure: Error, CustomStringConvertible {

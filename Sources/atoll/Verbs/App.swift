@@ -1,7 +1,6 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
 import Primitives
 
 /// `atoll app …`: what is kept alive by heartbeats and owns ephemeral file systems.

@@ -1,11 +1,10 @@
 import APISchema
 import ArgumentParser
-import Filesystem
+import Catalog
 import Namespace
 import NodeCore
 import NodeRuntime
 import Primitives
-import Replication
 
 /// `atoll check namespace`: the file systems of nodes that do not run, rebuilt from their disks as a start
 /// does, held against their own rules and against the chunks that lie there.

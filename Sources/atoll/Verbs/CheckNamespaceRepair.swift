@@ -1,9 +1,9 @@
 import APIClient
-import Filesystem
+import Catalog
+import FileAPI
 import NodeRuntime
 import Primitives
 import ReplicaStorage
-import Replication
 
 /// `atoll check namespace --repair`: groups whose snapshot is destroyed get another node's.
 extension CheckNamespace {

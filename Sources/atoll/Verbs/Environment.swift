@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 
 /// `atoll environment …`: what names of file systems and apps are unique in.
 struct Environment: AsyncParsableCommand {

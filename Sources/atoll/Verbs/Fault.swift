@@ -1,11 +1,10 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Foundation
 import Primitives
 import Transport
-import Workloads
 
 /// `atoll fault …`: makes things go wrong on a local cluster.
 struct Fault: AsyncParsableCommand {

@@ -1,9 +1,7 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
 import Foundation
-import Transport
 
 /// `atoll keys …`: the keys by which gossip is sealed.
 struct Keys: AsyncParsableCommand {

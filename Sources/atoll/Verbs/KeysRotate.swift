@@ -1,7 +1,6 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
 import Foundation
 import Transport
 

@@ -1,7 +1,6 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
 import Primitives
 
 /// Who holds what of a network file system.

@@ -1,6 +1,6 @@
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 
 /// Which cluster.
 struct ClusterOptions: ParsableArguments {

@@ -1,10 +1,10 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Foundation
+import PacketRouter
 import Primitives
-import Router
 
 /// `atoll run`: a program with file systems at the paths that it expects, seen by nobody else; in a cluster with network
 /// namespaces, inside a region.

@@ -1,7 +1,6 @@
 import APIClient
 import ArgumentParser
 import Foundation
-import Router
 
 /// `atoll up`: a cluster of real processes on loopback.
 struct Up: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Primitives
 
 /// `atoll volume …`: volumes.

@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Primitives
 
 /// Verbs on a volume's session of this region and on its versions.

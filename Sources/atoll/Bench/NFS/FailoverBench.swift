@@ -1,6 +1,5 @@
 import APIClient
 import APISchema
-import Filesystem
 import Foundation
 import Primitives
 

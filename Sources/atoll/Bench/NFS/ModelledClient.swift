@@ -1,5 +1,5 @@
 import APIClient
-import Filesystem
+import FileAPI
 import Foundation
 import NIOCore
 import Primitives

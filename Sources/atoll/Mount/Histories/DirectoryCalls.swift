@@ -1,5 +1,5 @@
 import CLinux
-import Filesystem
+import FileAPI
 import Foundation
 import Simulation
 

@@ -1,5 +1,5 @@
 import FUSEMount
-import Filesystem
+import FileAPI
 import NIOCore
 import Primitives
 import Synchronization

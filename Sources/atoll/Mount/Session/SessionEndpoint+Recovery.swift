@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import FUSEMount
-import Filesystem
+import FileAPI
 import Foundation
 import NIOCore
 import Primitives

@@ -1,6 +1,6 @@
 import APIClient
 import FUSEMount
-import Filesystem
+import FileAPI
 import NIOCore
 import Primitives
 import Synchronization

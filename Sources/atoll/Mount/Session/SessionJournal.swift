@@ -1,4 +1,4 @@
-import Filesystem
+import FileAPI
 import Primitives
 
 /// What a volume's session has staged since its last commit, so that another node can stage it again where the one that

@@ -1,4 +1,3 @@
-import Filesystem
 import Primitives
 
 /// The numbers by which a mount shows objects, and those by which its present session knows them. They are the same as

@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Primitives
 
 /// `clone` of either kind, into either kind.

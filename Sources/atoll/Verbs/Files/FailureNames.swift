@@ -1,5 +1,5 @@
 import APISchema
-import Filesystem
+import FileAPI
 import Primitives
 
 /// Failures in the names that users gave: a node speaks of ids, sessions and open files, a user of a file system and

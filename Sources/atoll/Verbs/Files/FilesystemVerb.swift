@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Filesystem
+import FileAPI
 import Primitives
 
 /// What the verbs of both kinds share: finding a file system by name or id, and telling failures in

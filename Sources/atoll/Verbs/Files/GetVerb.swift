@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import CDispatch
-import Filesystem
+import FileAPI
 import Foundation
 import NIOCore
 import Primitives

@@ -1,5 +1,5 @@
 import APISchema
-import Filesystem
+import FileAPI
 import Primitives
 
 /// `ls`, `rm` and `cp` of either kind.

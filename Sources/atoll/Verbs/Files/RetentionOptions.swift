@@ -1,7 +1,7 @@
 import APIClient
 import APISchema
 import ArgumentParser
-import Filesystem
+import FileAPI
 import Primitives
 
 /// The retention options of `volume create`, `clone` and `volume configure`.

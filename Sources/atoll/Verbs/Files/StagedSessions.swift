@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Filesystem
+import FileAPI
 import Primitives
 
 /// Sessions that outlive a command: `volume put --stage` opens one per volume and region, and

@@ -1,0 +1,61 @@
+internal import AsyncHTTPClient
+internal import FileAPI
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOPosix
+internal import Primitives
+
+extension FileFailure {
+    /// Marks a failure of which it is known that the node never saw the request; it is taken off before anyone reads it.
+    private static let mark = "\u{1}"
+
+    var wasNotSent: Bool { hint.hasSuffix(Self.mark) }
+
+    var withoutMark: FileFailure {
+        wasNotSent ? FileFailure(code, operation: operation, object: object, cause: cause, hint: String(hint.dropLast())) : self
+    }
+
+    /// What the HTTP client threw, in the words of this project.
+    init(_ error: any Error, call: APIClient.Call, address: String) {
+        func make(_ code: Code, _ cause: String, hint: String = "") -> FileFailure {
+            FileFailure(code, operation: call.method.rawValue, object: call.object, cause: cause, hint: hint)
+        }
+        switch error {
+        case let failure as FileFailure: self = failure
+        case is NeverSent: self = make(.unavailable, "no connection to \(address) for operations", hint: "see `atoll status`" + Self.mark)
+        case let error as HTTPClientError where error == .connectTimeout || error == .getConnectionFromPoolTimeout:
+            self = make(.unavailable, "no connection to \(address) in time", hint: "see `atoll status`" + Self.mark)
+        case let error as HTTPClientError where error == .deadlineExceeded || error == .readTimeout || error == .writeTimeout:
+            // Nothing of an upload is kept before its last byte has come.
+            self =
+                call.deadline != nil
+                ? make(
+                    .timedOut, "not all bytes were sent to \(address) and acknowledged in time",
+                    hint: "check before retrying: data that arrived in full may have been stored")
+                : make(.timedOut, "\(address) did not answer in time", hint: "see `atoll status`")
+        case let error as HTTPClientError where error == .cancelled: self = make(.timedOut, "cancelled")
+        case let error as HTTPClientError where error == .remoteConnectionClosed || error == .uncleanShutdown:
+            self = make(
+                .unavailable, "\(address) closed the connection before the response arrived",
+                hint: call.isRepeatable
+                    ? "see `atoll status`" : "outcome unknown; see `atoll status`, and check before retrying")
+        case is NIOConnectionError:
+            self = make(
+                .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
+        case let error as IOError where error.errnoCode == 111:
+            self = make(
+                .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
+        case is IOError, is ChannelError, is HTTPParserError:
+            self = make(
+                .unavailable, "the connection to \(address) broke before the response arrived",
+                hint: call.isRepeatable
+                    ? "see `atoll status`" : "outcome unknown; see `atoll status`, and check before retrying")
+        case is NIOTooManyBytesError: self = make(.tooLarge, "the response exceeds this client's size limit")
+        case is CancellationError: self = make(.timedOut, "cancelled")
+        case let error as HTTPClientError: self = make(.ioError, "the exchange with \(address) failed: \(error.shortDescription)")
+        case let error as XDRError: self = make(.ioError, "cannot decode the response from \(address): \(error)")
+        // What the source of an upload threw has words of its own.
+        default: self = make(.ioError, "\(error)")
+        }
+    }
+}

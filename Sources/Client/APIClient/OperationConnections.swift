@@ -1,0 +1,180 @@
+internal import APISchema
+internal import AsyncHTTPClient
+internal import FileAPI
+internal import Framing
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOPosix
+internal import Primitives
+internal import Synchronization
+
+/// The connections to a node that carry operations of sessions alone, made when they are wanted: one for content, and one for all else, which
+/// would have to wait behind it. Both are on one event loop.
+final class OperationConnections: Sendable {
+    /// A node that has no such connections, for its program is older, is asked again after so long.
+    private static let pause = Duration.seconds(60)
+
+    private struct Line {
+        var connection: OperationConnection?
+        var opening: EventLoopFuture<OperationConnection?>?
+    }
+
+    private struct State {
+        var lines = [Line(), Line()]
+        var notBefore: ContinuousClock.Instant?
+        var isOver = false
+    }
+
+    private let state = Mutex(State())
+    private let numbers = Atomic<UInt64>(0)
+    private let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
+    private let (address, token): (String, String)
+    private let connectTimeout: TimeAmount
+
+    init(address: String, token: String, connectTimeout: Duration) {
+        self.address = address
+        self.token = token
+        self.connectTimeout = .nanoseconds(connectTimeout.inNanoseconds)
+    }
+
+    /// Nil where the node has no such connections. Throws a `FileFailure`, `NeverSent`, or what the HTTP client would.
+    func perform(
+        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, deadline: NIODeadline
+    ) async throws -> (outcome: FileOutcome, data: ByteBuffer?)? {
+        guard let frame = try await ask(operation, session, payload, within, deadline) else { return nil }
+        // Behind the number.
+        var reader = XDRReader(frame.header.dropFirst(8))
+        let outcome = try reader.value(StreamedAnswer.self).outcome()
+        return if case .read = operation { (outcome, frame.attachment ?? ByteBuffer()) } else { (outcome, nil) }
+    }
+
+    private func ask(
+        _ operation: FileOperation, _ session: SessionID, _ payload: ByteBuffer?, _ within: Duration, _ deadline: NIODeadline
+    ) async throws -> Frame? {
+        let number = numbers.add(1, ordering: .relaxed).newValue
+        var writer = XDRWriter(reserving: 128)
+        writer.write(number)
+        writer.write(
+            StreamedRequest.perform(
+                StreamedOperation(operation), session: session,
+                milliseconds: UInt32(clamping: max(1, within.inNanoseconds / 1_000_000))))
+        guard writer.bytes.count <= APILimits.requestBytes else {
+            throw FileFailure(
+                .tooLarge, operation: operation.name, object: operation.object, cause: "it exceeds \(APILimits.requestBytes) bytes")
+        }
+        let content: ByteBuffer? = if case .write = operation { payload ?? ByteBuffer() } else { nil }
+        var head = ByteBuffer()
+        head.reserveCapacity(Frame.prefixLength + writer.bytes.count)
+        Frame.writeHead(.message, header: writer.bytes, attachment: content?.readableBytes, to: &head)
+        func exchange() -> OperationExchange {
+            OperationExchange(
+                number: number, head: head, content: content, bytes: operation.contentBytes(payload: content?.readableBytes ?? 0),
+                deadline: deadline)
+        }
+        let place = operation.movesContent ? 1 : 0
+        guard let connection = try await connection(place, deadline) else { return nil }
+        do { return try await connection.ask(exchange()) } catch is NeverSent {
+            // It had just been closed, for nobody used it.
+            return try await self.connection(place, deadline)?.ask(exchange())
+        }
+    }
+
+    /// Ends all that waits for an answer. What comes after it has new connections.
+    func breakOff() {
+        for connection in state.withLock({ $0.lines.compactMap(\.connection) }) { connection.breakOff() }
+    }
+
+    func shutdown() {
+        state.withLock { $0.isOver = true }
+        breakOff()
+    }
+
+    private func connection(_ place: Int, _ deadline: NIODeadline) async throws -> OperationConnection? {
+        let (open, opening) = state.withLock { state -> (OperationConnection?, EventLoopFuture<OperationConnection?>?) in
+            if let open = state.lines[place].connection, !open.isOver { return (open, nil) }
+            if let opening = state.lines[place].opening { return (nil, opening) }
+            guard !state.isOver, state.notBefore.map({ $0 < .now }) ?? true else { return (nil, nil) }
+            let opening = loop.makeFutureWithTask { try await self.open(place) }
+            state.lines[place].opening = opening
+            return (nil, opening)
+        }
+        guard let opening else { return open }
+        // It goes on for whoever comes next; this one waits no longer than for an answer.
+        let made = loop.makePromise(of: OperationConnection?.self)
+        opening.cascade(to: made)
+        let end = loop.scheduleTask(deadline: deadline) { made.fail(HTTPClientError.getConnectionFromPoolTimeout) }
+        defer { end.cancel() }
+        return try await withTaskCancellationHandler {
+            try await made.futureResult.get()
+        } onCancel: {
+            made.fail(CancellationError())
+        }
+    }
+
+    private func open(_ place: Int) async throws -> OperationConnection? {
+        let made: Result<OperationConnection?, any Error>
+        do { made = .success(try await connect()) } catch let error as NIOConnectionError { made = .failure(error) } catch {
+            made = .failure(NeverSent())
+        }
+        let isOver = state.withLock { state in
+            state.lines[place].opening = nil
+            if case .success(let connection) = made {
+                state.lines[place].connection = connection
+                state.notBefore = connection == nil ? .now + Self.pause : nil
+            }
+            return state.isOver
+        }
+        if isOver { breakOff() }
+        return try made.get()
+    }
+
+    private func connect() async throws -> OperationConnection? {
+        let colon = address.lastIndex(of: ":") ?? address.endIndex
+        let host = address[..<colon].filter { $0 != "[" && $0 != "]" }
+        let port = Int(address[colon...].dropFirst()) ?? 80
+        let request = HTTPRequestHead(
+            version: .http1_1, method: .GET, uri: OperationStream.path, headers: ["host": address, "authorization": "Bearer \(token)"])
+        let upgrade = NIOTypedHTTPClientUpgradeConfiguration(upgradeRequestHead: request, upgraders: [Upgrader()]) { channel in
+            channel.close(promise: nil)
+            return channel.eventLoop.makeSucceededFuture(nil)
+        }
+        let limit = connectTimeout
+        let upgraded = try await ClientBootstrap(group: loop).connectTimeout(limit).connect(host: host, port: port) { channel in
+            channel.eventLoop.makeCompletedFuture {
+                let upgraded = try channel.pipeline.syncOperations.configureUpgradableHTTPClientPipeline(
+                    configuration: NIOUpgradableHTTPClientPipelineConfiguration(upgradeConfiguration: upgrade))
+                // A node that takes connections may say nothing.
+                let end = channel.eventLoop.scheduleTask(in: limit * 2) { channel.close(promise: nil) }
+                upgraded.whenComplete { _ in end.cancel() }
+                return upgraded
+            }
+        }
+        return try await upgraded.get()
+    }
+}
+
+/// What becomes of the connection once the node agrees.
+private struct Upgrader: NIOTypedHTTPClientProtocolUpgrader {
+    let supportedProtocol = OperationStream.upgrade
+    let requiredUpgradeHeaders: [String] = []
+
+    func addCustom(upgradeRequestHeaders: inout HTTPHeaders) {}
+    func shouldAllowUpgrade(upgradeResponse: HTTPResponseHead) -> Bool { true }
+    func upgrade(channel: any Channel, upgradeResponse: HTTPResponseHead) -> EventLoopFuture<OperationConnection?> {
+        channel.eventLoop.makeCompletedFuture {
+            let connection = OperationConnection(channel.eventLoop)
+            try channel.pipeline.syncOperations.addHandler(connection)
+            return connection
+        }
+    }
+}
+
+extension FileOperation {
+    /// Bytes of a file go with it, or come.
+    fileprivate var movesContent: Bool {
+        switch self {
+        case .read, .write: true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,112 @@
+import Placement
+import Primitives
+
+/// Copies of some chunks on their way to where placement wants them. A commit waits until every
+/// one of its placements satisfies the volume's rule; the rest goes on behind it.
+struct Placement {
+    let chunks: [ChunkReference]
+    let group: GroupID
+    /// The targets as they were chosen at the start.
+    let targets: ChunkPlacement
+    var rule: PlacementRule { targets.rule }
+    /// Set once the chunks have been offered to spare nodes, so that no node is counted twice.
+    var hasUsedSpares = false
+    /// For each chunk, the region of every durable copy.
+    var copies: [[RegionID]]
+    var unsatisfied: Int
+    var pushesLeft: Int
+    /// Steps that wait for the rule, and for all copies.
+    var waiting: [WaitToken] = []
+    let started: Instant
+
+    init(chunks: [ChunkReference], group: GroupID, targets: ChunkPlacement, home: RegionID, now: Instant) {
+        self.chunks = chunks
+        self.group = group
+        self.targets = targets
+        copies = chunks.map { _ in [home] }
+        unsatisfied = chunks.count
+        pushesLeft = 0
+        started = now
+        if rule.isSatisfied(copiesIn: [home]) { unsatisfied = 0 }
+    }
+
+    var isSatisfied: Bool { unsatisfied == 0 }
+
+    mutating func hold(_ indices: [Int], in region: RegionID) {
+        for index in indices {
+            let before = rule.isSatisfied(copiesIn: copies[index])
+            copies[index].append(region)
+            if !before, rule.isSatisfied(copiesIn: copies[index]) { unsatisfied -= 1 }
+        }
+    }
+
+    /// The chunks that one more copy in `region` would make durable, by the spare node that can take them.
+    func spareCopies(in region: RegionID, excluding local: NodeID) -> OrderedTable<NodeID, [Int]> {
+        var byNode = OrderedTable<NodeID, [Int]>()
+        for (index, chunk) in chunks.enumerated() {
+            guard !rule.isSatisfied(copiesIn: copies[index]), rule.isSatisfied(copiesIn: copies[index] + [region]),
+                let spare = targets.spare(for: chunk.id, in: region), spare != local
+            else { continue }
+            if byNode.update(spare, { $0.append(index) }) == nil { byNode[spare] = [index] }
+        }
+        return byNode
+    }
+
+    /// Splits the chunks at `indices` into pushes of bounded size.
+    func pushes(_ id: UInt64, of indices: [Int], to node: NodeID, in region: RegionID) -> [ChunkPush] {
+        var parts: [[Int]] = [[]]
+        var bytes: UInt64 = 0
+        for index in indices {
+            let length = UInt64(chunks[index].length)
+            let count = parts[parts.count - 1].count
+            if count > 0, count == ChunkPush.chunkLimit || bytes + length > ChunkPush.byteLimit {
+                parts.append([])
+                bytes = 0
+            }
+            parts[parts.count - 1].append(index)
+            bytes += length
+        }
+        // Last part first: an impatient reader fetches from the start, and chunks that both send cross the link twice.
+        return parts.reversed().map { ChunkPush(placement: id, group: group, node: node, region: region, indices: $0) }
+    }
+
+    /// Regions that hold every chunk.
+    func completeRegions(of regions: [RegionID]) -> [RegionID] {
+        regions.filter { region in copies.allSatisfy { rule.holding(copiesIn: $0).contains(region) } }
+    }
+}
+
+/// Chunks on their way to one node.
+struct ChunkPush {
+    /// Chunks in one push.
+    static let chunkLimit = 1_024
+    /// Bytes in a push of several chunks. Small pushes skip what a reader has fetched in the meantime, and do not fill the link for long.
+    static let byteLimit: UInt64 = 4 << 20
+
+    let placement: UInt64
+    let group: GroupID
+    let node: NodeID
+    let region: RegionID
+    let indices: [Int]
+    var attempts = 1
+}
+
+/// What is on its way to one node, and what waits for that.
+struct PushOutbox {
+    /// Pushes under way to one node.
+    static let limit = 8
+
+    /// What does not fit is tried again after a second.
+    var waiting = BoundedQueue<ChunkPush>(capacity: 65_536)
+    var underWay = 0
+    var bytesUnderWay: UInt64 = 0
+}
+
+/// Pushes that travel together.
+struct PushFlight {
+    let node: NodeID
+    let parts: [ChunkPush]
+    let bytes: UInt64
+    /// When it is sent again though nothing was heard.
+    let timeoutAt: Instant
+}

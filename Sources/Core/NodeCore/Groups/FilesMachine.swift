@@ -1,0 +1,391 @@
+package import Catalog
+package import FileAPI
+import FileServer
+package import Namespace
+package import Primitives
+
+/// A command of a file system's log.
+package struct FilesCommand: Hashable, Sendable {
+    package enum Body: Hashable, Sendable {
+        case namespace(NamespaceCommand)
+        /// For a registered client of an NFS server: its own delegations for writing are not in the way.
+        case clientChange(UInt64, NamespaceCommand)
+        case lock(InodeID, LockRange, exclusive: Bool, LockOwner)
+        case unlock(InodeID, LockRange, LockOwner)
+        /// The locks of a session of a client node; the registration of a client of an NFS server, with its locks.
+        case endSession(NodeID, SessionID)
+        /// Of clients of the NFS server of that node.
+        case client(NodeID, NFSClientRequest)
+        /// A part of a change that is too large for one entry (see `CommitUploads`).
+        case stagePart(UploadID, part: UInt32, [UInt8])
+        /// Puts an upload in force: the bytes of all its parts together are what `Uploaded` says.
+        case publish(UploadID, parts: UInt32, Digest, Uploaded, CommandContext)
+        /// The uploads of a session that gave up or ended.
+        case dropUploads(NodeID, SessionID)
+        /// Uploads are a tick older (see `CommitUploads`).
+        case tick
+    }
+
+    /// What an upload holds.
+    package enum Uploaded: Hashable, Sendable {
+        /// The changes of a session, to be committed.
+        case changes(CommitInfo)
+        /// The tree of a clone, in the pieces of a snapshot.
+        case tree(CommitInfo)
+    }
+    package static let wireVersion: UInt32 = 3
+
+    /// Nil for commands that may take effect twice without harm.
+    package let stamp: ClientStamp?
+    package let at: WallTime
+    package let body: Body
+    package init(stamp: ClientStamp?, at: WallTime, body: Body) {
+        self.stamp = stamp
+        self.at = at
+        self.body = body
+    }
+}
+
+/// What a command did.
+package enum FilesResult: Hashable, Sendable {
+    case done
+    case attributes(FileAttributes)
+    case committed(VolumeCommit)
+    case copied(UInt64)
+    case registered(NFSRegistration)
+    case failed(FileFailure)
+}
+
+/// A file system as a state machine: its tree, its locks, and what makes proposals safe to repeat.
+package struct FilesMachine: Sendable {
+    package let filesystem: FilesystemID
+    package internal(set) var namespace: NamespaceState
+    package internal(set) var locks = LockTable()
+    package internal(set) var nfsClients = NFSClientTable()
+    package internal(set) var delegations = DelegationTable()
+    package internal(set) var shares = ShareTable()
+    var clients = ClientTable()
+    package internal(set) var uploads = CommitUploads()
+    /// What the last entry has done to directories. No part of the state: who proposed it is told.
+    private(set) var lastChanges: [ChangeInfo] = []
+
+    package init(_ record: FilesystemRecord) {
+        filesystem = record.id
+        // The salt places page boundaries; the id's random bits are unknown beforehand and the same on
+        // every replica.
+        var settings = NamespaceSettings(salt: SeededGenerator.mix(record.id.high ^ record.id.low))
+        settings.versionsKept = min(record.options.keptVersions, 100_000)
+        if record.options.quotaBytes > 0 { settings.maximumBytes = record.options.quotaBytes }
+        let root = record.options.root ?? RootDirectory()
+        namespace = NamespaceState(settings: settings, time: record.created, rootMode: root.mode, owner: root.owner, group: root.group)
+    }
+
+    init(
+        filesystem: FilesystemID, namespace: NamespaceState, locks: LockTable, nfsClients: NFSClientTable,
+        delegations: DelegationTable, shares: ShareTable, clients: ClientTable, uploads: CommitUploads
+    ) {
+        self.filesystem = filesystem
+        self.namespace = namespace
+        self.locks = locks
+        self.nfsClients = nfsClients
+        self.delegations = delegations
+        self.shares = shares
+        self.clients = clients
+        self.uploads = uploads
+    }
+
+    /// Applies one entry; the bytes are the result for its proposer, the same on every replica.
+    mutating func apply(_ payload: [UInt8], index: UInt64, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> [UInt8] {
+        lastChanges = []
+        let command: FilesCommand
+        switch try Self.decodeCommand(payload) {
+        case .success(let decoded): command = decoded
+        case .failure(let excess): return Self.oversized("apply", "log entry \(index)", excess).xdrBytes
+        }
+        guard let stamp = command.stamp else { return try perform(command, adopting: &adopting).xdrBytes }
+        switch clients.admit(stamp, index: index, at: command.at) {
+        case .fresh:
+            let result = try perform(command, adopting: &adopting)
+            // It comes again under the same stamp when the delegation that is in its way has ended.
+            if case .failed(let failure) = result, failure.isRecall { return result.xdrBytes }
+            let bytes = result.xdrBytes
+            clients.record(stamp, result: bytes)
+            return bytes
+        case .duplicate(let bytes): return bytes
+        case .stale: return FilesResult.done.xdrBytes
+        case .expired, .tooFarAhead:
+            return FilesResult.failed(
+                FileFailure(
+                    .stale, operation: "apply", object: "log entry \(index)", cause: "the proposer's session of this log has ended",
+                    hint: "look whether the change was made, then try again")
+            ).xdrBytes
+        }
+    }
+
+    private mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
+        if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
+        switch command.body {
+        case .namespace(let change), .clientChange(_, let change):
+            let result = namespace.apply(change)
+            if result.error == nil { adopting = change.operation.chunks }
+            lastChanges = result.reply?.directories ?? []
+            return FilesResult(result)
+        case .lock(let inode, let range, let exclusive, let owner): return grantLock(inode, range, exclusive: exclusive, owner)
+        case .unlock(let inode, let range, let owner):
+            guard locks.release(inode, range, owner: owner) else { return .failed(Self.full("unlock", inode)) }
+            return .done
+        case .client(let node, let request): return perform(request, of: node, at: command.at)
+        case .endSession(let node, let session):
+            if nfsClients.entry(session.rawValue, of: node) != nil {
+                nfsClients.end(session.rawValue)
+                delegations.releaseAll(of: session.rawValue)
+                shares.releaseAll(of: session.rawValue)
+            }
+            locks.releaseAll(node: node, session: session)
+            return .done
+        case .stagePart(let id, let part, let bytes):
+            return uploads.stage(id, part: part, bytes).map { .failed($0) } ?? .done
+        case .publish(let id, let parts, let digest, let what, let context):
+            let bytes: [UInt8]
+            do throws(FileFailure) { bytes = try uploads.take(id, parts: parts, digest: digest) } catch { return .failed(error) }
+            return try publish(bytes, what, context, adopting: &adopting)
+        case .dropUploads(let node, let session):
+            uploads.drop(node: node, session: session)
+            return .done
+        case .tick:
+            uploads.tick()
+            return .done
+        }
+    }
+
+    mutating func grantLock(_ inode: InodeID, _ range: LockRange, exclusive: Bool, _ owner: LockOwner) -> FilesResult {
+        guard namespace.contains(inode) else {
+            return .failed(FileFailure(.stale, operation: "lock", object: "\(inode)", cause: "there is no such file any more"))
+        }
+        guard !range.isEmpty else {
+            return .failed(FileFailure(.invalid, operation: "lock", object: "\(inode)", cause: "the range holds no byte"))
+        }
+        if let holder = locks.conflict(inode, range, exclusive: exclusive, owner: owner) {
+            return .failed(
+                FileFailure(
+                    .wouldBlock, operation: "lock", object: "\(inode)", cause: "a session of node \(holder.owner.node) holds it",
+                    hint: "wait for it, or try again"))
+        }
+        guard locks.grant(inode, range, exclusive: exclusive, owner: owner) else { return .failed(Self.full("lock", inode)) }
+        return .done
+    }
+
+    static func full(_ operation: String, _ inode: InodeID) -> FileFailure {
+        FileFailure(
+            .overloaded, operation: operation, object: "\(inode)",
+            cause: "\(LockTable.capacity) locks are held, and a part of one that is given back makes two", hint: "unlock whole ranges")
+    }
+
+    private mutating func publish(
+        _ bytes: [UInt8], _ what: FilesCommand.Uploaded, _ context: CommandContext, adopting: inout [ChunkReference]
+    ) throws(UndecodableEntry) -> FilesResult {
+        switch what {
+        case .changes(let info):
+            let changes: VolumeChanges
+            switch try Self.decodeChanges(bytes) {
+            case .success(let decoded): changes = decoded
+            case .failure(let excess): return Self.oversized("commit", "changes", excess)
+            }
+            let result = namespace.apply(.commitChanges(changes, info), context: context)
+            if result.error == nil { adopting = changes.chunks }
+            return FilesResult(result)
+        case .tree(let info): return try adoptTree(bytes, info, adopting: &adopting)
+        }
+    }
+
+    /// See `GroupMachine.inspect`.
+    func inspect(_ payload: [UInt8]) throws(UndecodableEntry) -> GroupMachine.ProposalKind {
+        guard case .success(let command) = try Self.decodeCommand(payload) else { return .other }
+        if case .stagePart = command.body { return .uploadPart }
+        guard case .publish(let id, let parts, _, let what, _) = command.body else { return .other }
+        guard let bytes = uploads.assembled(id, parts: parts) else { return .incompleteUpload }
+        switch what {
+        case .changes: _ = try Self.decodeChanges(bytes)
+        case .tree: _ = try Self.decodeTree(bytes)
+        }
+        return .other
+    }
+
+    private static func decodeCommand(_ bytes: [UInt8]) throws(UndecodableEntry) -> Result<FilesCommand, XDRError> {
+        try UndecodableEntry.decode(FilesCommand.self, from: bytes, layer: "file system command")
+    }
+
+    private static func decodeChanges(_ bytes: [UInt8]) throws(UndecodableEntry) -> Result<VolumeChanges, XDRError> {
+        try UndecodableEntry.decode(VolumeChanges.self, from: bytes, layer: "uploaded change set")
+    }
+
+    private static func oversized(_ operation: String, _ object: String, _ excess: XDRError) -> FilesResult {
+        .failed(FileFailure(.notSupported, operation: operation, object: object, cause: "a value or list is \(excess)", hint: "shorten it"))
+    }
+}
+
+extension FilesResult {
+    package init(_ result: NamespaceResult) {
+        switch result {
+        case .failure(let error): self = .failed(FileFailure(error))
+        case .success(let reply):
+            switch reply {
+            case .object(let object): self = .attributes(FileAttributes(object.id, object.inode))
+            case .committed(let commit): self = .committed(commit)
+            case .copied(_, let length): self = .copied(length)
+            case .tree(_, let objects, more: true):
+                self = .failed(
+                    FileFailure(
+                        .tooLarge, operation: "remove", object: "tree", cause: "\(objects) objects were removed, and more are left",
+                        hint: "repeat it until all are gone"))
+            // Several patches of one file.
+            case .batch(let replies):
+                if let last = replies.last?.object, replies.allSatisfy({ $0.object?.id == last.id }) {
+                    self = .attributes(FileAttributes(last.id, last.inode))
+                } else {
+                    self = .done
+                }
+            case .done, .removed, .renamed, .tree: self = .done
+            }
+        }
+    }
+}
+
+extension NamespaceOperation {
+    /// The chunks that the operation puts into the tree.
+    package var chunks: [ChunkReference] {
+        switch self {
+        case .putFile(let put): put.content.extents.map(\.chunk)
+        case .writeExtents(_, let write): write.extents.map(\.chunk)
+        case .commitChanges(let changes, _): changes.chunks
+        case .copyRange(_, _, _, let standIn): standIn?.extents.map(\.chunk) ?? []
+        case .batch(let operations): operations.flatMap(\.chunks)
+        default: []
+        }
+    }
+}
+
+extension FilesCommand: XDRCodable {
+    package func encode(to writer: inout XDRWriter) {
+        writer.write(Self.wireVersion)
+        writer.write(stamp)
+        writer.write(at)
+        switch body {
+        case .namespace(let command):
+            writer.write(UInt32(1))
+            writer.write(command)
+        case .lock(let inode, let range, let exclusive, let owner):
+            writer.write(UInt32(2))
+            writer.write(inode)
+            writer.write(range)
+            writer.write(exclusive)
+            writer.write(owner)
+        case .unlock(let inode, let range, let owner):
+            writer.write(UInt32(3))
+            writer.write(inode)
+            writer.write(range)
+            writer.write(owner)
+        case .endSession(let node, let session):
+            writer.write(UInt32(4))
+            writer.write(node)
+            writer.write(session)
+        case .stagePart(let id, let part, let bytes):
+            writer.write(UInt32(5))
+            writer.write(id)
+            writer.write(part)
+            writer.write(opaque: bytes)
+        case .publish(let id, let parts, let digest, let what, let context):
+            writer.write(UInt32(6))
+            writer.write(id)
+            writer.write(parts)
+            writer.write(digest)
+            switch what {
+            case .changes(let info):
+                writer.write(UInt32(1))
+                writer.write(info)
+            case .tree(let info):
+                writer.write(UInt32(2))
+                writer.write(info)
+            }
+            writer.write(context)
+        case .dropUploads(let node, let session):
+            writer.write(UInt32(7))
+            writer.write(node)
+            writer.write(session)
+        case .tick: writer.write(UInt32(8))
+        case .client(let node, let request):
+            writer.write(UInt32(9))
+            writer.write(node)
+            writer.write(request)
+        case .clientChange(let client, let command):
+            writer.write(UInt32(10))
+            writer.write(client)
+            writer.write(command)
+        }
+    }
+
+    package init(from reader: inout XDRReader) throws(XDRError) {
+        let version = try reader.uint32()
+        guard version == Self.wireVersion else { throw .badValue(what: "version of a file system's command", value: UInt64(version)) }
+        let stamp: ClientStamp? = try reader.optional()
+        let at: WallTime = try reader.value()
+        let body: Body
+        switch try reader.uint32() {
+        case 1: body = .namespace(try reader.value())
+        case 2: body = .lock(try reader.value(), try reader.value(), exclusive: try reader.bool(), try reader.value())
+        case 3: body = .unlock(try reader.value(), try reader.value(), try reader.value())
+        case 4: body = .endSession(try reader.value(), try reader.value())
+        case 5:
+            body = .stagePart(
+                try reader.value(), part: try reader.uint32(), Array(try reader.opaque(limit: CommitUploads.partBytes)))
+        case 6:
+            let id: UploadID = try reader.value()
+            let parts = try reader.uint32()
+            let digest: Digest = try reader.value()
+            let kind = try reader.uint32()
+            guard kind == 1 || kind == 2 else { throw .badValue(what: "kind of upload", value: UInt64(kind)) }
+            let info: CommitInfo = try reader.value()
+            body = .publish(id, parts: parts, digest, kind == 1 ? .changes(info) : .tree(info), try reader.value())
+        case 7: body = .dropUploads(try reader.value(), try reader.value())
+        case 8: body = .tick
+        case 9: body = .client(try reader.value(), try reader.value())
+        case 10: body = .clientChange(try reader.uint64(), try reader.value())
+        case let other: throw .badValue(what: "file system's command", value: UInt64(other))
+        }
+        self.init(stamp: stamp, at: at, body: body)
+    }
+}
+
+extension FilesResult: XDRCodable {
+    package func encode(to writer: inout XDRWriter) {
+        switch self {
+        case .done: writer.write(UInt32(0))
+        case .attributes(let attributes):
+            writer.write(UInt32(1))
+            writer.write(attributes)
+        case .committed(let commit):
+            writer.write(UInt32(2))
+            writer.write(commit)
+        case .failed(let failure):
+            writer.write(UInt32(3))
+            writer.write(failure)
+        case .registered(let registration):
+            writer.write(UInt32(4))
+            writer.write(registration)
+        case .copied(let length):
+            writer.write(UInt32(5))
+            writer.write(length)
+        }
+    }
+    package init(from reader: inout XDRReader) throws(XDRError) {
+        switch try reader.uint32() {
+        case 0: self = .done
+        case 1: self = .attributes(try reader.value())
+        case 2: self = .committed(try reader.value())
+        case 3: self = .failed(try reader.value())
+        case 4: self = .registered(try reader.value())
+        case 5: self = .copied(try reader.uint64())
+        case let other: throw .badValue(what: "file system's result", value: UInt64(other))
+        }
+    }
+}

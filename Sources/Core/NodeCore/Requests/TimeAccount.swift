@@ -1,0 +1,136 @@
+import FileAPI
+import Placement
+import Primitives
+
+/// Where the time of one request went, for those who want to be told: see `TimePart`. Other requests have none.
+struct TimeAccount {
+    private(set) var parts: [TimePart] = []
+    /// The parts reach until here.
+    private var told: Instant
+
+    init(from start: Instant) { told = start }
+
+    /// A wait is over.
+    mutating func pass(to now: Instant, _ wait: EndedWait) {
+        let span = UInt64(clamping: (now - told).inNanoseconds / 1_000)
+        guard span > 0 else { return }
+        told = told + .microseconds(Int64(clamping: span))
+        let sum = wait.known.reduce(UInt64(0)) { $0 + UInt64($1.microseconds) }
+        guard sum > span else {
+            for part in wait.known { add(part) }
+            add(TimePart(wait.rest, in: wait.region, count: wait.count, microseconds: UInt32(clamping: span - sum)))
+            return
+        }
+        // Something else was waited for at the same time and is told already: each part has its share of what is left.
+        let ratio = Double(span) / Double(sum)
+        var passed: UInt64 = 0
+        var given: UInt64 = 0
+        for var part in wait.known {
+            passed += UInt64(part.microseconds)
+            let reached = min(span, UInt64((Double(passed) * ratio).rounded()))
+            part.microseconds = UInt32(clamping: reached - given)
+            part.count = UInt32((Double(part.count) * ratio).rounded())
+            given = reached
+            add(part)
+        }
+    }
+
+    private mutating func add(_ part: TimePart) {
+        guard part.microseconds > 0 else { return }
+        guard let place = parts.firstIndex(where: { $0.cause == part.cause && $0.region == part.region }) else {
+            if parts.count < TimePart.limit { parts.append(part) }
+            return
+        }
+        parts[place].count = UInt32(clamping: UInt64(parts[place].count) + UInt64(part.count))
+        parts[place].microseconds = UInt32(clamping: UInt64(parts[place].microseconds) + UInt64(part.microseconds))
+    }
+}
+
+/// What is known of a wait when it ends.
+struct EndedWait {
+    /// What whoever was waited for tells of the last of it.
+    var known: [TimePart] = []
+    /// What it was for until then.
+    let rest: TimePart.Cause
+    let region: RegionID
+    var count: UInt32 = 0
+}
+
+extension NodeState {
+    /// Whether the client behind a request wants to be told where its time went.
+    func isTold(_ kind: RequestKind) -> Bool {
+        switch kind {
+        case .operation(_, let session, _, _), .background(.flush(let session, _, offset: _, overwrites: _, _)):
+            sessions.with(session) { $0.options.tellsWaits } ?? false
+        default: false
+        }
+    }
+
+    /// A step of which no more is known than where it stands in its request.
+    func endedWait(_ step: Step, of record: RequestRecord) -> EndedWait {
+        let cause: TimePart.Cause =
+            switch step.place {
+            case .write, .store, .read, .buffer: .store
+            case .place: .copies
+            case .fetch: .chunks
+            case .applied: .replica
+            case .readIndex: .quorum
+            case .lookup, .call, .propose: .leader
+            case .window: .turn
+            case .wait:
+                if case .compound = record.kind {
+                    .delegation
+                } else if record.progress.waitsForRecall {
+                    .delegation
+                } else if case .operation(_, _, .lock, _) = record.kind {
+                    .lock
+                } else {
+                    record.progress.published == nil ? .leader : .replica
+                }
+            }
+        return EndedWait(rest: cause, region: settings.region)
+    }
+
+    /// A call was answered. `told` is what the node that answered says of its time; nil where it says nothing.
+    func endedWait(_ call: OutgoingCall, told: [TimePart]?, by node: NodeID) -> EndedWait {
+        let region = region(of: node) ?? settings.region
+        switch call.body {
+        case .awaitApplied: return EndedWait(rest: .replica, region: region)
+        case .bring, .clone: return EndedWait(rest: .answer, region: region)
+        case .compound, .propose: break
+        }
+        // Before it was sent there somebody who leads was looked for.
+        var wait = EndedWait(known: told ?? [], rest: .leader, region: region)
+        guard node != settings.id else { return wait }
+        let answered = UInt64(clamping: (now - call.sentAt).inNanoseconds / 1_000)
+        let there = wait.known.reduce(UInt64(0)) { $0 + UInt64($1.microseconds) }
+        let way = answered > there ? answered - there : 0
+        wait.known.append(TimePart(told == nil ? .answer : .link, in: region, count: 1, microseconds: UInt32(clamping: way)))
+        return wait
+    }
+
+    /// An index to read at: a leader asks the majority, others ask the leader.
+    func endedWait(readOf group: GroupID) -> EndedWait {
+        let leader = groups.with(group) { $0.leader } ?? nil
+        guard let leader, leader != settings.id else { return EndedWait(rest: .quorum, region: settings.region) }
+        return EndedWait(rest: .link, region: region(of: leader) ?? settings.region, count: 1)
+    }
+
+    func endedWait(_ costs: FetchCosts) -> EndedWait {
+        EndedWait(
+            rest: .chunks, region: costs.last.flatMap { region(of: $0) } ?? settings.region,
+            count: UInt32(clamping: costs.chunksFromRegion + costs.chunksFromAfar))
+    }
+
+    /// Requests that waited for another one go on: what that one waited for, they did.
+    mutating func wake(_ keys: [RequestTable.Key], after account: TimeAccount?) {
+        runnable.append(contentsOf: keys)
+        guard let account else { return }
+        let wait = EndedWait(known: account.parts, rest: .turn, region: settings.region)
+        for key in keys {
+            guard var record = requests.take(key) else { continue }
+            record.progress.account?.pass(to: now, wait)
+            requests.putBack(key, record)
+        }
+    }
+}

@@ -1,0 +1,163 @@
+package import FileAPI
+import Namespace
+import Primitives
+
+/// What a session has staged, in the form in which it was staged: the same changes made again on the same tree give the same numbers and
+/// the same tree. Whoever keeps it loses nothing with the node's memory (docs/formats/nfs.md).
+struct VolumeJournal {
+    /// Changes after which it begins anew with what has become of them; where more is staged, half as many as that.
+    private static let changesKept = 8_192
+
+    private(set) var generation: UInt64 = 1
+    /// The session as it was when this began. What it stands on and its numbers have not changed since.
+    private(set) var start: NamespaceState
+    private(set) var changes: [NamespaceCommand] = []
+
+    init(start: NamespaceState) { self.start = start }
+
+    /// `staged`: the session after it; `count`: changes since the session has moved.
+    mutating func append(_ change: NamespaceCommand, _ staged: NamespaceState, count: UInt64) {
+        changes.append(change)
+        if changes.count >= max(Self.changesKept, Int(clamping: count / 2)) { begin(staged) }
+    }
+
+    mutating func begin(_ staged: NamespaceState) {
+        generation += 1
+        start = staged
+        changes = []
+    }
+}
+
+/// A part of a journal as values: what makes bytes of it takes its time, and does that elsewhere.
+package struct JournalSource: Sendable {
+    struct Start {
+        let version: VersionID
+        let base: NamespaceTree
+        let staged: NamespaceState
+        let numbers: SessionNumbers?
+    }
+
+    /// Nil where it goes on from a part that was had before.
+    let start: Start?
+    let changes: [NamespaceCommand]
+    let end: JournalPart.Place
+
+    package var part: JournalPart {
+        var entries: [[UInt8]] = []
+        if let start {
+            entries.append(JournalEntry.bytes(of: start.version, start.numbers?.pairs ?? []))
+            entries += start.staged.pieces(beyond: start.base).map { JournalEntry.piece.bytes($0) }
+        }
+        entries += changes.map { JournalEntry.change.bytes($0.xdrBytes) }
+        return JournalPart(entries: entries, beginsAnew: start != nil, end: end)
+    }
+}
+
+/// | tag | entry | body |
+/// |---|---|---|
+/// | 1 | start, the first one | version of the format (1), the version that the session stands on, and how objects are shown, in pairs |
+/// | 2 | piece | what the session has beyond that version (`NamespaceState.pieces`) |
+/// | 3 | change | a `NamespaceCommand` |
+enum JournalEntry: UInt32 {
+    case start = 1
+    case piece = 2
+    case change = 3
+
+    static let format: UInt32 = 1
+
+    func bytes(_ body: [UInt8]) -> [UInt8] {
+        var writer = XDRWriter(reserving: body.count + 4)
+        writer.write(rawValue)
+        writer.write(fixed: body)
+        return writer.bytes
+    }
+
+    static func bytes(of version: VersionID, _ pairs: [SessionNumbers.Pair]) -> [UInt8] {
+        var writer = XDRWriter(reserving: 20 + pairs.count * 16)
+        writer.write(JournalEntry.start.rawValue)
+        writer.write(format)
+        writer.write(version)
+        writer.write(UInt32(pairs.count))
+        for pair in pairs {
+            writer.write(pair.first)
+            writer.write(pair.now)
+        }
+        return writer.bytes
+    }
+
+    static func readStart(_ entry: [UInt8]) throws(XDRError) -> (version: VersionID, pairs: [SessionNumbers.Pair]) {
+        var reader = XDRReader(entry)
+        let tag = try reader.uint32()
+        guard tag == JournalEntry.start.rawValue else { throw .badValue(what: "start of a journal", value: UInt64(tag)) }
+        let format = try reader.uint32()
+        guard format == Self.format else { throw .badValue(what: "version of a journal that this program reads", value: UInt64(format)) }
+        let version = try reader.value(VersionID.self)
+        var pairs: [SessionNumbers.Pair] = []
+        for _ in 0..<(try reader.count(limit: SessionNumbers.capacity, minimumSize: 16)) {
+            pairs.append(SessionNumbers.Pair(first: try reader.value(), now: try reader.value()))
+        }
+        try reader.finish()
+        return (version, pairs)
+    }
+}
+
+extension VolumeSession {
+    /// A session with a journal: one that goes on with what `entries` hold, or a new one where there are none.
+    static func journaled(_ entries: [[UInt8]], _ state: NamespaceState, _ options: SessionOptions, at time: WallTime)
+        throws(FileFailure) -> VolumeSession
+    {
+        func refuse(_ code: FileFailure.Code, _ cause: String, _ hint: String) -> FileFailure {
+            FileFailure(code, operation: "open session", object: "journal of staged changes", cause: cause, hint: hint)
+        }
+        var options = options
+        var pairs: [SessionNumbers.Pair] = []
+        if let first = entries.first {
+            let version: VersionID
+            do throws(XDRError) { (version, pairs) = try JournalEntry.readStart(first) } catch { throw refuse(.corrupt, "\(error)", "") }
+            guard version <= state.version else {
+                throw refuse(.unavailable, "its base version \(version) has not reached this node yet", "try again")
+            }
+            options.startsAt = version
+        }
+        guard var session = VolumeSession(state, options: options) else {
+            throw refuse(.corrupt, "its base version \(options.startsAt ?? state.version) is no longer retained", "")
+        }
+        for entry in entries.dropFirst() {
+            do throws(XDRError) { try session.take(entry) } catch { throw refuse(.corrupt, "\(error)", "") }
+        }
+        session.numbers = SessionNumbers(pairs)
+        session.changes = session.staged.tree.records.isIdentical(to: session.base.records) ? 0 : UInt64(max(1, entries.count))
+        session.staged.skipNumbers(at: time)
+        session.journal = VolumeJournal(start: session.staged)
+        return session
+    }
+
+    private mutating func take(_ entry: [UInt8]) throws(XDRError) {
+        var reader = XDRReader(entry)
+        let tag = try reader.uint32()
+        switch JournalEntry(rawValue: tag) {
+        case .piece: try staged.put(piece: Array(reader.rest()))
+        case .change:
+            let change = try reader.value(NamespaceCommand.self)
+            try reader.finish()
+            // It succeeded once, on the same tree.
+            if case .failure(let error) = staged.apply(change) {
+                throw .badValue(what: "change that can be made again (\(error))", value: 0)
+            }
+        case .start, nil: throw .badValue(what: "entry that may come here", value: UInt64(tag))
+        }
+    }
+}
+
+extension NodeState {
+    /// What a session's journal has beyond `place`, and all of it where it has begun anew since. Nil where there is no such session.
+    package func journal(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
+        guard let volume = sessions[session]?.volume, let journal = volume.journal else { return nil }
+        let had = place.flatMap { $0.generation == journal.generation ? min($0.count, journal.changes.count) : nil }
+        return JournalSource(
+            start: had == nil
+                ? JournalSource.Start(version: volume.version, base: volume.base, staged: journal.start, numbers: volume.numbers) : nil,
+            changes: Array(journal.changes[(had ?? 0)...]),
+            end: JournalPart.Place(generation: journal.generation, count: journal.changes.count))
+    }
+}

@@ -1,0 +1,52 @@
+import FileAPI
+import Primitives
+
+/// Opens that were answered with ESTALE because the name now belongs to another file.
+///
+/// The kernel then looks the name up and opens it once more, and only once (`do_filp_open` in fs/namei.c). Across regions that takes
+/// long enough for the name to change again. So the mount opens the new file before it answers ESTALE, and serves the same thread's
+/// lookup and second open from that handle.
+struct OpenRetries {
+    /// A file that is open for a retry that has not come yet.
+    struct Prepared {
+        let place: Place
+        let handle: HandleID
+        let attributes: FileAttributes
+        let asked: UInt64
+        let writes: Bool
+    }
+
+    struct Retry {
+        /// The kernel's number of the file that the first attempt tried to open.
+        let stale: UInt64
+        let prepared: Prepared?
+        let since = ContinuousClock.now
+
+        /// The kernel retries at once, but may look up each directory of the path across regions first.
+        var isExpired: Bool { .now - since > .seconds(5) }
+    }
+
+    private static let capacity = 4_096
+    /// By thread.
+    private var retries: [Int32: Retry] = [:]
+
+    /// Returns a handle that is of no more use.
+    mutating func add(_ retry: Retry, for thread: Int32) -> HandleID? {
+        guard retries.count < Self.capacity else { return retry.prepared?.handle }
+        return retries.updateValue(retry, forKey: thread)?.prepared?.handle
+    }
+
+    func prepared(at place: Place, for thread: Int32) -> Prepared? {
+        guard let retry = retries[thread], !retry.isExpired, retry.prepared?.place == place else { return nil }
+        return retry.prepared
+    }
+
+    mutating func take(_ thread: Int32) -> Retry? { retries.removeValue(forKey: thread) }
+
+    /// Returns the handles of retries that never came.
+    mutating func removeExpired() -> [HandleID] {
+        let expired = retries.filter { $0.value.isExpired }
+        for thread in expired.keys { retries[thread] = nil }
+        return expired.values.compactMap { $0.prepared?.handle }
+    }
+}

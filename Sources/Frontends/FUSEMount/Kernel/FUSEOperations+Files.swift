@@ -1,0 +1,161 @@
+import CFuse
+import FileAPI
+import Glibc
+import NIOCore
+import Primitives
+
+extension FUSEOperations {
+    static func addFiles(_ table: inout fuse_lowlevel_ops) {
+        table.open = { request, number, info in
+            let flags = info!.pointee.flags
+            let subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
+            FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
+                await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags, thread: asked.thread))
+            }
+        }
+        table.create = { request, parent, name, mode, info in
+            let name = FUSEOperations.bytes(name)
+            let flags = info!.pointee.flags
+            FUSESession.of(request!).carryOut(request!, .init(.create, UInt64(parent), name)) { asked throws(FileFailure) in
+                let made = try await asked.session.files.create(UInt64(parent), name, mode: mode, flags: flags, by: asked.caller)
+                await asked.reply(created: made.entry, handle: made.handle)
+            }
+        }
+        table.read = { request, number, size, offset, info in
+            let handle = info!.pointee.fh
+            let session = FUSESession.of(request!)
+            let subject = RequestSubject(.read, UInt64(number), detail: .at(UInt64(offset)))
+            if let kept = session.files.readKept(handle, offset: UInt64(offset), length: UInt32(clamping: size)) {
+                return session.answer(request!, subject, kept)
+            }
+            session.carryOut(request!, subject) { asked throws(FileFailure) in
+                asked.reply(
+                    try await asked.session.files.read(handle, offset: UInt64(offset), length: UInt32(clamping: size)))
+            }
+        }
+        table.write = { request, number, bytes, size, offset, info in
+            let handle = info!.pointee.fh
+            let buffer = ByteBuffer(bytes: UnsafeRawBufferPointer(start: bytes, count: size))
+            let appends = atoll_fuse_appends(info) != 0
+            let subject = RequestSubject(.write, UInt64(number), detail: .at(UInt64(offset)))
+            FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
+                asked.reply(written: try await asked.session.files.write(handle, offset: UInt64(offset), buffer, appends: appends))
+            }
+        }
+        table.flush = { request, number, info in
+            let (handle, owner) = (info!.pointee.fh, info!.pointee.lock_owner)
+            FUSESession.of(request!).carryOut(request!, .init(.flush, UInt64(number)), isRelease: true) { asked throws(FileFailure) in
+                try await asked.session.files.close(handle, owner: owner)
+                asked.done()
+            }
+        }
+        table.release = { request, number, info in
+            let handle = info!.pointee.fh
+            // close(2) has returned already, so the next request may be for one of these locks.
+            FUSESession.of(request!).files.volumeLocks.release(UInt64(number), through: handle)
+            FUSESession.of(request!).files.willRelease(handle)
+            FUSESession.of(request!).carryOut(request!, .init(.release, UInt64(number)), isRelease: true) { asked throws(FileFailure) in
+                await asked.session.files.release(handle)
+                asked.done()
+            }
+        }
+        table.fsync = { request, number, _, info in
+            let handle = info!.pointee.fh
+            FUSESession.of(request!).carryOut(request!, .init(.fsync, UInt64(number))) { asked throws(FileFailure) in
+                try await asked.session.files.synchronize(UInt64(number), through: handle)
+                asked.done()
+            }
+        }
+        table.lseek = { request, number, offset, whence, _ in
+            FUSESession.of(request!).carryOut(request!, .init(.lseek, UInt64(number))) { asked throws(FileFailure) in
+                // SEEK_DATA 3, SEEK_HOLE 4; the kernel does the others itself.
+                guard offset >= 0 else { throw .refused(.noSuchPlace, "seek", "negative offset") }
+                asked.reply(place: try await asked.session.files.seek(UInt64(number), from: UInt64(offset), hole: whence == 4))
+            }
+        }
+        table.fallocate = { request, number, mode, offset, length, _ in
+            FUSESession.of(request!).carryOut(request!, .init(.fallocate, UInt64(number))) { asked throws(FileFailure) in
+                try await asked.session.files.allocate(UInt64(number), mode: mode, offset: UInt64(offset), length: UInt64(length))
+                asked.done()
+            }
+        }
+        table.copy_file_range = { request, source, offset, _, target, place, _, length, _ in
+            // The answer has 32 bits.
+            let copy = RangeCopy(source: UInt64(max(0, offset)), target: UInt64(max(0, place)), length: UInt64(min(length, 1 << 30)))
+            let subject = RequestSubject(.copy, UInt64(target), detail: .copies(UInt64(source), copy))
+            FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
+                guard offset >= 0, place >= 0 else { throw .refused(.invalid, "copy", "negative offset") }
+                asked.reply(copied: try await asked.session.files.copy(UInt64(source), to: UInt64(target), copy))
+            }
+        }
+    }
+
+    // MARK: Locks
+
+    static func addLocks(_ table: inout fuse_lowlevel_ops) {
+        table.getlk = { request, number, info, lock in
+            let (open, owner, asked) = (info!.pointee.fh, info!.pointee.lock_owner, lock!.pointee)
+            FUSESession.of(request!).carryOut(request!, .init(.getlk, UInt64(number))) { request throws(FileFailure) in
+                let key = LockKey(node: UInt64(number), kind: .process, owner: owner)
+                let found = try await request.session.files.test(key, through: open, asked.range, exclusive: Int32(asked.l_type) == F_WRLCK)
+                request.reply(lock: asked.answered(found))
+            }
+        }
+        table.setlk = { request, number, info, lock, waits in
+            let (open, owner, asked) = (info!.pointee.fh, info!.pointee.lock_owner, lock!.pointee)
+            let unlocks = Int32(asked.l_type) == F_UNLCK
+            let subject = RequestSubject(.setlk, UInt64(number), detail: .lock(Int32(asked.l_type), asked.range))
+            let interruption = !unlocks && waits != 0 ? Flight() : nil
+            FUSESession.of(request!).carryOut(request!, subject, interruption: interruption, isRelease: unlocks) {
+                request throws(FileFailure) in
+                let key = LockKey(node: UInt64(number), kind: .process, owner: owner)
+                if unlocks {
+                    try await request.session.files.unlock(key, asked.range)
+                } else {
+                    try await request.session.files.lock(
+                        key, through: open, asked.range, exclusive: Int32(asked.l_type) == F_WRLCK, waitsUntil: interruption,
+                        by: request.thread)
+                }
+                request.done()
+            }
+        }
+        table.flock = { request, number, info, operation in
+            let (open, owner) = (info!.pointee.fh, info!.pointee.lock_owner)
+            let whole = LockRange(start: 0, length: .max)
+            let type = operation & LOCK_UN != 0 ? F_UNLCK : operation & LOCK_EX != 0 ? F_WRLCK : F_RDLCK
+            let subject = RequestSubject(.flock, UInt64(number), detail: .lock(type, whole))
+            let unlocks = type == F_UNLCK
+            let interruption = !unlocks && operation & LOCK_NB == 0 ? Flight() : nil
+            FUSESession.of(request!).carryOut(request!, subject, interruption: interruption, isRelease: unlocks) {
+                request throws(FileFailure) in
+                let key = LockKey(node: UInt64(number), kind: .file, owner: owner)
+                if unlocks {
+                    try await request.session.files.unlock(key, whole)
+                } else {
+                    try await request.session.files.lock(
+                        key, through: open, whole, exclusive: operation & LOCK_EX != 0, waitsUntil: interruption, by: request.thread)
+                }
+                request.done()
+            }
+        }
+    }
+}
+
+extension flock {
+    /// From the start of the file, as the kernel gives it; no length is to the end, however the file grows.
+    var range: LockRange { LockRange(start: UInt64(max(0, l_start)), length: l_len == 0 ? .max : UInt64(max(0, l_len))) }
+
+    func answered(_ found: RangeLock?) -> flock {
+        var answer = self
+        guard let found else {
+            answer.l_type = Int16(F_UNLCK)
+            return answer
+        }
+        answer.l_type = Int16(found.exclusive ? F_WRLCK : F_RDLCK)
+        answer.l_start = Int(clamping: found.range.start)
+        answer.l_len = found.range.length == .max ? 0 : Int(clamping: found.range.length)
+        // The holder may be a process of another machine: it has no number here.
+        answer.l_pid = 0
+        return answer
+    }
+}

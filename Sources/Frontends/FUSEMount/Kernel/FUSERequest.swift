@@ -1,0 +1,191 @@
+import CFuse
+import FileAPI
+import Glibc
+import NIOCore
+
+/// One request of the kernel, to be answered exactly once, from any thread (libfuse allows that).
+struct FUSERequest: @unchecked Sendable {
+    let request: fuse_req_t
+    let session: FUSESession
+    let number: UInt64
+
+    var caller: Caller {
+        guard let context = fuse_req_ctx(request) else { return Caller(user: 0, group: 0, umask: 0) }
+        return Caller(user: context.pointee.uid, group: context.pointee.gid, umask: context.pointee.umask)
+    }
+
+    /// The thread that made the system call; 0 if it is outside the mount's PID namespace.
+    var thread: Int32 { fuse_req_ctx(request)?.pointee.pid ?? 0 }
+
+    /// False where the caller's supplementary groups cannot be read from /proc.
+    func isRootOrMember(of group: UInt32) -> Bool {
+        if caller.user == 0 || caller.group == group { return true }
+        var groups = [gid_t](repeating: 0, count: 65_536)
+        let count = fuse_req_getgroups(request, Int32(groups.count), &groups)
+        return groups.prefix(max(0, Int(count))).contains(group)
+    }
+
+    private var files: MountedFiles { session.files }
+
+    func fail(_ error: Int32) { fuse_reply_err(request, error) }
+    func done() { fuse_reply_err(request, 0) }
+
+    /// The object is the kernel's only if the answer reached it.
+    func reply(_ entry: Entry) {
+        var told = session.parameters(entry)
+        if fuse_reply_entry(request, &told) != 0 { files.forget(entry.number, 1) }
+    }
+
+    /// There is no such name, and the kernel need not ask again for so long (seconds).
+    func reply(missingFor seconds: Double) {
+        var told = fuse_entry_param()
+        told.entry_timeout = seconds
+        fuse_reply_entry(request, &told)
+    }
+
+    func reply(created entry: Entry, handle: UInt64) async {
+        var told = session.parameters(entry)
+        guard atoll_fuse_reply_create(request, &told, handle) != 0 else { return }
+        await files.release(handle)
+        files.forget(entry.number, 1)
+    }
+
+    func reply(_ opened: MountedFiles.Opened) async {
+        guard atoll_fuse_reply_open(request, opened.handle, opened.keepsCache ? 1 : 0) != 0 else { return }
+        await files.release(opened.handle)
+    }
+
+    func reply(directory handle: UInt64) {
+        if atoll_fuse_reply_open(request, handle, 0) != 0 { files.releaseDirectory(handle) }
+    }
+
+    func reply(_ attributes: FileAttributes) {
+        var status = attributes.status
+        fuse_reply_attr(request, &status, session.options.attributeSeconds)
+    }
+
+    /// Content that was read.
+    func reply(_ pieces: [ByteBuffer]) {
+        let count = send(pieces)
+        RequestTrace.current?.moved(count)
+    }
+
+    /// How many bytes.
+    func send(_ pieces: [ByteBuffer]) -> Int {
+        var places: [iovec] = []
+        send(pieces[...], &places)
+        return pieces.reduce(0) { $0 + $1.readableBytes }
+    }
+
+    /// Each piece stays where it is until all are sent.
+    private func send(_ pieces: ArraySlice<ByteBuffer>, _ places: inout [iovec]) {
+        guard let first = pieces.first else {
+            fuse_reply_iov(request, places, Int32(places.count))
+            return
+        }
+        first.withUnsafeReadableBytes { bytes in
+            places.append(iovec(iov_base: UnsafeMutableRawPointer(mutating: bytes.baseAddress), iov_len: bytes.count))
+            send(pieces.dropFirst(), &places)
+        }
+    }
+
+    func reply(_ bytes: [UInt8]) {
+        bytes.withUnsafeBytes { _ = fuse_reply_buf(request, $0.baseAddress?.assumingMemoryBound(to: CChar.self), $0.count) }
+    }
+
+    func reply(written count: UInt32) {
+        RequestTrace.current?.moved(Int(count))
+        fuse_reply_write(request, Int(count))
+    }
+
+    func reply(copied count: UInt64) {
+        RequestTrace.current?.moved(Int(count))
+        fuse_reply_write(request, Int(count))
+    }
+
+    func reply(place: UInt64) { fuse_reply_lseek(request, Int(clamping: place)) }
+
+    func reply(link target: [UInt8]) {
+        (target + [0]).withUnsafeBytes { _ = fuse_reply_readlink(request, $0.baseAddress?.assumingMemoryBound(to: CChar.self)) }
+    }
+
+    /// As getxattr(2) and listxattr(2): the size alone where no room was given.
+    func reply(attribute value: [UInt8], room: Int) {
+        if room == 0 {
+            fuse_reply_xattr(request, value.count)
+        } else if value.count > room {
+            fail(ERANGE)
+        } else {
+            reply(value)
+        }
+    }
+
+    func reply(_ statistics: FilesystemStatistics) {
+        let block: UInt64 = 4_096
+        var told = statvfs()
+        told.f_bsize = UInt(block)
+        told.f_frsize = UInt(block)
+        // Each rounded for itself, so that what is used is never rounded away.
+        told.f_bfree = UInt(statistics.available / block)
+        told.f_blocks = told.f_bfree + UInt(statistics.bytes / block) + (statistics.bytes % block > 0 ? 1 : 0)
+        told.f_bavail = told.f_bfree
+        told.f_files = UInt(statistics.files + statistics.directories) + (1 << 32)
+        told.f_ffree = 1 << 32
+        told.f_favail = 1 << 32
+        told.f_namemax = 255
+        fuse_reply_statfs(request, &told)
+    }
+
+    func reply(lock: flock) {
+        var lock = lock
+        fuse_reply_lock(request, &lock)
+    }
+
+    /// As many entries as fit. Names of one cookie go together, so that going on behind it misses none.
+    func reply(_ items: [DirectoryItem], parent: UInt64, room: Int, withAttributes: Bool) {
+        var buffer = [CChar](repeating: 0, count: room)
+        var used = 0
+        var given: [UInt64] = []
+        var groupBegin = (used: 0, given: 0, offset: UInt64(0))
+        let gives = withAttributes && files.hasRoom
+        for item in items {
+            if item.offset != groupBegin.offset { groupBegin = (used, given.count, item.offset) }
+            var told = fuse_entry_param()
+            // Before anything is given: what does not fit was not told.
+            let size = add(item, told, at: nil, room: 0, withAttributes)
+            guard size <= room - used else {
+                for number in given[groupBegin.given...] { files.forget(number, 1) }
+                given.removeLast(given.count - groupBegin.given)
+                used = groupBegin.used
+                break
+            }
+            if gives, let entry = files.give(item, in: parent) {
+                given.append(entry.number)
+                told = session.parameters(entry)
+            } else {
+                // Number 0: the kernel learns of the name, and keeps what it knows of the object.
+                told.attr = files.told(item).status
+            }
+            buffer.withUnsafeMutableBufferPointer { buffer in
+                _ = add(item, told, at: buffer.baseAddress?.advanced(by: used), room: room - used, withAttributes)
+            }
+            used += size
+        }
+        let sent = buffer.withUnsafeBufferPointer { fuse_reply_buf(request, $0.baseAddress, used) }
+        if sent != 0 { for number in given { files.forget(number, 1) } }
+    }
+
+    /// Writes an entry to `place`, where there is one. Returns how many bytes it takes.
+    private func add(
+        _ item: DirectoryItem, _ told: fuse_entry_param, at place: UnsafeMutablePointer<CChar>?, room: Int, _ withAttributes: Bool
+    ) -> Int {
+        var told = told
+        let offset = Int(bitPattern: UInt(item.offset))
+        return (item.name + [0]).withUnsafeBytes { name in
+            let text = name.baseAddress?.assumingMemoryBound(to: CChar.self)
+            return withAttributes
+                ? fuse_add_direntry_plus(request, place, room, text, &told, offset)
+                : fuse_add_direntry(request, place, room, text, &told.attr, offset)
+        }
+    }
+}

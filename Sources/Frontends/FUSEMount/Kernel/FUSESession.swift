@@ -1,0 +1,199 @@
+import CDispatch
+import CFuse
+import FileAPI
+import Foundation
+import Glibc
+import NIOCore
+import Primitives
+import Synchronization
+
+/// A mount: libfuse's session with the kernel. One thread reads requests, and begins them; each is a task of its own and
+/// answered when that is over, in any order, so that none waits for another and nothing waits on a thread.
+///
+/// The low-level API of libfuse 3 rather than /dev/fuse by hand: it makes the mount, with or without root, speaks every
+/// version of the kernel's protocol, and lets answers come later and from any thread.
+package final class FUSESession: @unchecked Sendable {
+    package let files: MountedFiles
+    package let options: MountOptions
+    package let mountPoint: String
+    let tasks = RequestTasks()
+    let log: RequestLog
+    /// Kept alive for the C side, which has a pointer to it.
+    private var session: OpaquePointer?
+    private var operations = fuse_lowlevel_ops()
+    /// Each on a thread of its own: one that waits for pages holds up no other. As many as there are requests at most.
+    private let notices = DispatchQueue(label: "atoll.mount.notices", attributes: .concurrent)
+    private let isOver = Mutex(false)
+    /// From the kernel's INIT until it is answered.
+    let wishesParallel = Atomic(false)
+
+    package init(files: MountedFiles, mountPoint: String, accessLog: AccessLog? = nil, recorder: MountRecorder? = nil) {
+        log = RequestLog(accessLog: accessLog, recorder: recorder)
+        self.files = files
+        options = files.options
+        self.mountPoint = mountPoint
+    }
+
+    /// Mounts; requests wait in the kernel until `serve`.
+    package func mount() throws(MountFailure) {
+        var words = "fsname=\(options.source),subtype=atoll,default_permissions"
+        if options.allowsOthers { words += ",allow_other" }
+        if options.readOnly { words += ",ro" }
+        var arguments: [UnsafeMutablePointer<CChar>?] = ["atoll", "-o", words].map { (word: String) in strdup(word) }
+        defer { for argument in arguments { free(argument) } }
+        let count = Int32(arguments.count)
+        operations = FUSEOperations.table(localLocks: options.kind == .volume && options.localLocks)
+        let made = arguments.withUnsafeMutableBufferPointer { buffer -> OpaquePointer? in
+            var list = fuse_args(argc: count, argv: buffer.baseAddress, allocated: 0)
+            defer { fuse_opt_free_args(&list) }
+            return fuse_session_new(&list, &operations, MemoryLayout<fuse_lowlevel_ops>.size, Unmanaged.passUnretained(self).toOpaque())
+        }
+        guard let made else { throw MountFailure("libfuse refused the mount's options") }
+        let (status, cause) = SpokenCause.during { fuse_session_mount(made, mountPoint) }
+        guard status == 0 else {
+            fuse_session_destroy(made)
+            throw MountFailure(cause ?? "the kernel refused the mount")
+        }
+        session = made
+        Self.passParallelWish(made)
+        files.didByItself.set { [log, weak files] request, number, trace in
+            let took = ContinuousClock.now - trace.began
+            let subject = RequestSubject(request, number)
+            log.add(subject, process: 0, began: Date() - took / .seconds(1), took: took, error: 0, trace) {
+                files?.words($0) ?? ""
+            }
+        }
+        files.notify.set { [weak self] number, what in await self?.invalidate(number, what) }
+    }
+
+    /// Reads requests until the file system is unmounted; blocks its thread.
+    package func serve() {
+        guard let session else { return }
+        var buffer = fuse_buf()
+        while fuse_session_exited(session) == 0 {
+            let count = fuse_session_receive_buf(session, &buffer)
+            if count == -EINTR { continue }
+            if count <= 0 { break }
+            fuse_session_process_buf(session, &buffer)
+        }
+        free(buffer.mem)
+        isOver.withLock { $0 = true }
+    }
+
+    /// The end of the access log is written, and the chunks that were read last.
+    package func endFiles() {
+        log.flush()
+        files.chunks?.flush()
+    }
+
+    /// Nothing is served any more: the mount was taken away.
+    package var hasEnded: Bool { isOver.withLock { $0 } }
+
+    /// The kernel is told by a thread of its own: it may wait for pages that tasks are filling.
+    private func invalidate(_ number: UInt64, _ what: MountedFiles.Staleness) async {
+        guard !isOver.withLock({ $0 }) else { return }
+        await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
+            notices.async { [self] in
+                if let session { Self.tell(session, number, what) }
+                done.resume()
+            }
+        }
+    }
+
+    private static func tell(_ session: OpaquePointer, _ number: UInt64, _ what: MountedFiles.Staleness) {
+        switch what {
+        case .content: fuse_lowlevel_notify_inval_inode(session, number, 0, 0)
+        // An offset below 0 leaves the pages alone.
+        case .attributes: fuse_lowlevel_notify_inval_inode(session, number, -1, 0)
+        case .name(let name):
+            (name + [0]).withUnsafeBytes {
+                _ = fuse_lowlevel_notify_inval_entry(session, number, $0.baseAddress?.assumingMemoryBound(to: CChar.self), name.count)
+            }
+        }
+    }
+
+    func parameters(_ entry: Entry) -> fuse_entry_param {
+        var told = fuse_entry_param()
+        told.ino = entry.number
+        told.attr = entry.attributes.status
+        told.attr_timeout = entry.seconds
+        told.entry_timeout = entry.seconds
+        return told
+    }
+
+    /// Carries a request out. `body` answers it, or throws what the kernel is told. A signal ends `interruption` at once, and the request only
+    /// where its process is to end.
+    func carryOut(
+        _ request: fuse_req_t, _ subject: RequestSubject, interruption: Flight? = nil, isRelease: Bool = false,
+        _ body: @escaping @Sendable (FUSERequest) async throws(FileFailure) -> Void
+    ) {
+        guard let number = tasks.begin(isRelease: isRelease) else {
+            fuse_reply_err(request, EAGAIN)
+            return
+        }
+        let asked = FUSERequest(request: request, session: self, number: number)
+        fuse_req_interrupt_func(
+            request,
+            { request, data in
+                guard let request, let data else { return }
+                FUSESession.of(request).tasks.interrupt(UInt64(UInt(bitPattern: data)))
+            }, UnsafeMutableRawPointer(bitPattern: UInt(number)))
+        let process = fuse_req_ctx(request)?.pointee.pid ?? 0
+        let (trace, began) = (RequestTrace(), Date())
+        let work = { @Sendable [self] () async in
+            let error = await RequestTrace.$current.withValue(trace) { await Self.answer(asked, interruption, body) }
+            // Before the next one begins where its number is free: what is shown does not miss what was answered.
+            log.add(subject, process: process, began: began, took: .now - trace.began, error: error, trace) { files.words($0) }
+            tasks.end(number)
+        }
+        // Most are on their way to the node before another thread would have woken. Reads copy much where they need not wait, and look at this
+        // machine's disk.
+        let task = subject.request == .read ? Task(operation: work) : Task.immediate(operation: work)
+        tasks.run(number, task, interruption: interruption, for: process)
+    }
+
+    /// Content that is at hand, by the thread that reads requests.
+    func answer(_ request: fuse_req_t, _ subject: RequestSubject, _ content: [ByteBuffer]) {
+        let (trace, began) = (RequestTrace(), Date())
+        let process = fuse_req_ctx(request)?.pointee.pid ?? 0
+        trace.moved(FUSERequest(request: request, session: self, number: 0).send(content))
+        log.add(subject, process: process, began: began, took: .now - trace.began, error: 0, trace) { files.words($0) }
+    }
+
+    /// What the kernel was told: an errno(3), 0 where it was done.
+    private static func answer(
+        _ asked: FUSERequest, _ interruption: Flight?, _ body: @Sendable (FUSERequest) async throws(FileFailure) -> Void
+    ) async -> Int32 {
+        do throws(FileFailure) {
+            try await body(asked)
+            return 0
+        } catch {
+            let isInterrupted = Task.isCancelled || interruption?.isOver ?? false
+            let number = isInterrupted && [.timedOut, .unavailable, .wouldBlock].contains(error.code) ? EINTR : error.number
+            asked.fail(number)
+            return number
+        }
+    }
+
+    /// What the mount tells of itself; at once, whatever else waits.
+    func answer(_ request: fuse_req_t, _ report: MountReport, _ number: UInt64, _ names: [[UInt8]], room: Int) {
+        let process = fuse_req_ctx(request)?.pointee.pid ?? 0
+        let asked = FUSERequest(request: request, session: self, number: 0)
+        guard let told = self.report(report, of: number, names, for: process) else { return asked.fail(ENODATA) }
+        asked.reply(attribute: told, room: room)
+    }
+
+    /// Whether this process's namespace has the users and groups that a system has. Where it has only its own, as for `atoll run` without
+    /// root, the kernel would refuse every file whose access control list names another (`posix_acl_from_xattr`): there it looks at modes
+    /// alone.
+    static let knowsAllUsers = ["uid_map", "gid_map"].allSatisfy { name in
+        // Lines of: first number within, first number outside, how many (user_namespaces(7)).
+        let map = (try? String(contentsOfFile: "/proc/self/" + name, encoding: .utf8)) ?? ""
+        let counts = map.split(separator: "\n").compactMap { $0.split(separator: " ").last.flatMap { UInt64($0) } }
+        return counts.reduce(0, +) >= 65_536
+    }
+
+    static func of(_ request: fuse_req_t) -> FUSESession {
+        Unmanaged<FUSESession>.fromOpaque(fuse_req_userdata(request)).takeUnretainedValue()
+    }
+}

@@ -1,0 +1,339 @@
+package import FileAPI
+import Glibc
+import NIOCore
+package import Primitives
+import Synchronization
+
+/// An object as the kernel is given it: its number with the mount, and its attributes.
+struct Entry {
+    var number: UInt64
+    var attributes: FileAttributes
+    /// How long the kernel may believe both.
+    var seconds: Double
+}
+
+/// Who asks, of a request.
+struct Caller {
+    var user: UInt32
+    var group: UInt32
+    var umask: UInt32
+}
+
+/// What a mount means: the kernel's requests, by its own numbers of objects and open files, carried out through the seam.
+/// It knows of FUSE only that there are such numbers.
+///
+/// *Writing.* All open files of an object write through one handle of the session, since the seam shows what was written
+/// through a handle to others only when it is flushed. Programs do not wait for it (`WriteBehind`). Reads of an object that has such writes go through that handle too;
+/// attributes are told with the end and the time of those writes on top. Whoever closes, syncs, sets attributes or
+/// gives a lock back flushes first, so that nothing is overtaken by a late write.
+///
+/// *Removed while open.* The last name of an open file is not removed but becomes a hidden one until the last close, as
+/// NFS clients do it: the seam, like NFSv4, knows no removed files that live on.
+package final class MountedFiles: Sendable {
+    struct State {
+        var nodes: NodeTable
+        var files: [UInt64: OpenFile] = [:]
+        var directories: [UInt64: OpenDirectory] = [:]
+        /// Open files that the kernel has let go of, and that are not closed yet.
+        var closing: [UInt64: Closing] = [:]
+        /// Names that are being taken from files that nobody here had open.
+        var leaving: [Place: Closing] = [:]
+        /// The handles of the session that stand for owners of locks.
+        var lockers: [LockKey: Locker] = [:]
+        var memories: [UInt64: SharedMemory] = [:]
+        /// Invalidations of the kernel's cache that opens wait for, by object.
+        var invalidations: [UInt64: Flight] = [:]
+        var retries = OpenRetries()
+        var nextOpen: UInt64 = 1
+        var missing = MissingNames()
+        var neighbours = Neighbours()
+        var walk = TreeWalk()
+        var lettingGo = LettingGo()
+    }
+
+    struct Closing {
+        let node: UInt64
+        let writes: Bool
+        /// The file was removed before, and its hidden name is being taken away.
+        var removes = false
+        /// The directory that has its hidden name.
+        var hiddenIn: InodeID?
+        let isOver = Flight()
+    }
+
+    struct OpenFile {
+        var node: UInt64
+        /// Nil where it goes through the object's writer.
+        var reader: HandleID?
+        var writes: Bool
+        /// When it was opened.
+        var size: UInt64
+        var ahead = ReadAhead()
+        /// Why writes to its object were lost while it was open, until it is told.
+        var loss: FileFailure?
+    }
+
+    let endpoint: any FileEndpoint
+    let options: MountOptions
+    let state: Mutex<State>
+    let contents = ContentCache()
+    /// On this machine's disk, where the mount keeps something there.
+    let chunks: ChunkCache?
+    let lists = ExtentLists()
+    let volumeLocks = VolumeLocks()
+    /// Tells the kernel that what it keeps of an object is old; set while the mount is served.
+    let notify = Hook<@Sendable (UInt64, Staleness) async -> Void>()
+
+    /// Told of what no program waited for, and of which object; set while the mount is served.
+    let didByItself = Hook<@Sendable (RequestName, UInt64, RequestTrace) -> Void>()
+
+    enum Staleness {
+        case attributes, content
+        /// Of a directory: what it has by that name.
+        case name([UInt8])
+    }
+
+    package init(endpoint: any FileEndpoint, options: MountOptions, chunks: ChunkCache? = nil) {
+        self.endpoint = endpoint
+        self.options = options
+        self.chunks = chunks
+        state = Mutex(State(nodes: NodeTable(root: options.root, order: options.kind == .nfs ? .byChange : .byRequest)))
+    }
+
+    // MARK: The seam
+
+    @discardableResult
+    func ask(_ operation: FileOperation, of object: InodeID? = nil) async throws(FileFailure) -> FileValue {
+        // Whatever becomes of it: what was asked for until then may be without it.
+        defer {
+            for path in operation.changesNothing ? [] : operation.paths {
+                state.withLock { state in
+                    state.walk.drop(path)
+                    state.nodes.touch(path)
+                }
+            }
+        }
+        return try await endpoint.perform(operation, payload: nil, object: object).value
+    }
+
+    func attributes(_ operation: FileOperation) async throws(FileFailure) -> FileAttributes {
+        guard case .attributes(let attributes) = try await ask(operation) else { throw unexpected(operation) }
+        return attributes
+    }
+
+    func unexpected(_ operation: FileOperation) -> FileFailure {
+        FileFailure(.ioError, operation: operation.name, object: operation.object, cause: "unexpected reply from the node")
+    }
+
+    // MARK: Numbers
+
+    func inode(_ number: UInt64) throws(FileFailure) -> InodeID {
+        guard let node = state.withLock({ $0.nodes[number] }) else {
+            throw .refused(.stale, "use", "unknown FUSE node id \(number)")
+        }
+        return node.inode
+    }
+
+    /// The object itself.
+    func path(_ number: UInt64) throws(FileFailure) -> FilePath { FilePath(base: try inode(number), components: []) }
+
+    /// A name in a directory.
+    func path(_ parent: UInt64, _ name: [UInt8]) throws(FileFailure) -> FilePath {
+        FilePath(base: try inode(parent), components: [name])
+    }
+
+    /// To be taken before attributes are asked for, and handed on with them.
+    func moment() -> UInt64 { state.withLock { $0.nodes.tick() } }
+
+    /// Gives the object to the kernel, with what is not written yet. `asked` is nil for attributes that came with something done here:
+    /// nothing newer is known. Those of a listing may have an age (seconds).
+    func give(_ attributes: FileAttributes, at place: Place?, asked: UInt64? = nil, age: Double = 0) -> Entry {
+        let seconds = max(0, options.attributeSeconds - age)
+        defer { letGoOfSome() }
+        return state.withLock { state in
+            let number = state.nodes.give(attributes.inode, attributes.type, at: place)
+            let asked = asked ?? state.nodes.tick()
+            state.nodes.learn(number, attributes, asked: asked)
+            let newest = Self.told(attributes, state.nodes[number])
+            state.nodes.update(number) { $0.wasTold(newest, for: seconds) }
+            return Entry(number: number, attributes: newest, seconds: seconds)
+        }
+    }
+
+    /// Attributes as programs on this machine must see them.
+    static func told(_ attributes: FileAttributes, _ node: Node?) -> FileAttributes {
+        guard let node else { return attributes }
+        var told = node.attributes ?? attributes
+        if told.type == .file { told.size = node.size }
+        if let pending = node.pending {
+            told.modified = pending.time
+            told.changed = max(told.changed, pending.time)
+        }
+        if node.hidden != nil, told.links > 0 { told.links -= 1 }
+        return told
+    }
+
+    /// The object at a name, where it is known here.
+    func inode(at place: Place) -> InodeID? {
+        state.withLock { state in state.nodes.number(at: place).flatMap { state.nodes[$0]?.inode } }
+    }
+
+    /// Where an object is, by the names that the kernel knows; nil where it knows none.
+    package func path(of inode: InodeID) -> FilePath? {
+        state.withLock { state in
+            guard let number = state.nodes.number(of: inode) else { return nil }
+            // Removed while it is open: under the name that it has until the last close.
+            if let hidden = state.nodes[number]?.hidden {
+                guard let directory = state.nodes.number(of: hidden.directory), let names = state.nodes.names(directory) else { return nil }
+                return FilePath(base: options.root, components: names + [hidden.name])
+            }
+            guard let names = state.nodes.names(number) else { return nil }
+            return FilePath(base: options.root, components: names)
+        }
+    }
+
+    /// The name by which the kernel last found an object.
+    func place(_ number: UInt64) -> Place? { state.withLock { $0.nodes[number]?.place } }
+
+    /// What a request is about, for people: a path within the mount, or the object's number where it has none any more.
+    func words(_ subject: RequestSubject) -> String {
+        let names = state.withLock { $0.nodes.names(subject.number) }
+        guard let names else { return "#\(subject.number)" + (subject.name.map { "/" + String(decoding: $0, as: UTF8.self) } ?? "") }
+        return "/" + (names + (subject.name.map { [$0] } ?? [])).map { String(decoding: $0, as: UTF8.self) }.joined(separator: "/")
+    }
+
+    package func forget(_ number: UInt64, _ count: UInt64) { state.withLock { $0.nodes.forget(number, count) } }
+
+    /// Files and directories that programs have open.
+    package var openCount: Int { state.withLock { $0.files.count + $0.directories.count } }
+
+    // MARK: Attributes
+
+    func lookup(_ parent: UInt64, _ name: [UInt8], thread: Int32 = 0) async throws(FileFailure) -> Entry {
+        let place = Place(parent: parent, name: name)
+        if let prepared = state.withLock({ $0.retries.prepared(at: place, for: thread) }) {
+            return give(prepared.attributes, at: place, asked: prepared.asked)
+        }
+        if let entry = await neighbour(place) { return entry }
+        let asked = moment()
+        do throws(FileFailure) {
+            return give(try await attributes(.stat(path: try path(parent, name), followLinks: false)), at: place, asked: asked)
+        } catch {
+            if error.code == .notFound { state.withLock { $0.nodes.drop(place) } }
+            throw error
+        }
+    }
+
+    func status(_ number: UInt64) async throws(FileFailure) -> FileAttributes {
+        let asked = moment()
+        do throws(FileFailure) {
+            return tell(try await attributes(.stat(path: try path(number), followLinks: false)), of: number, asked: asked)
+        } catch {
+            guard error.code == .stale, let last = state.withLock({ lastAttributes(ofRemoved: number, $0) }) else { throw error }
+            return last
+        }
+    }
+
+    /// What stat(2) reports of an object that the file system no longer has. Nil where the kernel is to look its name up again.
+    private func lastAttributes(ofRemoved number: UInt64, _ state: State) -> FileAttributes? {
+        guard number != NodeTable.root, let node = state.nodes[number], let known = node.attributes else { return nil }
+        var last = Self.told(known, node)
+        let isOpen = node.opens > 0 || node.isDirectory && state.directories.values.contains { $0.node == number }
+        if isOpen || node.place == nil {
+            last.links = 0
+            return last
+        }
+        // The kernel came by a name that it may still cache. If it is about to open the file, ESTALE here would use up its only retry.
+        return options.kind == .nfs && node.type == .file ? last : nil
+    }
+
+    private func tell(_ attributes: FileAttributes, of number: UInt64, asked: UInt64) -> FileAttributes {
+        state.withLock { state in
+            state.nodes.learn(number, attributes, asked: asked)
+            let newest = Self.told(attributes, state.nodes[number])
+            state.nodes.update(number) { $0.wasTold(newest, for: options.attributeSeconds) }
+            return newest
+        }
+    }
+
+    func change(_ number: UInt64, _ changes: AttributeChanges) async throws(FileFailure) -> FileAttributes {
+        // What was written before must not change size or times afterwards.
+        try await flush(number)
+        var changes = changes
+        changes.followsLinks = false
+        let attributes = try await attributes(.setAttributes(path: try path(number), changes: changes))
+        state.withLock { $0.nodes.hasChanged(number) }
+        return tell(attributes, of: number, asked: moment())
+    }
+
+    func statistics() async throws(FileFailure) -> FilesystemStatistics {
+        guard case .statistics(let statistics) = try await ask(.statistics) else { throw unexpected(.statistics) }
+        return statistics
+    }
+
+    // MARK: The whole
+
+    /// What programs have written reaches the file system; the session is not ended. Throws the first failure when all were tried.
+    func flushAll() async throws(FileFailure) {
+        // In the order of the table, which does not matter: each file stands for itself.
+        let dirty = state.withLock { $0.nodes.nodes.values.filter { $0.pending != nil || $0.hasFailed }.map(\.number) }
+        var failure: FileFailure?
+        for number in dirty {
+            do throws(FileFailure) {
+                try await flush(number)
+                // Those who have it open are told all the same.
+                let loss = state.withLock { state in state.nodes.update(number) { $0.takeFailure() } ?? nil }
+                failure = failure ?? loss
+            } catch { failure = failure ?? error }
+        }
+        if let failure { throw failure }
+    }
+
+    /// Whether `end` has anything to write, to take away or to publish.
+    package var hasWork: Bool {
+        if options.kind == .volume, !options.readOnly { return true }
+        return state.withLock { state in
+            !state.closingWithWork.isEmpty || state.nodes.nodes.values.contains { $0.pending != nil || $0.hasFailed || $0.hidden != nil }
+        }
+    }
+
+    /// As `commit`, when the mount is over: programs that have ended left a part of their work to requests that nobody waits for. What
+    /// was removed while it was open goes with it.
+    package func end() async throws(FileFailure) -> CommitReceipt? {
+        for closing in state.withLock({ $0.closingWithWork }) { await closing.wait() }
+        // Before files are closed here: nobody hears of what a close could not write.
+        var failure: FileFailure?
+        do throws(FileFailure) { try await flushAll() } catch { failure = error }
+        // The kernel tells no more of what is closed with the mount (`fuse_abort_conn`). In any order: each stands for itself.
+        let open = state.withLock { state in state.files.filter { state.nodes[$0.value.node]?.hidden != nil }.map(\.key) }
+        await withTaskGroup(of: Void.self) { group in
+            for (index, open) in open.enumerated() {
+                if index >= Self.closedAtOnce { await group.next() }
+                group.addTask { await self.release(open) }
+            }
+        }
+        if let failure { throw failure }
+        return try await commit("unmount")
+    }
+    private static let closedAtOnce = 64
+
+    /// Publishes what is staged, of a volume; nothing else has commits.
+    @discardableResult
+    func commit(_ message: String) async throws(FileFailure) -> CommitReceipt? {
+        try await flushAll()
+        guard options.kind == .volume, !options.readOnly else { return nil }
+        let operation = FileOperation.commit(CommitOptions(message: message))
+        guard case .receipt(let receipt) = try await ask(operation) else { throw unexpected(operation) }
+        return receipt
+    }
+}
+
+extension MountedFiles.State {
+    /// Of files that are being closed: those that something would be left of. What was only read asks nothing of a home that is away.
+    fileprivate var closingWithWork: [Flight] {
+        closing.values.filter { closing in
+            guard !closing.removes, let node = nodes[closing.node] else { return closing.removes }
+            return node.hidden != nil || closing.writes && node.pending != nil
+        }.map(\.isOver)
+    }
+}

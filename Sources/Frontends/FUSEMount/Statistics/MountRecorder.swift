@@ -1,0 +1,151 @@
+import FileAPI
+import FileTrace
+import Glibc
+import Primitives
+import Synchronization
+
+/// Writes down what programs do on a mount, as a trace that `atoll compare --trace` replays (`docs/reference/workloads.md`).
+///
+/// All programs are one client. They share the mount's session, so that one finds what another has just made; clients of a trace have
+/// sessions of their own, and a replay that is slower than the recording would look for things before they are there. Commits stand where
+/// a mount of a volume has them, whatever kind was recorded.
+package final class MountRecorder: Sendable {
+    private struct State {
+        /// Bytes in the file.
+        var size = 0
+        var count = 0
+        /// When the first request came.
+        var began: ContinuousClock.Instant?
+        /// Of the last event.
+        var last = Duration.zero
+        /// Since when a volume would have something to commit.
+        var changed: Duration?
+        var leftOut = 0
+    }
+
+    /// Room for what the file says of lines that were left out.
+    private static let sizeMax = Trace.sizeMax - 65_536
+
+    private let file: LineFile
+    private let client: Trace.Client
+    private let commitPause: Duration?
+    private let state = Mutex(State())
+
+    /// `source` is the file system, such as `nfs/share`, `home` the region that it lives in; nil for `commitPause`: a commit at the end only.
+    /// Fails where there is a file at `path`.
+    package convenience init(path: String, source: String, region: String, home: String, commitPause: Duration?) throws(MountFailure) {
+        self.init(
+            try LineFile("the trace", path: path, isNew: true), source: source, region: region, home: home, commitPause: commitPause)
+    }
+
+    init(_ file: LineFile, source: String, region: String, home: String, commitPause: Duration?) {
+        self.file = file
+        client = Trace.Client(name: region, region: region)
+        self.commitPause = commitPause
+        file.add(Trace(name: Self.name(source), home: home, clients: [], events: []).header)
+    }
+
+    /// As the header wants it.
+    private static func name(_ source: String) -> String {
+        let letters = source.lowercased().utf8.prefix(64).map { byte -> UInt8 in
+            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+                ? byte : UInt8(ascii: "-")
+        }
+        return String(decoding: letters, as: UTF8.self)
+    }
+
+    func add(_ entry: RequestLog.Entry, _ words: (RequestSubject) -> String) {
+        let trace = entry.trace
+        guard var event = Self.event(entry.subject, error: entry.error, bytes: trace.bytes, asked: trace.operations > 0, words) else {
+            return
+        }
+        state.withLock { state in
+            if state.began == nil {
+                state.began = trace.began
+                // A mount sees a volume as it was when it was made, and reloads nothing by itself.
+                write(Trace.Event(at: .zero, client: 0, verb: .reload), &state)
+            }
+            // Requests are told when they have ended: this one may have begun before the first.
+            event.at = max(.zero, trace.began - (state.began ?? trace.began))
+            if let commitPause, let changed = state.changed, event.at - changed > commitPause {
+                write(Trace.Event(at: changed + commitPause, client: 0, verb: .commit), &state)
+                state.changed = nil
+            }
+            if event.verb == .commit { state.changed = nil }
+            if event.verb.isChange { state.changed = state.changed ?? event.at }
+            write(event, &state)
+        }
+    }
+
+    private func write(_ event: Trace.Event, _ state: inout State) {
+        let line = Trace.line(event, of: client)
+        let size = state.size + line.utf8.count + 1
+        // From the first one that is too much on, or that the disk does not take: a trace without its middle would be of no use.
+        guard state.leftOut == 0, state.count < Trace.eventsMax, size <= Self.sizeMax, event.at <= Trace.spanMax, file.add(line) else {
+            state.leftOut += 1
+            return
+        }
+        (state.size, state.count, state.last) = (size, state.count + 1, max(state.last, event.at))
+    }
+
+    /// The mount is over: all is in the file. How many operations are not: more than a trace may have, or than its disk took.
+    package func end() -> Int {
+        let leftOut = state.withLock { state in
+            if state.changed != nil { write(Trace.Event(at: state.last, client: 0, verb: .commit), &state) }
+            state.changed = nil
+            return state.leftOut
+        }
+        file.flush()
+        return leftOut
+    }
+
+    /// Nil for what failed, what traces do not know, and what the mount has told of names and attributes without asking (`asked`): that
+    /// costs nothing elsewhere either. `bytes` were read or written.
+    static func event(
+        _ subject: RequestSubject, error: Int32, bytes: UInt64, asked: Bool, _ words: (RequestSubject) -> String
+    ) -> Trace.Event? {
+        guard error == 0 || (error == ENOENT && subject.request == .lookup) else { return nil }
+        var event = Trace.Event(at: .zero, client: 0, verb: .stat)
+        switch (subject.request, subject.detail) {
+        case (.lookup, _) where asked: event.verb = error == 0 ? .stat : .missing
+        case (.getattr, _) where asked: event.verb = .stat
+        case (.readdir, _) where asked: event.verb = .list
+        case (.open, .opens(let writing)): event.verb = writing ? .create : .open
+        case (.create, _): event.verb = .create
+        case (.read, .at(let offset)) where bytes > 0: (event.verb, event.offset) = (.read, offset)
+        case (.write, .at(let offset)) where bytes > 0: (event.verb, event.offset) = (.write, offset)
+        case (.fsync, _): event.verb = .sync
+        // `sync MOUNTPOINT`.
+        case (.fsyncdir, _) where subject.number == NodeTable.root: return Trace.Event(at: .zero, client: 0, verb: .commit)
+        case (.release, _): event.verb = .close
+        case (.mkdir, _): event.verb = .mkdir
+        case (.unlink, _), (.rmdir, _): event.verb = .remove
+        case (.setattr, _): event.verb = .setattr
+        case (.rename, .to(let place)):
+            guard let to = path(words(RequestSubject(.rename, place.parent, place.name))) else { return nil }
+            (event.verb, event.to) = (.rename, to)
+        // As `cp` copies.
+        case (.copy, .copies(let source, let copy)) where bytes > 0 && copy.source == copy.target && copy.source <= Trace.offsetMax:
+            guard let from = path(words(RequestSubject(.copy, source))), let to = path(words(subject)) else { return nil }
+            return Trace.Event(
+                at: .zero, client: 0, verb: .copy, path: from, to: to, offset: copy.source, bytes: UInt32(min(bytes, Trace.rangeMax)))
+        case (_, .lock(let type, let range)):
+            event.verb = type == F_UNLCK ? .unlock : type == F_WRLCK ? .lock : .lockShared
+            event.cover(range)
+        default: return nil
+        }
+        if event.verb == .read || event.verb == .write {
+            guard event.offset <= Trace.offsetMax else { return nil }
+            event.bytes = UInt32(clamping: bytes)
+        }
+        guard let path = path(words(subject)), !path.isEmpty || event.verb == .list else { return nil }
+        event.path = path
+        return event
+    }
+
+    /// Nil for an object that has no name any more, and for what no file of a trace can name.
+    private static func path(_ words: String) -> String? {
+        let path = String(words.dropFirst())
+        return words.hasPrefix("/") && FilePath(path) != nil ? path : nil
+    }
+}

@@ -1,0 +1,37 @@
+internal import Catalog
+internal import FileAPI
+internal import NodeAPI
+internal import Primitives
+
+/// Reads for clients that move between nodes. A node applies a change up to a round trip after another node acknowledged it, so
+/// something that is missing here may exist.
+extension NodeService {
+    /// The catalog with every change that any node has acknowledged. Without a majority, this node's copy after two seconds.
+    func freshCatalog() async -> CatalogState {
+        // Before a node reports an unknown file system, it catches up with the catalog's leader. No file system has this id.
+        _ = try? await openSession(FilesystemID(kind: .nfs, high: 0, low: 0), options: SessionOptions(readOnly: true), within: .seconds(2))
+        return await catalog()
+    }
+
+    /// This node's catalog if it passes `isRecent`, otherwise a fresh one.
+    func catalog(where isRecent: (CatalogState) -> Bool) async -> CatalogState {
+        let known = await catalog()
+        return isRecent(known) ? known : await freshCatalog()
+    }
+
+    func filesystem(_ id: FilesystemID, _ operation: String) async throws(FileFailure) -> FilesystemRecord {
+        try APIRoutes.find(.id(id), operation, in: await catalog { $0.filesystems[id] != nil })
+    }
+
+    /// As `openSession`, and also finds a version that this node has yet to apply.
+    func openRecentSession(_ id: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+        do throws(FileFailure) {
+            return try await openSession(id, options: options, within: within)
+        } catch {
+            guard error.code == .notFound, options.version != nil else { throw error }
+        }
+        // Only a session on the latest version asks the leader.
+        await closeSession(try await openSession(id, options: SessionOptions(readOnly: true), within: within))
+        return try await openSession(id, options: options, within: within)
+    }
+}

@@ -1,0 +1,77 @@
+internal import APISchema
+internal import Catalog
+internal import FileAPI
+internal import HTTPTypes
+internal import Hummingbird
+internal import NodeAPI
+internal import Primitives
+internal import Synchronization
+
+/// Decides which node serves a request: the one that the client names, the one that holds its session, or one with a replica of its
+/// volume.
+final class RequestRouter: Sendable {
+    /// One hop to the node that the client names, and one from there to a replica.
+    private static let hopLimit = 2
+
+    private let service: any NodeService
+    private let sessions: ForwardedSessions
+    /// Cached, because collecting the node's status takes longer with every file system.
+    private let knownID = Mutex<NodeID?>(nil)
+
+    init(service: any NodeService, sessions: ForwardedSessions) {
+        self.service = service
+        self.sessions = sessions
+    }
+
+    /// The HTTP addresses to try, best first. Nil if this node serves the request.
+    func destinations(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) -> [String]? {
+        let isOfFilesystem = route.path.hasPrefix("/v1/filesystems/{id}/")
+        guard isOfFilesystem || request.parameters["session"] != nil, request.hops < Self.hopLimit else { return nil }
+        if let text = request.request.headers[.atollNode] {
+            guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
+            if await ownID() != NodeID(number) { return Self.addresses(of: [NodeID(number)], await service.status()) }
+        }
+        if let session = try request.namedSession() { return sessions.holder(of: session).map { [$0.address] } }
+        guard isOfFilesystem, let id = try? request.filesystemID(), id.kind == .volume, service.catalogFailure == nil else { return nil }
+        let record = try await service.filesystem(id, request.request.method.rawValue)
+        guard !record.plan.contains(await ownID()) else { return nil }
+        return Self.addresses(of: record.plan.replicas.map(\.node), await service.status())
+    }
+
+    /// Whether the request's session was opened through this node, on a node that gossip has since declared dead. A client that sees only
+    /// this node would otherwise wait for the session for ever.
+    func hasLostSession(of request: APIRequest) async -> Bool {
+        guard let session = try? request.namedSession(), let holder = sessions.holder(of: session) else { return false }
+        let status = await service.status()
+        return !Self.addresses(of: status.members.map(\.id), status).contains(holder.address)
+    }
+
+    private func ownID() async -> NodeID {
+        if let known = knownID.withLock({ $0 }) { return known }
+        let id = await service.status().node
+        knownID.withLock { $0 = id }
+        return id
+    }
+
+    /// Nearest first. Nodes that gossip has declared dead are left out, and suspects come last.
+    private static func addresses(of nodes: [NodeID], _ status: NodeStatus) -> [String] {
+        func rank(_ member: NodeStatus.Member) -> (Int, Int, Duration) {
+            (member.status == "alive" ? 0 : 1, member.region == status.region ? 0 : 1, member.roundTrip ?? .seconds(1))
+        }
+        return status.members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
+            .sorted { rank($0) < rank($1) }
+            .compactMap { member in member.endpoints.first { $0.name == "http" }?.address }
+    }
+}
+
+extension APIRequest {
+    /// How often the request has been forwarded.
+    var hops: Int { request.headers[.atollHops].flatMap { UInt8($0) }.map { Int($0) } ?? 0 }
+
+    /// The session in the path or the query. Nil if there is none or it is malformed, which the route's handler reports.
+    func namedSession() throws(FileFailure) -> SessionID? {
+        let queried = try argument("session")
+        let text = parameters["session"].map(String.init) ?? queried
+        return text.flatMap { UInt64($0) }.map { SessionID($0) }
+    }
+}

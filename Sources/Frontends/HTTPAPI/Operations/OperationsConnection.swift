@@ -1,0 +1,221 @@
+internal import APISchema
+internal import FileAPI
+internal import Framing
+internal import NIOCore
+internal import NodeAPI
+internal import Primitives
+
+/// A connection that carries operations of sessions and nothing else: many at once, each answered when it is over, without a task for any
+/// (docs/formats/wire.md#operations-connection). All of it happens on the connection's event loop.
+final class OperationsConnection: ChannelDuplexHandler {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    /// How often a token is looked up again, and whether anybody is there.
+    private static let checkEvery = TimeAmount.seconds(10)
+    /// Answers that wait for a client to take them. Beyond that nothing more is read from it.
+    private static let unsent = ChannelOptions.Types.WriteBufferWaterMark(low: 1 << 20, high: 8 << 20)
+
+    private struct Pending {
+        let bytes: Int
+        var giveUp: (@Sendable () -> Void)?
+    }
+
+    private let gate: OperationsGate
+    private let tokenHash: Digest
+    private var principal: Principal
+    private var decoder = FrameDecoder(limits: FrameLimits(header: APILimits.requestBytes, attachment: Int(APILimits.windowBytes)))
+    private var pending: [UInt64: Pending] = [:]
+    private var bytesUnderWay = 0
+    /// Nil when the connection is over.
+    private var context: ChannelHandlerContext?
+    private var checks: RepeatedTask?
+    private var heard = NIODeadline.now()
+    private var waitsToRead = false
+    private var isLeaving = false
+
+    init(_ gate: OperationsGate, _ principal: Principal, _ tokenHash: Digest) {
+        self.gate = gate
+        self.principal = principal
+        self.tokenHash = tokenHash
+    }
+
+    // MARK: The connection
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        self.context = context
+        let options = context.channel.syncOptions
+        try? options?.setOption(.writeBufferWaterMark, value: Self.unsent)
+        try? options?.setOption(.recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 1_024, initial: 4_096, maximum: 256 << 10))
+        let connection = NIOLoopBound(self, eventLoop: context.eventLoop)
+        checks = context.eventLoop.scheduleRepeatedTask(initialDelay: Self.checkEvery, delay: Self.checkEvery) { _ in
+            connection.value.check()
+        }
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { end() }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        end()
+        context.fireChannelInactive()
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is ChannelShouldQuiesceEvent {
+            isLeaving = true
+            if pending.isEmpty { context.close(promise: nil) }
+        }
+        // Whoever asks no more is gone.
+        if case .inputClosed? = event as? ChannelEvent { context.close(promise: nil) }
+        context.fireUserInboundEventTriggered(event)
+    }
+
+    func read(context: ChannelHandlerContext) {
+        waitsToRead = !context.channel.isWritable
+        if !waitsToRead { context.read() }
+    }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) {
+        if waitsToRead, context.channel.isWritable {
+            waitsToRead = false
+            context.read()
+        }
+        context.fireChannelWritabilityChanged()
+    }
+
+    /// What nobody waits for any more is given up.
+    private func end() {
+        context = nil
+        checks?.cancel()
+        checks = nil
+        for number in Array(pending.keys) { release(number)?.giveUp?() }
+    }
+
+    private func check() {
+        guard let context else { return }
+        if pending.isEmpty, .now() - heard > .seconds(Int64(gate.idleSeconds)) { return context.close(promise: nil) }
+        guard case .token = principal else { return }
+        context.eventLoop.makeFutureWithTask { [gate, tokenHash] in await gate.authenticator.principal(tokenHash: tokenHash) }
+            .assumeIsolated().whenSuccess { found in
+                if let found { self.principal = found } else { self.refuse(.permissionDenied, "the token is no longer valid") }
+            }
+    }
+
+    // MARK: Frames
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        heard = .now()
+        var input = unwrapInboundIn(data)
+        do throws(FrameError) {
+            while self.context != nil, let frame = try decoder.next(from: &input) { receive(frame) }
+        } catch { refuse(.invalid, "\(error)") }
+    }
+
+    private func receive(_ frame: Frame) {
+        switch frame.kind {
+        case .message: break
+        case .ping: return write(.pong, Array(frame.header.prefix(16)))
+        default: return refuse(.notSupported, "unexpected frame kind \(frame.kind.rawValue)")
+        }
+        var reader = XDRReader(frame.header)
+        guard let number = try? reader.uint64() else { return refuse(.invalid, "the request has no number") }
+        do throws(XDRError) {
+            let request: StreamedRequest = try reader.value()
+            try reader.finish()
+            switch request {
+            case .abandon: release(number)?.giveUp?()
+            case .perform(let operation, let session, let milliseconds):
+                perform(number, operation, session, milliseconds, frame.attachment)
+            }
+        } catch {
+            answer(
+                number,
+                .failed(
+                    FileFailure(
+                        .notSupported, operation: "decode", object: "operation", cause: "\(error)",
+                        hint: "the node may run an older version than this client")))
+        }
+    }
+
+    private func refuse(_ code: FileFailure.Code, _ cause: String) {
+        write(.fatal, FileFailure(code, operation: "receive", object: "operations", cause: cause).xdrBytes)
+        context?.close(promise: nil)
+    }
+
+    private func answer(_ number: UInt64, _ answer: StreamedAnswer, _ content: ByteBuffer? = nil) {
+        var writer = XDRWriter(reserving: 256)
+        writer.write(number)
+        writer.write(answer)
+        write(.message, writer.bytes, content)
+    }
+
+    private func write(_ kind: FrameKind, _ header: [UInt8], _ content: ByteBuffer? = nil) {
+        guard let context else { return }
+        var head = context.channel.allocator.buffer(capacity: Frame.prefixLength + header.count)
+        Frame.writeHead(kind, header: header, attachment: content?.readableBytes, to: &head)
+        context.write(wrapOutboundOut(head), promise: nil)
+        if let content, content.readableBytes > 0 { context.write(wrapOutboundOut(content), promise: nil) }
+        context.flush()
+    }
+
+    // MARK: Operations
+
+    private func perform(_ number: UInt64, _ asked: StreamedOperation, _ session: SessionID, _ milliseconds: UInt32, _ content: ByteBuffer?)
+    {
+        guard let context else { return }
+        guard pending[number] == nil else { return refuse(.invalid, "operation \(number) is already in flight") }
+        let operation: FileOperation
+        var payload: ByteBuffer?
+        do throws(FileFailure) {
+            operation = try asked.checked()
+            try principal.requireOwnership(of: session)
+            if case .write = operation { payload = content ?? ByteBuffer() }
+            try admit(operation.contentBytes(payload: payload?.readableBytes ?? 0), number, operation)
+        } catch { return answer(number, .failed(error)) }
+        let within = Duration.milliseconds(min(max(Int64(milliseconds), 1), APILimits.timeoutMillisecondsMaximum))
+        let (loop, connection) = (context.eventLoop, NIOLoopBound(self, eventLoop: context.eventLoop))
+        let finish: @Sendable (FileAnswer) -> Void = { answer in loop.execute { connection.value.ended(number, answer) } }
+        let giveUp =
+            gate.forwarder.submit(operation, session: session, payload: payload, within: within, then: finish)
+            ?? gate.service.submit(operation, session: session, payload: payload, within: within, then: finish)
+        pending[number]?.giveUp = giveUp
+    }
+
+    /// Takes its place among those under way.
+    private func admit(_ bytes: Int, _ number: UInt64, _ operation: FileOperation) throws(FileFailure) {
+        guard !isLeaving else {
+            throw FileFailure(
+                .unavailable, operation: operation.name, object: "API", cause: "the node is stopping", hint: "try another node")
+        }
+        guard bytesUnderWay + bytes <= OperationStream.bytesUnderWay else {
+            throw FileFailure(
+                .overloaded, operation: operation.name, object: "API",
+                cause: "over \(OperationStream.bytesUnderWay) bytes are in flight on this connection", hint: "wait for pending responses")
+        }
+        guard gate.load.begin() else {
+            gate.load.end()
+            throw gate.load.refusal(of: operation.name)
+        }
+        bytesUnderWay += bytes
+        pending[number] = Pending(bytes: bytes)
+    }
+
+    private func release(_ number: UInt64) -> Pending? {
+        guard let found = pending.removeValue(forKey: number) else { return nil }
+        bytesUnderWay -= found.bytes
+        gate.load.end()
+        return found
+    }
+
+    private func ended(_ number: UInt64, _ result: FileAnswer) {
+        guard release(number) != nil else { return }
+        switch result {
+        case .success(let done): answer(number, StreamedAnswer(done.outcome), done.data)
+        case .failure(let failure): answer(number, .failed(failure))
+        }
+        if isLeaving, pending.isEmpty { context?.close(promise: nil) }
+    }
+}

@@ -1,0 +1,231 @@
+internal import APISchema
+internal import Catalog
+internal import FileAPI
+internal import Hummingbird
+internal import NodeAPI
+internal import Primitives
+
+/// File systems as things of the catalog: create, clone, look up, rename, delete.
+extension APIRoutes {
+    /// The fields of a request that creates or clones a file system.
+    private static let creationFields: [String] = [
+        "kind", "name", "environment", "region", "mode", "owner", "durability", "max_lag_s", "max_lag_bytes", "replicas_per_region",
+        "voter_regions", "copies_per_region", "version", "background_commit_s", "kept_versions", "kept_age_s", "quota_bytes", "root_owner",
+        "root_group", "root_permissions",
+    ]
+
+    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes }
+
+    private var lifecycleRoutes: [APIRoute] {
+        [
+            APIRoute(
+                method: .post, path: "/v1/filesystems", name: "createFilesystem",
+                about: "Creates a file system, or returns the existing one (mode create_if_missing).", takes: .json,
+                takesSchema: "FilesystemRequest", givesSchema: "Filesystem", status: 201
+            ) { try await createFilesystem($0) },
+            APIRoute(
+                method: .post, path: "/v1/filesystems/{id}/clones", name: "cloneFilesystem",
+                about:
+                    "Clones this file system, or a past version of a volume, into a new file system of either kind. Data is copied only where the clone's placement requires it.",
+                takes: .json, takesSchema: "CloneRequest", givesSchema: "Filesystem", status: 201
+            ) { try await cloneFilesystem($0) },
+            filesystemList,
+            APIRoute(
+                method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.", givesSchema: "Filesystem"
+            ) { .json(FilesystemReport(try await record($0, write: false))) },
+            APIRoute(
+                method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem", about: "Renames a file system.", takes: .json,
+                takesSchema: "Rename", givesSchema: "Filesystem"
+            ) { request in
+                let json = try await request.json(knownFields: ["name"])
+                let record = try await record(request, write: true)
+                try Self.require(record.environment, write: true, request)
+                let outcome = try await change(.renameFilesystem(.id(record.id), to: try json.string("name")), request)
+                guard case .filesystem(let renamed, _) = outcome else {
+                    return .json(FilesystemReport(try await self.record(request, write: true)))
+                }
+                return .json(FilesystemReport(renamed))
+            },
+            APIRoute(
+                method: .delete, path: "/v1/filesystems/{id}", name: "deleteFilesystem",
+                about: "Deletes a file system and its data. The name is reusable immediately; its sessions fail with stale.", gives: .none,
+                status: 204
+            ) { request in
+                let record = try await record(request, write: true)
+                try Self.require(record.environment, write: true, request)
+                _ = try await change(.deleteFilesystem(.id(record.id), allowMissing: false), request)
+                return Response(status: .noContent)
+            },
+        ]
+    }
+
+    private func createFilesystem(_ request: APIRequest) async throws -> Response {
+        let json = try await request.json(knownFields: Self.creationFields)
+        guard let kind = FilesystemKind.allCases.first(where: { $0.word == json["kind"]?.text }) else {
+            throw JSON.invalid("kind", "must be nfs or volume")
+        }
+        let (record, created) = try await makeFilesystem(kind, json, origin: nil, request)
+        if created {
+            do {
+                try await setAgeLimit(json, of: record.id, request)
+            } catch {
+                _ = try? await change(.deleteFilesystem(.id(record.id), allowMissing: true), request)
+                throw error
+            }
+        }
+        var report = FilesystemReport(record)
+        report.wasCreated = created
+        return .json(status: created ? .created : .ok, report)
+    }
+
+    private func cloneFilesystem(_ request: APIRequest) async throws -> Response {
+        let json = try await request.json(knownFields: Self.creationFields)
+        let source = try await record(request, write: false)
+        let version = try json.optionalUnsigned("version").map(VersionID.init)
+        guard version == nil || source.kind == .volume else { throw JSON.invalid("version", "a network file system has no versions") }
+        var kind = source.kind
+        if json["kind"] != nil {
+            guard let named = FilesystemKind.allCases.first(where: { $0.word == json["kind"]?.text }) else {
+                throw JSON.invalid("kind", "must be nfs or volume")
+            }
+            kind = named
+        }
+        _ = try json.string("name")
+        guard json["mode"] == nil else { throw JSON.invalid("mode", "not allowed: a clone is always a new file system") }
+        // What cannot be cloned is told before anything is made.
+        let session = try await service.openSession(
+            source.id, options: SessionOptions(readOnly: true, version: version), within: request.within)
+        do {
+            let (made, _) = try await makeFilesystem(kind, json, origin: source.id, request)
+            do {
+                _ = try await service.perform(
+                    .clone(into: made.id, version: version), session: session, payload: nil, within: max(request.within, .seconds(600)))
+                try await setAgeLimit(json, of: made.id, request)
+            } catch {
+                _ = try? await change(.deleteFilesystem(.id(made.id), allowMissing: true), request)
+                throw error
+            }
+            await service.closeSession(session)
+            var report = FilesystemReport(made)
+            report.wasCreated = true
+            return .json(status: .created, report)
+        } catch {
+            await service.closeSession(session)
+            throw error
+        }
+    }
+
+    /// The catalog has no field for an age limit, so a new volume gets it through its own log.
+    private func setAgeLimit(_ json: JSON, of volume: FilesystemID, _ request: APIRequest) async throws {
+        guard let age = try RetentionChange(json: json).ageSeconds, age > 0 else { return }
+        try await setRetention(RetentionChange(ageSeconds: age), of: volume, request)
+    }
+
+    /// Creates what the request describes, or finds it.
+    private func makeFilesystem(_ kind: FilesystemKind, _ json: JSON, origin: FilesystemID?, _ request: APIRequest) async throws -> (
+        record: FilesystemRecord, created: Bool
+    ) {
+        let environment = Self.environment(try json.string("environment", default: "main"))
+        try Self.require(environment, write: true, request)
+        let name: String? = json["name"] == nil ? nil : try json.string("name")
+        let mode = try Self.creationMode(json)
+        let catalog = await service.catalog()
+        let status = await service.status()
+        // A clone takes no key: a second attempt could not tell whether the first has finished filling it.
+        let (high, low) = IdempotencyKey.identity(origin == nil ? try IdempotencyKey(request) : nil)
+        let region = RegionID(try json.string("region", default: status.region.name))
+        let policy = try Self.policy(kind, json)
+        let plan = try PlanFilesystem.plan(
+            kind, name: name ?? "", home: region, policy: policy, group: GroupID(high ^ low), table: PlanFilesystem.table(catalog, status))
+        var options = FilesystemOptions()
+        if origin == nil { options.version = try json.small("version", default: options.version) }
+        options.backgroundCommitSeconds = try json.small("background_commit_s", default: options.backgroundCommitSeconds)
+        let retention = try RetentionChange(json: json)
+        guard kind == .volume || (retention.ageSeconds ?? 0) == 0 else {
+            throw JSON.invalid("kept_age_s", "a network file system has no versions")
+        }
+        if let versions = retention.versions { options.keptVersions = versions }
+        options.quotaBytes = try json.unsigned("quota_bytes", default: options.quotaBytes)
+        options.origin = origin
+        options.root = try Self.rootDirectory(json)
+        guard options.root == nil || origin == nil else { throw JSON.invalid("root_owner", "a clone has the root directory of its source") }
+        let wanted = FilesystemRequest(
+            kind: kind, name: name, environment: environment, mode: mode, high: high, low: low, region: region, policy: policy, plan: plan,
+            options: options,
+            expectedVersion: origin == nil ? try json.small("version", default: 0) : 0)
+        let id = FilesystemID(kind: kind, high: high, low: low)
+        do throws(FileFailure) {
+            guard case .filesystem(let record, let created) = try await change(.createFilesystem(wanted), request) else {
+                throw FileFailure(
+                    .ioError, operation: "\(kind.word) create", object: name ?? "", cause: "unexpected response from the catalog")
+            }
+            return (record, created || record.id == id)
+        } catch {
+            // Only an earlier attempt with the same idempotency key can have taken the id.
+            guard [.exists, .conflict].contains(error.code), let earlier = await service.catalog().filesystems[id], earlier.isActive,
+                earlier.name == name, earlier.environment == environment
+            else { throw error }
+            return (earlier, true)
+        }
+    }
+
+    /// Nil where it is as it always was, which nodes with an older program know too.
+    private static func rootDirectory(_ json: JSON) throws(FileFailure) -> RootDirectory? {
+        let standard = RootDirectory()
+        let root = RootDirectory(
+            owner: try json.small("root_owner", default: standard.owner), group: try json.small("root_group", default: standard.group),
+            mode: try json.small("root_permissions", default: standard.mode))
+        return root == standard ? nil : root
+    }
+
+    private static func creationMode(_ json: JSON) throws(FileFailure) -> CreationMode {
+        switch try json.string("mode", default: "create_fail_if_exists") {
+        case "create_fail_if_exists": return .createFailIfExists
+        case "create_if_missing": return .createIfMissing
+        case "ephemeral":
+            guard let owner = AppID(try json.string("owner")) else { throw JSON.invalid("owner", "must be the id of an app") }
+            return .ephemeral(owner: owner)
+        default: throw JSON.invalid("mode", "must be create_fail_if_exists, create_if_missing or ephemeral")
+        }
+    }
+
+    private static func policy(_ kind: FilesystemKind, _ json: JSON) throws(FileFailure) -> ReplicationPolicy {
+        var policy = ReplicationPolicy.standard(kind)
+        policy.replicasPerRegion = try json.small("replicas_per_region", default: policy.replicasPerRegion)
+        policy.voterRegions = try json.small("voter_regions", default: policy.voterRegions)
+        policy.copiesPerRegion = try json.small("copies_per_region", default: policy.copiesPerRegion)
+        switch try json.string("durability", default: "") {
+        case "": break
+        case "region": policy.durability = .region
+        case "majority": policy.durability = .majority
+        case "all": policy.durability = .all
+        case "bounded":
+            let seconds = json["max_lag_s"] == nil ? nil : try json.real("max_lag_s")
+            guard seconds.map({ (0.1...86_400).contains($0) }) ?? true else { throw JSON.invalid("max_lag_s", "must be 0.1 to 86400") }
+            let bytes = try json.optionalUnsigned("max_lag_bytes")
+            guard seconds != nil || bytes != nil else {
+                throw JSON.invalid("durability", "bounded needs max_lag_s or max_lag_bytes")
+            }
+            policy.durability = .bounded(lag: seconds.map { .milliseconds(Int64(($0 * 1_000).rounded())) }, bytes: bytes)
+            return policy
+        default: throw JSON.invalid("durability", "must be region, majority, all or bounded")
+        }
+        guard json["max_lag_s"] == nil, json["max_lag_bytes"] == nil else {
+            throw JSON.invalid("max_lag_s", "max_lag_s and max_lag_bytes require bounded durability")
+        }
+        return policy
+    }
+}
+
+extension FilesystemReport {
+    init(_ record: FilesystemRecord) {
+        let regions = record.plan.regions.map(\.name).joined(separator: ", ")
+        self.init(
+            id: record.id, name: record.name, environment: APIRoutes.text(record.environment), region: record.region,
+            location: record.kind == .nfs ? record.region.name : regions,
+            durability: record.kind == .nfs ? record.plan.statement : "\(record.policy.durability): \(record.plan.statement)",
+            created: record.created, createdBy: record.createdBy, owner: record.owner, group: record.group,
+            voters: record.plan.voters.map(\.node), learners: record.plan.learners.map(\.node))
+        version = record.options.version
+    }
+}

@@ -1,0 +1,91 @@
+internal import APISchema
+internal import Catalog
+internal import FileAPI
+internal import Hummingbird
+internal import NodeAPI
+internal import Primitives
+
+/// The version history of a volume: its size, its retention, and pruning it.
+extension APIRoutes {
+    var retentionRoutes: [APIRoute] {
+        [
+            APIRoute(
+                method: .get, path: "/v1/filesystems/{id}/usage", name: "getVolumeUsage",
+                about: "Live bytes, history bytes and retention of a volume, from this node's replica.", givesSchema: "VolumeUsage"
+            ) { try await getUsage($0) },
+            APIRoute(
+                method: .patch, path: "/v1/filesystems/{id}/retention", name: "configureRetention",
+                about: "Changes which versions a volume keeps, from its next commit on. Requires the right to delete the volume.",
+                takes: .json, takesSchema: "Retention", givesSchema: "Retention"
+            ) { try await configureRetention($0) },
+            APIRoute(
+                method: .post, path: "/v1/filesystems/{id}/prune", name: "pruneVolume",
+                about: "Drops old versions now, without changing the retention. Requires the right to delete the volume.", takes: .json,
+                takesSchema: "PruneRequest", givesSchema: "Pruned"
+            ) { try await pruneVolume($0) },
+        ]
+    }
+
+    private func getUsage(_ request: APIRequest) async throws -> Response {
+        let volume = try await volumeRecord(request, manage: false)
+        guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume) }
+        return .json(usage)
+    }
+
+    private func configureRetention(_ request: APIRequest) async throws -> Response {
+        let volume = try await volumeRecord(request, manage: true)
+        let json = try await request.json(knownFields: RetentionChange.fields)
+        let wanted = try RetentionChange(json: json)
+        guard !wanted.isEmpty else { throw JSON.invalid("body", "give kept_versions, kept_age_s or both") }
+        try await setRetention(wanted, of: volume.id, request)
+        guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume) }
+        return .json(usage.retention)
+    }
+
+    private func pruneVolume(_ request: APIRequest) async throws -> Response {
+        let volume = try await volumeRecord(request, manage: true)
+        let json = try await request.json(knownFields: PruneRule.fields + ["dry_run"])
+        let rule = try PruneRule(json: json)
+        let isDryRun = try json.bool("dry_run")
+        // Opening the session brings the local replica up to date for the estimate.
+        let session = try await service.openSession(volume.id, options: SessionOptions(), within: request.within)
+        do {
+            guard let removed = await service.estimate(rule, of: volume.id, at: WallTime.now()) else { throw Self.noReplica(of: volume) }
+            if !isDryRun { _ = try await service.perform(.prune(rule), session: session, payload: nil, within: request.within) }
+            await service.closeSession(session)
+            return .json(PruneReport(removed: removed, isDryRun: isDryRun))
+        } catch {
+            await service.closeSession(session)
+            throw error
+        }
+    }
+
+    func setRetention(_ wanted: RetentionChange, of volume: FilesystemID, _ request: APIRequest) async throws {
+        let session = try await service.openSession(volume, options: SessionOptions(), within: request.within)
+        do {
+            _ = try await service.perform(.configureRetention(wanted), session: session, payload: nil, within: request.within)
+        } catch {
+            await service.closeSession(session)
+            throw error
+        }
+        await service.closeSession(session)
+    }
+
+    /// The volume of `{id}`. Dropping history destroys data, so `manage` requires the same rights as deleting the volume.
+    private func volumeRecord(_ request: APIRequest, manage: Bool) async throws -> FilesystemRecord {
+        let found = try await record(request, write: manage)
+        if manage { try Self.require(found.environment, write: true, request) }
+        guard found.kind == .volume else {
+            throw FileFailure(
+                .wrongKind, operation: "look up versions", object: found.id.description, cause: "a network file system has no versions",
+                hint: "name a volume")
+        }
+        return found
+    }
+
+    private static func noReplica(of volume: FilesystemRecord) -> FileFailure {
+        FileFailure(
+            .unavailable, operation: "measure", object: volume.id.description, cause: "this node holds no replica of the volume",
+            hint: "use a node that does")
+    }
+}

@@ -1,0 +1,272 @@
+import FileAPI
+import Primitives
+
+/// A client as it has named itself (RFC 8881 §18.35; in 4.0 by SETCLIENTID).
+struct ClientRecord: Sendable {
+    let id: ClientID
+    let owner: [UInt8]
+    /// Changes when the client starts anew.
+    let verifier: [UInt8]
+    let principal: Principal
+    let minor: UInt32
+    var isConfirmed = false
+    /// Of the next CREATE_SESSION, and the reply to the last one.
+    var sequence: UInt32 = 1
+    var lastCreate: (sequence: UInt32, status: NFSStatus, reply: [UInt8])?
+    var sessions: [SessionKey] = []
+    /// Its opens and locks.
+    var states: Set<UInt64> = []
+    /// Those among them that the cluster keeps others from, by file system.
+    private(set) var held: [ExportID: (locks: Int, delegations: Int)] = [:]
+    /// Delegations that were taken from it and that it has not acknowledged.
+    var revoked: Set<UInt64> = []
+    var renewed: Instant
+    /// Since when it was silent, and how many states it had left, as its working copies were closed last.
+    var closedCopies: (silentSince: Instant, states: Int)?
+    var hasReclaimed = false
+    /// The id that it had at another node before.
+    var former: ClientID?
+    var registrations: [ExportID: Registration] = [:]
+    /// 4.0: the verifier that confirmed it last, and that of a SETCLIENTID which is not confirmed yet.
+    var confirmation: UInt64?
+    var nextConfirmation: UInt64?
+    /// 4.0: where it is called, and where it is to be from its next confirmation on.
+    var path: CallbackPath?
+    var nextPath: CallbackPath?
+
+    // any order: a sum of integers
+    var delegations: Int { held.values.reduce(0) { $0 + $1.delegations } }
+
+    mutating func add(_ state: NFSStateRecord) {
+        states.insert(state.number)
+        count(state, 1)
+    }
+
+    mutating func remove(_ state: NFSStateRecord) {
+        guard states.remove(state.number) != nil else { return }
+        count(state, -1)
+    }
+
+    private mutating func count(_ state: NFSStateRecord, _ change: Int) {
+        var held = held[state.object.filesystem] ?? (0, 0)
+        switch state.kind {
+        case .open: return
+        case .lock: held.locks += change
+        case .delegation: held.delegations += change
+        }
+        self.held[state.object.filesystem] = held == (0, 0) ? nil : held
+    }
+
+    /// As far as AUTH_SYS can tell.
+    struct Principal: Hashable, Sendable {
+        var flavor: UInt32
+        var user: UInt32
+    }
+}
+
+/// Clients of one owner: one in force, and one that has not been confirmed.
+struct ClientIDs: Sendable {
+    var confirmed: ClientID?
+    var unconfirmed: ClientID?
+}
+
+extension NFSState {
+    func principal(_ run: CompoundRun) -> ClientRecord.Principal {
+        ClientRecord.Principal(flavor: run.credential.flavor, user: run.credential.user)
+    }
+
+    func isExpired(_ client: ClientRecord) -> Bool { client.renewed + .seconds(Int64(limits.leaseSeconds)) < now }
+
+    /// Whether the owner's name belongs to another principal that holds state under a valid lease. A session counts as state.
+    func isTaken(_ owner: [UInt8], from principal: ClientRecord.Principal) -> Bool {
+        guard let id = owners[owner]?.confirmed, let holder = clients[id] else { return false }
+        guard holder.principal != principal, !isExpired(holder) else { return false }
+        return !holder.states.isEmpty || !holder.sessions.isEmpty
+    }
+
+    mutating func renew(_ id: ClientID) { clients[id]?.renewed = now }
+
+    /// The cases of RFC 8881 §18.35.5.
+    mutating func exchangeID(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
+        let verifier = Array(try arguments.fixed(8))
+        let owner = Array(try arguments.opaque(limit: 1_024))
+        let flags = try arguments.uint32()
+        switch try arguments.uint32() {
+        case 0: break
+        case 1: throw .status(.inval)
+        case 2: throw .status(.encrAlgUnsupp)
+        default: throw .status(.badxdr)
+        }
+        for _ in 0..<(try arguments.count(limit: 1)) {
+            _ = try arguments.opaque(limit: 1_024)
+            _ = try arguments.opaque(limit: 1_024)
+            _ = try arguments.fixed(12)
+        }
+        let (updates, confirmedFlag): (UInt32, UInt32) = (0x4000_0000, 0x8000_0000)
+        // EXCHGID4_FLAG_SUPP_FENCE_OPS (4) exists from 4.2 on.
+        let known: UInt32 = run.minor > 1 ? 0x4007_0107 : 0x4007_0103
+        guard flags & ~known == 0 else { throw .status(.inval) }
+        let principal = principal(run)
+        let confirmed = owners[owner]?.confirmed.flatMap { clients[$0] }
+        let id: ClientID
+        var told: UInt32 = 0x0001_0000
+        if flags & updates != 0 {
+            guard let confirmed, confirmed.minor > 0 else { throw .status(.noent) }
+            guard confirmed.verifier == verifier else { throw .status(.notSame) }
+            guard confirmed.principal == principal else { throw .status(.perm) }
+            id = confirmed.id
+            told |= confirmedFlag
+        } else if let confirmed, confirmed.principal == principal, confirmed.verifier == verifier, confirmed.minor > 0 {
+            id = confirmed.id
+            told |= confirmedFlag
+        } else {
+            guard !isTaken(owner, from: principal) else { throw .status(.clidInuse) }
+            if let confirmed, confirmed.principal != principal { end(confirmed.id) }
+            id = try admit(owner, verifier, principal, minor: run.minor)
+            clients[id]!.former = strangers[run.connection]
+        }
+        renew(id)
+        run.body.write(id.rawValue)
+        run.body.write(clients[id]!.sequence)
+        run.body.write(told)
+        run.body.write(UInt32(0))
+        // Server owner, this node's alone, and scope: what its clients had can be reclaimed at others.
+        run.body.write(UInt64(0))
+        run.body.write(opaque: identity)
+        run.body.write(opaque: scope)
+        run.body.write(UInt32(0))
+    }
+
+    /// A new record, not confirmed yet.
+    mutating func admit(_ owner: [UInt8], _ verifier: [UInt8], _ principal: ClientRecord.Principal, minor: UInt32) throws(Stop) -> ClientID
+    {
+        if let old = owners[owner]?.unconfirmed { end(old) }
+        if clients.count >= limits.clients { endLongestSilent { _ in true } }
+        guard clients.count < limits.clients else { throw .status(.resource) }
+        let id = ClientID(rawValue: UInt64(boot) << 32 | UInt64(nextClient))
+        nextClient += 1
+        clients[id] = ClientRecord(id: id, owner: owner, verifier: verifier, principal: principal, minor: minor, renewed: now)
+        owners[owner, default: ClientIDs()].unconfirmed = id
+        return id
+    }
+
+    /// The record comes into force; an earlier start of the same client ends with its state.
+    mutating func confirm(_ id: ClientID) {
+        guard let client = clients[id], !client.isConfirmed else { return }
+        if let old = owners[client.owner]?.confirmed, old != id { end(old) }
+        clients[id]!.isConfirmed = true
+        owners[client.owner] = ClientIDs(confirmed: id, unconfirmed: nil)
+    }
+
+    /// Ends a client with all that it has.
+    mutating func end(_ id: ClientID) {
+        guard let client = clients[id] else { return }
+        // Its locks and delegations end with its registrations, in one step for each file system.
+        clients[id]!.registrations = [:]
+        for state in client.states.sorted() {
+            states[state]?.lock = nil
+            purge(state)
+        }
+        endRegistrations(of: client)
+        for session in client.sessions { end(session) }
+        if let connection = client.path?.connection { hangUp(connection, why: "the client was removed") }
+        clients[id] = nil
+        forgetOwners(of: id)
+        if owners[client.owner]?.confirmed == id { owners[client.owner]?.confirmed = nil }
+        if owners[client.owner]?.unconfirmed == id { owners[client.owner]?.unconfirmed = nil }
+        if let left = owners[client.owner], left.confirmed == nil, left.unconfirmed == nil { owners[client.owner] = nil }
+    }
+
+    /// Where a table is full courtesy ends: of the clients whose lease is over the one that was silent for longest makes room.
+    private mutating func endLongestSilent(where holds: (ClientRecord) -> Bool) {
+        // any order: the smaller id is first where both were heard at the same time
+        let silent = clients.values.filter { isExpired($0) && holds($0) }.min { ($0.renewed, $0.id) < ($1.renewed, $1.id) }
+        if let silent { end(silent.id) }
+    }
+
+    /// Whether the client may have one more open or lock owner.
+    mutating func hasRoom(for client: ClientID) -> Bool {
+        if states.count >= limits.states { endLongestSilent { !$0.states.isEmpty && $0.id != client } }
+        return states.count < limits.states
+    }
+
+    /// Courtesy: a client that is silent keeps what it has until somebody else wants it, but not for more than a day; one that was
+    /// never confirmed ends with its lease. Of its locks the file systems' leaders know who wants them.
+    mutating func expire() {
+        let limit = Duration.seconds(Int64(limits.leaseSeconds))
+        for id in clients.keys.sorted() {
+            guard let client = clients[id] else { continue }
+            let silent = now - client.renewed
+            guard silent > limit else { continue }
+            if !client.isConfirmed || silent > NFSClientTable.courtesy { end(id) } else { closeWorkingCopies(of: client) }
+        }
+        forgetIdleOwners()
+        renewRegistrations()
+        tendPaths()
+        tendDelegations()
+        tendReservations()
+        tendWaiters()
+        holdOn()
+        endIdleSessions()
+    }
+
+    /// What is open for writing is left out of a volume's versions, which others want. The client opens it again when it is back.
+    private mutating func closeWorkingCopies(of client: ClientRecord) {
+        // Nothing comes to be open while it is silent, but by what was under way.
+        if let last = client.closedCopies, last == (client.renewed, client.states.count) { return }
+        for number in client.states.sorted() {
+            guard let state = states[number], state.object.filesystem.isWorkingCopy, state.access & NFSShare.write != 0 else { continue }
+            purge(number)
+        }
+        let left = clients[client.id]?.states.count ?? 0
+        clients[client.id]?.closedCopies = (client.renewed, left)
+    }
+
+    /// Sessions of the seam that nobody has used for a while and that hold no open file; and where there are as many versions of volumes as
+    /// there may be, the half of them that was used longest ago.
+    private mutating func endIdleSessions() {
+        let idle = Duration.seconds(Int64(limits.idleSeconds))
+        var candidates = seamUsers.keys.filter { seamUsers[$0]! + idle < now }.sorted()
+        let versions = seamUsers.keys.filter { $0.filesystem.version != nil }.sorted()
+        if candidates.isEmpty, versions.count >= limits.versions {
+            candidates = Array(versions.sorted { (seamUsers[$0]!, $0) < (seamUsers[$1]!, $1) }.prefix(versions.count / 2))
+        }
+        guard !candidates.isEmpty else { return }
+        var used = Set(objects.values.flatMap { [$0.reader?.user, $0.writer?.user].compactMap { $0 } })
+        used.formUnion(runs.values.flatMap { [$0.handle?.user, $0.opened?.user].compactMap { $0 } })
+        for user in candidates {
+            // One that holds files is looked at again after as long, for that takes a look at all files.
+            seamUsers[user] = used.contains(user) ? now : nil
+            if !used.contains(user) { effects.append(.endSession(user)) }
+        }
+    }
+
+    mutating func destroyClient(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
+        let id = ClientID(rawValue: try arguments.uint64())
+        guard let client = clients[id], client.minor > 0 else { throw .status(.staleClientid) }
+        guard client.sessions.isEmpty, client.states.isEmpty else { throw .status(.clientidBusy) }
+        end(id)
+    }
+
+    /// Of 4.1 on a client gets no new open or lock before its RECLAIM_COMPLETE, even if it had nothing (RFC 8881 §18.51.3).
+    func requireReclaimed(_ client: ClientID, _ run: CompoundRun) throws(Stop) {
+        if run.minor > 0, clients[client]?.hasReclaimed == false { throw .status(.grace) }
+    }
+
+    /// What the client has not reclaimed of what it had is given up.
+    mutating func reclaimComplete(_ run: inout CompoundRun, _ arguments: inout Arguments) throws(Stop) {
+        let isOneFilesystem = try arguments.bool()
+        guard let slot = run.slot else { throw .status(.opNotInSession) }
+        if isOneFilesystem {
+            _ = try required(run.current)
+            return
+        }
+        guard clients[slot.session.client]?.hasReclaimed == false else { throw .status(.completeAlready) }
+        let registrations = clients[slot.session.client]!.registrations
+        for (place, filesystem) in registrations.keys.sorted().enumerated() where registrations[filesystem]!.told.isKnown {
+            // Where this fails it ends with its lease.
+            _ = try attempt(&run, 1 + place, own(filesystem), .client(.complete(registrations[filesystem]!.told.number)))
+        }
+        clients[slot.session.client]?.hasReclaimed = true
+    }
+}

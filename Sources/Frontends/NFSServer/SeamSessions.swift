@@ -1,0 +1,176 @@
+import Catalog
+import FileAPI
+import NFSProtocol
+import NIOCore
+import NodeAPI
+import Primitives
+import Synchronization
+
+/// The sessions of the node through which the server's calls go: two for each file system, root's and all others', and one for all who change a volume.
+final class SeamSessions: Sendable {
+    /// How old what is seen of a volume may be, on top of the way of its versions to this region.
+    private static let followEvery = Duration.seconds(1)
+
+    private let service: any NodeService
+    private let node: NodeID
+    private let copies: WorkingCopies
+    private let sessions = Mutex<[SeamUser: Session]>([:])
+    /// When the sessions of volumes were last asked to go on to the newest version.
+    private let followed = Mutex<[SeamUser: ContinuousClock.Instant]>([:])
+
+    private struct Session {
+        let opening: Task<SessionID, any Error>
+        /// Once it is open.
+        var id: SessionID?
+    }
+
+    init(service: any NodeService, node: NodeID, copies: WorkingCopies) {
+        self.service = service
+        self.node = node
+        self.copies = copies
+    }
+
+    /// `then` is called once, on any thread. What has a session already goes to the node as it is; the rest is done by a task.
+    func carryOut(_ call: SeamCall, then: @escaping @Sendable (SeamAnswer) -> Void) {
+        guard case .file(let user, let operation, let payload) = call, !user.filesystem.isWorkingCopy,
+            !user.filesystem.follows || operation.usesHandle, let session = sessions.withLock({ $0[user]?.id })
+        else {
+            Task { then(await carryOut(call)) }
+            return
+        }
+        let answered: @Sendable (FileAnswer) -> Void = { [self] result in
+            switch result {
+            case .success(let answer): then(SeamAnswer(answer))
+            // The node has ended the session; what names no open file of it may go through a new one.
+            case .failure(let failure) where failure.code == .badHandle && !operation.usesHandle:
+                Task {
+                    await forget(user, session)
+                    then(await carryOut(call))
+                }
+            case .failure(let failure): then(.failed(failure))
+            }
+        }
+        if case .write = operation {
+            service.submit(operation, session: session, bytes: payload, within: SeamCall.limit(operation), then: answered)
+        } else {
+            service.submit(operation, session: session, payload: nil, within: SeamCall.limit(operation), then: answered)
+        }
+    }
+
+    private static func buffer(_ operation: FileOperation, _ payload: ArraySlice<UInt8>) -> ByteBuffer? {
+        if case .write = operation { ByteBuffer(bytes: payload) } else { nil }
+    }
+
+    private func carryOut(_ call: SeamCall) async -> SeamAnswer {
+        switch call {
+        case .exports: return .exports(await exports())
+        case .file(let user, let operation, let payload):
+            do throws(FileFailure) {
+                if user.filesystem.isWorkingCopy { return try await copies.perform(operation, Array(payload), on: user.filesystem.id) }
+                return try await perform(operation, payload, for: user)
+            } catch {
+                return .failed(error)
+            }
+        }
+    }
+
+    /// The file systems of all environments, by name: of volumes those that this node has a replica of, which reads are served from.
+    private func exports() async -> [NFSExport] {
+        var found: [NFSExport] = []
+        for (id, record) in await service.catalog().filesystems where record.isActive {
+            guard let name = record.name, id.kind == .nfs || record.plan.replicas.contains(where: { $0.node == node }) else { continue }
+            found.append(NFSExport(name: name, environment: Self.directory(of: record.environment), filesystem: ExportID(id)))
+        }
+        return found.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+    }
+
+    /// Names have no colon.
+    private static func directory(of environment: EnvironmentName) -> String? {
+        if environment == .main { return nil }
+        let isInWorkspace = environment.workspace != EnvironmentName.main.workspace
+        return isInWorkspace ? "\(environment.workspace):\(environment.name)" : environment.name
+    }
+
+    private func perform(_ operation: FileOperation, _ payload: ArraySlice<UInt8>, for user: SeamUser) async throws(FileFailure)
+        -> SeamAnswer
+    {
+        do throws(FileFailure) {
+            return try await once(operation, payload, for: user)
+        } catch {
+            // The node has ended the session; what names no open file of it may go through a new one.
+            guard error.code == .badHandle, !operation.usesHandle else { throw error }
+            return try await once(operation, payload, for: user)
+        }
+    }
+
+    private func once(_ operation: FileOperation, _ payload: ArraySlice<UInt8>, for user: SeamUser) async throws(FileFailure) -> SeamAnswer
+    {
+        let session = try await session(for: user)
+        if user.filesystem.follows, !operation.usesHandle { await follow(user, session) }
+        do throws(FileFailure) {
+            return SeamAnswer(
+                try await service.perform(
+                    operation, session: session, payload: Self.buffer(operation, payload), within: SeamCall.limit(operation)))
+        } catch {
+            if error.code == .badHandle, !operation.usesHandle { await forget(user, session) }
+            throw error
+        }
+    }
+
+    private func session(for user: SeamUser) async throws(FileFailure) -> SessionID {
+        let opening = sessions.withLock { sessions in
+            if let open = sessions[user] { return open.opening }
+            let opening = Task { [service] () throws -> SessionID in
+                try await service.openSession(user.filesystem.id, options: user.sessionOptions, within: SeamCall.askLimit)
+            }
+            sessions[user] = Session(opening: opening)
+            return opening
+        }
+        do {
+            let id = try await opening.value
+            sessions.withLock { if $0[user]?.opening == opening { $0[user]!.id = id } }
+            return id
+        } catch {
+            sessions.withLock { if $0[user]?.opening == opening { $0[user] = nil } }
+            guard let failure = error as? FileFailure else {
+                throw FileFailure(.ioError, operation: "open session", object: "\(user.filesystem.id)", cause: "\(error)")
+            }
+            throw failure.code == .notFound ? failure.withoutSession : failure
+        }
+    }
+
+    /// A volume's session goes on to the newest version that this region has whole, which asks no other node.
+    private func follow(_ user: SeamUser, _ session: SessionID) async {
+        let isDue = followed.withLock { followed in
+            guard followed[user].map({ $0 + Self.followEvery <= .now }) ?? true else { return false }
+            followed[user] = .now
+            return true
+        }
+        guard isDue else { return }
+        // Where this fails it stays where it is, and is asked again.
+        _ = try? await service.perform(.reload(.local, discard: false), session: session, payload: nil, within: SeamCall.askLimit)
+    }
+
+    private func forget(_ user: SeamUser, _ session: SessionID) async {
+        guard let open = sessions.withLock({ $0[user]?.opening }), (try? await open.value) == session else { return }
+        sessions.withLock { if $0[user]?.opening == open { $0[user] = nil } }
+    }
+
+    func end(_ user: SeamUser) async {
+        followed.withLock { $0[user] = nil }
+        guard let open = sessions.withLock({ $0.removeValue(forKey: user) }), let session = try? await open.opening.value else { return }
+        await service.closeSession(session)
+    }
+
+    func endAll() async {
+        let users = sessions.withLock { Array($0.keys) }
+        for user in users { await end(user) }
+        await copies.endAll()
+    }
+}
+
+extension SeamAnswer {
+    fileprivate init(_ answer: (outcome: FileOutcome, data: ByteBuffer?)) {
+        self = .value(answer.outcome.value, data: ReadBuffer(bytes: answer.data))
+    }
+}

@@ -1,0 +1,78 @@
+import Namespace
+import NodeCore
+import Primitives
+
+/// What a file system names, by the newest state that any replica was seen to have. It never goes back, as replicas do that start again.
+struct NewestNames {
+    private(set) var applied: UInt64 = 0
+    private var state: NamespaceState?
+    /// Of the versions in `walked`, so that a sweep costs a walk over the new ones only. Some of them may be kept no more.
+    private var ofVersions = NamedChunks()
+    private var walked: Set<VersionID> = []  // looked up only
+
+    mutating func advance(to state: NamespaceState, applied: UInt64) { (self.state, self.applied) = (state, applied) }
+
+    mutating func named(among chunks: [ChunkID]) throws(NamespaceError) -> [ChunkID] {
+        guard let state else { return [] }
+        if chunks.contains(where: ofVersions.contains) { (ofVersions, walked) = (NamedChunks(), []) }
+        for version in state.history.versions where walked.insert(version.id).inserted { try ofVersions.add(version.tree) }
+        var live = NamedChunks()
+        try live.add(state.tree)
+        return chunks.filter { live.contains($0) || ofVersions.contains($0) }
+    }
+}
+
+// No chunk is swept that a file names: asked at the sweep itself, since repair soon hides the loss of a copy.
+extension World {
+    /// A copy that a sweep was asked to take though the file system at `place` names it.
+    typealias NamedCopy = (chunk: ChunkID, place: Int)
+
+    /// A machine begins to list what it might sweep. What its replicas hold now its next round can not have missed.
+    func noteRound(_ node: Int) {
+        let host = hosts[node]
+        host.namesOfLastRound = host.namesOfThisRound
+        host.namesOfThisRound = [:]
+        for place in filesystems.indices { host.namesOfThisRound[place] = namespace(of: place, on: node) }
+    }
+
+    /// Before a sweep: those of its chunks that lie on this disk and are named.
+    mutating func namedCopies(among chunks: [ChunkID], _ node: Int) -> [NamedCopy] {
+        var found: [NamedCopy] = []
+        for place in filesystems.indices {
+            guard let id = filesystems[place].id else { continue }
+            var names = newestNames.removeValue(forKey: place) ?? NewestNames()
+            for host in hosts where host.isUp {
+                let applied = host.ask { $0.applied(of: id) }
+                if applied > names.applied, let state = namespace(of: place, on: host.index) { names.advance(to: state, applied: applied) }
+            }
+            do throws(NamespaceError) {
+                for chunk in try names.named(among: chunks) where liesDurably(chunk, node) { found.append((chunk, place)) }
+            } catch { violate(.content, "the files of \(filesystems[place].name) cannot be gone through: \(error)") }
+            newestNames[place] = names
+        }
+        return found
+    }
+
+    /// After it. A machine may let go of a named chunk where it has no replica, or where the name is newer than its round: the commit
+    /// did not count on that copy. Even then it is not the last one, unless a fault of the world took others.
+    mutating func checkSwept(_ copies: [NamedCopy], _ node: Int) {
+        for (chunk, place) in copies where !liesDurably(chunk, node) {
+            let what = "chunk \(chunk), which \(filesystems[place].name) names"
+            if hasKnown(chunk, place, node) { return violate(.content, "n\(node + 1) swept \(what) in the replica there") }
+            if takenCopies[chunk] == nil, !hosts.indices.contains(where: { liesDurably(chunk, $0) }) {
+                return violate(.content, "n\(node + 1) swept the last copy of \(what)")
+            }
+        }
+    }
+
+    private func hasKnown(_ chunk: ChunkID, _ place: Int, _ node: Int) -> Bool {
+        [hosts[node].namesOfLastRound[place], hosts[node].namesOfThisRound[place]].allSatisfy { state in
+            state.flatMap { try? NamedChunks($0) }?.contains(chunk) ?? false
+        }
+    }
+
+    private func namespace(of place: Int, on node: Int) -> NamespaceState? {
+        guard let id = filesystems[place].id else { return nil }
+        return hosts[node].ask { $0.machine(of: id)?.files?.namespace }
+    }
+}

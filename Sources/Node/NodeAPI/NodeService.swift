@@ -1,0 +1,103 @@
+package import Catalog
+package import FileAPI
+package import NIOCore
+package import Primitives
+
+/// How an operation ended. The buffer is the bytes of a `read`.
+package typealias FileAnswer = Result<(outcome: FileOutcome, data: ByteBuffer?), FileFailure>
+
+/// What the front ends of a node (HTTP, S3, NFS, mounts) may ask of it. `NodeRuntime.Node` is the
+/// live one; tests of front ends bring their own. Every call is bounded by a deadline.
+package protocol NodeService: VolumeUsageService {
+    /// Where front ends are to have their connections; nil for threads of their own.
+    var eventLoop: (any EventLoop)? { get }
+
+    /// Opens a session on a file system that exists; a wrong kind, an unknown id or version fails.
+    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID
+    /// Ends it: handles are closed, staged changes dropped. Unknown ids are ignored.
+    func closeSession(_ session: SessionID) async
+
+    /// Carries out one operation. `payload` is the bytes of a `write`; the buffer returned, those of a `read`.
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration)
+        async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)
+    /// The same for front ends that answer on an event loop of their own: a task for each operation costs more than most operations.
+    /// `then` is called once, on any thread, perhaps before this returns, and must not block. What is returned gives the operation up, which
+    /// ends it as soon as it can.
+    @discardableResult
+    func submit(
+        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void
+    ) -> @Sendable () -> Void
+
+    /// The same for a write whose bytes are a part of the request that brought them, and need no copy.
+    func submit(
+        _ write: FileOperation, session: SessionID, bytes: ArraySlice<UInt8>, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void)
+
+    /// What the journal of a session has beyond `place` (`SessionOptions.journal`), and all of it where it has begun anew since. Nil where
+    /// there is no such session any more.
+    func journal(of session: SessionID, after place: JournalPart.Place?) async -> JournalPart?
+
+    /// Proposes a change of the catalog (create, delete, rename, apps, tokens …) and waits until it is applied here.
+    func change(_ command: CatalogCommand, within: Duration) async throws(FileFailure) -> CatalogResult
+    /// This node's copy of the catalog; no round trip. Right after `change` it includes that change.
+    func catalog() async -> CatalogState
+    /// What this node has applied of a group's log, as a snapshot: its metadata in XDR, and its content
+    /// (docs/formats/snapshots.md). Nil where it has no replica of the group, or has applied nothing yet.
+    func snapshot(of group: GroupID) async -> (metadata: [UInt8], content: [UInt8])?
+
+    /// What this node knows now, without digests or metrics. Cheap, and answers while everything else hangs.
+    func status() async -> NodeStatus
+    /// The same with a part that is expensive to collect. It too answers while the disk hangs.
+    func status(with detail: NodeStatus.Detail) async -> NodeStatus
+    /// The error for requests that depend on the catalog while this node's replica of it is halted; nil otherwise.
+    var catalogFailure: FileFailure? { get }
+    /// Requests of front ends that have waited for over a second, the oldest first, 100 at most. Answers while everything else hangs.
+    func waits() async -> [NodeStatus.Wait]
+
+    /// Replaces the rules by which this node's links are delayed, limited or cut (a local cluster only).
+    /// The bytes are a `Transport.LinkRules` in XDR.
+    func applyLinkRules(_ encoded: [UInt8]) async throws(FileFailure)
+    /// The numbers of the keys of gossip, the one that seals first; with `reloading` after reading the file of keys again. A
+    /// file that cannot be read fails, and leaves the keys as they were.
+    func gossipKeys(reloading: Bool) async throws(FileFailure) -> [UInt8]
+    /// Stops taking requests, hands leadership away, leaves the gossip and flushes.
+    func drain(within: Duration) async
+}
+
+extension NodeService {
+    package var eventLoop: (any EventLoop)? { nil }
+    package var catalogFailure: FileFailure? { nil }
+
+    package func status(with detail: NodeStatus.Detail) async -> NodeStatus { await status() }
+
+    @discardableResult
+    package func submit(
+        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void
+    ) -> @Sendable () -> Void {
+        performInTask(operation, session: session, payload: payload, within: within, then: then)
+    }
+
+    package func submit(
+        _ write: FileOperation, session: SessionID, bytes: ArraySlice<UInt8>, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void
+    ) { submit(write, session: session, payload: ByteBuffer(bytes: bytes), within: within, then: then) }
+
+    package func performInTask(
+        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,
+        then: @escaping @Sendable (FileAnswer) -> Void
+    ) -> @Sendable () -> Void {
+        let task = Task {
+            do throws(FileFailure) {
+                then(.success(try await perform(operation, session: session, payload: payload, within: within)))
+            } catch {
+                then(.failure(error))
+            }
+        }
+        return { task.cancel() }
+    }
+
+    /// For nodes of tests, whose sessions have none.
+    package func journal(of session: SessionID, after place: JournalPart.Place?) async -> JournalPart? { nil }
+}

@@ -1,0 +1,105 @@
+import Dispatch
+import Foundation
+import NIOCore
+import Primitives
+import Storage
+import Synchronization
+
+/// Puts content of files together out of the chunks that this node has.
+struct ContentReader: Sendable {
+    enum Answer {
+        case bytes(ByteBuffer)
+        /// Not here, or decayed.
+        case missing([ChunkReference])
+    }
+
+    /// What is read by one thread, at least.
+    private static let partBytes: UInt64 = 256 << 10
+
+    let store: ChunkStore
+    /// How many share a long read, at most.
+    var threads = min(4, ProcessInfo.processInfo.activeProcessorCount)
+
+    /// Where all of it is in memory; does not wait for a disk.
+    func kept(_ extents: [Extent], at offset: UInt64, _ length: UInt32) -> ByteBuffer? {
+        let read = try? Self.fill(Int(length)) { out throws(StorageError) in try store.readKept(extents, at: offset, into: out) }
+        return read.flatMap { $0.1 ? $0.0 : nil }
+    }
+
+    /// `under`: inline bytes, which lie below the extents and fill what these leave open.
+    func read(_ extents: [Extent], under: [UInt8], at offset: UInt64, _ length: UInt32) throws(StorageError) -> Answer {
+        var (buffer, missing) = try Self.fill(Int(length)) { out throws(StorageError) in try read(extents, at: offset, into: out) }
+        guard missing.isEmpty else { return .missing(missing) }
+        if offset < UInt64(under.count) { Self.lay(under, under: extents, at: offset, in: &buffer) }
+        return .bytes(buffer)
+    }
+
+    /// A buffer of `length` bytes that `body` writes.
+    private static func fill<Result>(_ length: Int, _ body: (UnsafeMutableRawBufferPointer) throws(StorageError) -> Result)
+        throws(StorageError) -> (ByteBuffer, Result)
+    {
+        var buffer = ByteBufferAllocator().buffer(capacity: length)
+        var result: Swift.Result<Result, StorageError>?
+        buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: length) { memory in
+            do throws(StorageError) {
+                result = .success(try body(UnsafeMutableRawBufferPointer(rebasing: memory[..<length])))
+            } catch {
+                result = .failure(error)
+            }
+            return length
+        }
+        return (buffer, try result!.get())
+    }
+
+    /// Unpacking and proving chunks takes longer than reading them: several threads share a long read, each with chunks of its own.
+    private func read(_ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError)
+        -> [ChunkReference]
+    {
+        let parts = parts(extents, offset, offset + UInt64(out.count))
+        guard parts.count > 1 else { return try store.read(extents, at: offset, into: out) }
+        let results = Mutex([Result<[ChunkReference], StorageError>](repeating: .success([]), count: parts.count))
+        // Each thread writes to a part of its own, and all are over before this returns.
+        nonisolated(unsafe) let out = out
+        DispatchQueue.concurrentPerform(iterations: parts.count) { index in
+            let (start, end) = (Int(parts[index].lowerBound - offset), Int(parts[index].upperBound - offset))
+            let part = UnsafeMutableRawBufferPointer(rebasing: out[start..<end])
+            let result: Result<[ChunkReference], StorageError>
+            do throws(StorageError) { result = .success(try store.read(extents, at: parts[index].lowerBound, into: part)) } catch {
+                result = .failure(error)
+            }
+            results.withLock { $0[index] = result }
+        }
+        var missing: [ChunkReference] = []
+        for result in results.withLock({ $0 }) { for chunk in try result.get() where !missing.contains(chunk) { missing.append(chunk) } }
+        return missing
+    }
+
+    /// The range in up to `threads` parts that meet where an extent begins.
+    private func parts(_ extents: [Extent], _ start: UInt64, _ end: UInt64) -> [Range<UInt64>] {
+        let count = min(UInt64(threads), (end - start) / Self.partBytes)
+        guard count > 1 else { return [start..<end] }
+        let length = (end - start) / count
+        var parts: [Range<UInt64>] = []
+        var begin = start
+        for extent in extents where extent.offset >= begin + length && extent.offset < end && parts.count + 1 < Int(count) {
+            parts.append(begin..<extent.offset)
+            begin = extent.offset
+        }
+        return parts + [begin..<end]
+    }
+
+    /// Inline bytes go where no extent is.
+    private static func lay(_ under: [UInt8], under extents: [Extent], at offset: UInt64, in buffer: inout ByteBuffer) {
+        let end = min(UInt64(under.count), offset + UInt64(buffer.readableBytes))
+        var position = offset
+        func fill(to stop: UInt64) {
+            guard position < stop else { return }
+            buffer.setBytes(under[Int(position)..<Int(stop)], at: buffer.readerIndex + Int(position - offset))
+        }
+        for extent in extents where extent.end > position && position < end {
+            fill(to: min(extent.offset, end))
+            position = extent.end
+        }
+        fill(to: end)
+    }
+}

@@ -1,0 +1,243 @@
+import DequeModule
+import Dispatch
+import FileAPI
+import FileServer
+import Logging
+import NIOCore
+import NodeCore
+import Primitives
+import Storage
+import Synchronization
+import Transport
+
+/// Content: stages, chunks and their copies. Blocking work runs on threads of its own, never on an
+/// event loop or the cooperative pool; every call ends in one event.
+final class DataPlane: Sendable {
+    let store: ChunkStore
+    let buffers: BufferTable
+    let logger: Logger
+    let network: PeerNetwork
+    let post: @Sendable (Event) -> Void
+    private let content: ContentReader
+    /// Reads of what is here, which never wait behind what comes in or goes out.
+    private let readers = BoundedExecutor(label: "atoll.read", width: 4)
+    /// Upkeep, one thing after the other, so that it never takes a reader's place.
+    let upkeep = BoundedExecutor(label: "atoll.upkeep", width: 1)
+    /// Stages by id; each has a queue of its own, so that its writes stay in order.
+    private let stages = Mutex<[StageID: StageQueue]>([:])
+    let exchange: ChunkExchange
+    let pins: PinExchange
+    let collector: GarbageCollector
+
+    private final class StageQueue: Sendable {
+        let queue: DispatchQueue
+        nonisolated(unsafe) let stage: Stage
+        init(_ id: StageID, store: ChunkStore) {
+            queue = DispatchQueue(label: "atoll.stage.\(id.rawValue)")
+            stage = Stage(store: store)
+        }
+    }
+
+    init(store: ChunkStore, buffers: BufferTable, network: PeerNetwork, logger: Logger, loop: NodeLoop, journalDirectory: String) {
+        let post: @Sendable (Event) -> Void = { loop.post($0) }
+        self.store = store
+        content = ContentReader(store: store)
+        self.buffers = buffers
+        self.network = network
+        self.logger = logger
+        self.post = post
+        let transfers = BoundedExecutor(label: "atoll.data", width: 4)
+        exchange = ChunkExchange(store: store, network: network, workers: transfers, logger: logger, post: post)
+        let pins = PinExchange(store: store, network: network, loop: loop, journalDirectory: journalDirectory)
+        self.pins = pins
+        collector = GarbageCollector(store: store, loop: loop, pins: pins)
+        store.onFault { fault in
+            switch fault {
+            case .quarantined(let finding):
+                logger.warning("a chunk was quarantined and will be fetched from another replica", metadata: ["where": "\(finding)"])
+                post(.chunks(.decayed))
+            case .indexFailed(let reason): post(.chunks(.storeFailed(reason)))
+            }
+        }
+    }
+
+    // MARK: Stages
+
+    private func stage(_ id: StageID) -> StageQueue {
+        stages.withLock { stages in
+            if let known = stages[id] { return known }
+            let made = StageQueue(id, store: store)
+            stages[id] = made
+            return made
+        }
+    }
+
+    func write(_ id: StageID, offset: UInt64, _ buffer: BufferID, overwrites: Bool, _ token: WaitToken) {
+        guard let bytes = buffers.shared(buffer) else {
+            post(.stageWritten(token, ok: false, reason: "its data is no longer available"))
+            return
+        }
+        let entry = stage(id)
+        entry.queue.async { [post] in
+            do throws(StorageError) {
+                try entry.stage.write(bytes, at: offset, overwrites: overwrites)
+                post(.stageWritten(token, ok: true, reason: ""))
+            } catch {
+                post(.stageFailed(token, error.failure(operation: "write")))
+            }
+        }
+    }
+
+    /// For so long after its content is stored a write has the processors and the disk for its entry in the log and its answer.
+    private static let answerTime = DispatchTimeInterval.milliseconds(1)
+
+    func store(_ id: StageID, inPlace: Bool, inlineLimit: UInt32, _ token: WaitToken) {
+        let entry = stage(id)
+        stages.withLock { $0[id] = nil }
+        entry.queue.async { [post, store] in
+            do throws(StorageError) {
+                post(.stageStored(token, try entry.stage.finish(inPlace: inPlace, inlineLimit: inlineLimit)))
+                entry.queue.asyncAfter(deadline: .now() + Self.answerTime) {
+                    store.settleIndex()
+                    entry.stage.keepStored()
+                }
+            } catch {
+                post(.stageFailed(token, error.failure(operation: "store")))
+            }
+        }
+    }
+
+    func drop(_ id: StageID) {
+        guard let entry = stages.withLock({ $0.removeValue(forKey: id) }) else { return }
+        entry.queue.async { entry.stage.cancel() }
+    }
+
+    /// What stages have stored is named by nobody until they are finished; it is not garbage.
+    func touchStages() {
+        for entry in stages.withLock({ Array($0.values) }) { entry.queue.async { [store] in store.touch(entry.stage.storedChunks) } }
+    }
+
+    /// Touches the chunks of all open stages and waits for that. Returns false if a stage stays busy beyond the limit.
+    func pinStages(within limit: Duration) async -> Bool {
+        let entries = stages.withLock { Array($0.values) }
+        let remaining = Countdown(entries.count)
+        for entry in entries {
+            entry.queue.async { [store] in
+                store.touch(entry.stage.storedChunks)
+                remaining.value.withLock { $0 -= 1 }
+            }
+        }
+        return await pollUntil(within: limit) { remaining.value.withLock { $0 == 0 } }
+    }
+
+    private final class Countdown: Sendable {
+        let value: Mutex<Int>
+        init(_ count: Int) { value = Mutex(count) }
+    }
+
+    // MARK: Reading
+
+    /// So much is copied out of the cache where it is asked for: going to a thread and back takes longer.
+    private static let smallRead: UInt32 = 64 << 10
+
+    func read(_ extents: [Extent], under: [UInt8], offset: UInt64, length: UInt32, _ token: WaitToken) {
+        if let kept = kept(extents, under: under, offset: offset, length: length) { return post(.bytesRead(token, payload(kept))) }
+        readers.run { [self] in
+            do throws(StorageError) {
+                switch try content.read(extents, under: under, at: offset, length) {
+                case .bytes(let buffer): post(.bytesRead(token, payload(buffer)))
+                case .missing(let chunks): post(.bytesMissing(token, chunks.map(\.id), reason: ""))
+                }
+            } catch {
+                post(.stageFailed(token, error.failure(operation: "read")))
+            }
+        }
+    }
+
+    private func kept(_ extents: [Extent], under: [UInt8], offset: UInt64, length: UInt32) -> ByteBuffer? {
+        guard length <= Self.smallRead, offset >= UInt64(under.count) else { return nil }
+        return content.kept(extents, at: offset, length)
+    }
+
+    /// What the core knows at once, with its bytes; nil where these are not in memory.
+    func answer(_ known: LocalAnswer) -> (value: FileValue, bytes: ByteBuffer?)? {
+        switch known {
+        case .value(let value): return (value, nil)
+        case .content(.nothing, _): return (.data(length: 0, endOfFile: true), nil)
+        case .content(.inline(let bytes, let end), _):
+            return (.data(length: UInt32(bytes.count), endOfFile: end), ByteBuffer(bytes: bytes))
+        case .content(.extents(let extents, let under, let length, let end), let offset):
+            return kept(extents, under: under, offset: offset, length: length).map { (.data(length: length, endOfFile: end), $0) }
+        }
+    }
+
+    func makeBuffer(_ bytes: [UInt8], _ token: WaitToken) { post(.bytesRead(token, payload(bytes))) }
+
+    /// The slice shares the whole's memory, which is given back when both are dropped.
+    func slice(_ buffer: BufferID, offset: UInt32, length: UInt32, _ token: WaitToken) {
+        guard let id = buffers.insertSlice(of: buffer, offset: Int(offset), length: Int(length)) else {
+            let failure = FileFailure(
+                .ioError, operation: "read", object: "buffer \(buffer)", cause: "it does not hold \(length) bytes at \(offset)",
+                hint: "open the file and read it again")
+            return post(.stageFailed(token, failure))
+        }
+        post(.bytesRead(token, Payload(buffer: id, length: length)))
+    }
+
+    private func payload(_ bytes: [UInt8]) -> Payload { payload(ByteBuffer(bytes: bytes)) }
+
+    private func payload(_ buffer: ByteBuffer) -> Payload { Payload(buffer: buffers.insert(buffer), length: UInt32(buffer.readableBytes)) }
+}
+
+/// A few threads for blocking work; more work than threads waits in order.
+final class BoundedExecutor: Sendable {
+    private let queue: DispatchQueue
+    private let width: Int
+    private struct State {
+        var waiting = Deque<@Sendable () -> Void>()
+        var running = 0
+    }
+    private let state = Mutex(State())
+
+    init(label: String, width: Int) {
+        queue = DispatchQueue(label: label, attributes: .concurrent)
+        self.width = width
+    }
+
+    func run(_ body: @escaping @Sendable () -> Void) {
+        let starts = state.withLock { state in
+            state.waiting.append(body)
+            guard state.running < width else { return false }
+            state.running += 1
+            return true
+        }
+        if starts { queue.async { [self] in drain() } }
+    }
+
+    /// What waits runs on the thread that is awake already.
+    private func drain() {
+        while let body = next() { body() }
+    }
+
+    private func next() -> (@Sendable () -> Void)? {
+        state.withLock { state in
+            if let body = state.waiting.popFirst() { return body }
+            state.running -= 1
+            return nil
+        }
+    }
+}
+
+extension StorageError {
+    /// As a program sees it.
+    func failure(operation: String) -> FileFailure {
+        switch self {
+        case .noSpace:
+            FileFailure(
+                .noSpace, operation: operation, object: "node", cause: "the node's disk is full",
+                hint: "free some space; reads still work")
+        case .corruptChunk, .corrupt: FileFailure(.corrupt, operation: operation, object: "node", cause: "\(self)")
+        default: FileFailure(.ioError, operation: operation, object: "node", cause: "\(self)")
+        }
+    }
+}

@@ -1,0 +1,6 @@
+package import NodeAPI
+
+extension LiveNode: GarbageCollecting {
+    package func startCollection() -> CollectionStatus { data.collector.start(data) }
+    package func collectionStatus() -> CollectionStatus { data.collector.status }
+}

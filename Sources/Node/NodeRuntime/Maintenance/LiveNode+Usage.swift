@@ -1,0 +1,43 @@
+import Catalog
+package import FileAPI
+import Namespace
+import NodeAPI
+import NodeCore
+package import Primitives
+
+extension LiveNode: VolumeUsageService {
+    package func usage(of volume: FilesystemID) async -> VolumeUsage? {
+        guard let state = await loop.read({ $0.namespace(of: volume) }) else { return nil }
+        return await historyMeter.usage(of: volume, state)
+    }
+
+    package func estimate(_ rule: PruneRule, of volume: FilesystemID, at time: WallTime) async -> PruneEstimate? {
+        guard let state = await loop.read({ $0.namespace(of: volume) }) else { return nil }
+        return await historyMeter.estimate(rule, of: volume, state, at: time)
+    }
+
+    /// Adds version history to a full-disk error if history is the cause. Only the session's own volume is named: the caller's token
+    /// may not allow it to see others.
+    func namingHistory(in failure: FileFailure, session: SessionID) async -> FileFailure {
+        guard failure.code == .noSpace, failure.cause.split(separator: " ").contains("disk") else { return failure }
+        let survey = await historySurvey()
+        guard survey.isSignificant else { return failure }
+        let own: FilesystemRecord? = await loop.read { $0.catalogRecord(ofSession: session) }
+        var holder = "volumes hold \(survey.historyBytes >> 20) MiB"
+        var command = "`atoll volume prune NAME --keep N` (`atoll doctor` names the volumes)"
+        if let own, own.id == survey.largest {
+            let environment = own.environment == EnvironmentName.main ? "" : " -e \(own.environment.name)"
+            holder = "this volume hold \(survey.largestBytes >> 20) MiB"
+            command = "`atoll volume prune\(environment) \(own.label) --keep N`"
+        }
+        return FileFailure(
+            .noSpace, operation: failure.operation, object: failure.object, cause: "\(failure.cause), and old versions of \(holder)",
+            hint: "to free the space of this history, run \(command), then `atoll gc`")
+    }
+
+    private func historySurvey() async -> HistoryMeter.Survey {
+        if let recent = await historyMeter.recentSurvey(at: clock.now) { return recent }
+        let replicas = await loop.read { $0.localNamespaces }
+        return await historyMeter.survey(replicas, at: clock.now)
+    }
+}
