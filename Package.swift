@@ -107,6 +107,7 @@ let package = Package(
 
         core(.api, "FileAPI", ["Primitives"]),
         core(.api, "APISchema", ["Primitives", "FileAPI"]),
+        module(.api, "FileService", ["Primitives", "FileAPI", nioCore]),
         core(.api, "FileTrace", ["Primitives", "FileAPI"]),
 
         core(.core, "Catalog", ["Primitives"]),

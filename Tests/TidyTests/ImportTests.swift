@@ -11,6 +11,7 @@ import Testing
         "Framing": [],
         "FileAPI": ["Primitives"],
         "APISchema": ["Primitives", "FileAPI"],
+        "FileService": ["Primitives", "FileAPI"],
         "FileTrace": ["Primitives", "FileAPI"],
         "Catalog": ["Primitives"],
         "Consensus": ["Primitives"],

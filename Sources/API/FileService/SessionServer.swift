@@ -1,0 +1,35 @@
+package import FileAPI
+package import NIOCore
+package import Primitives
+
+/// A server of file sessions: a node in this process, a node reached over HTTP, or a simulated one.
+///
+/// `within` bounds each call. With nil, the server's default applies.
+package protocol SessionServer: Sendable {
+    /// Fails for an unknown file system or version, and for options that do not suit its kind.
+    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID
+    /// Closes the session's handles and drops its staged changes. An unknown session is ignored.
+    func closeSession(_ session: SessionID, within: Duration?) async
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+        async throws(FileFailure) -> FileReply
+}
+
+/// One session on one server. It ends when the server loses it.
+package struct ServerSession: FileSession {
+    package let server: any SessionServer
+    package let id: SessionID
+    /// The bound of each operation.
+    package var within: Duration?
+
+    package init(_ server: any SessionServer, id: SessionID, within: Duration? = nil) {
+        self.server = server
+        self.id = id
+        self.within = within
+    }
+
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        try await server.perform(operation, session: id, payload: payload, within: within)
+    }
+
+    package func close() async { await server.closeSession(id, within: within) }
+}
