@@ -34,6 +34,7 @@ struct Atoll: AsyncParsableCommand {
 @main struct Main {
     static func main() async {
         let invocation = CommandLine.invocation
+        CommandLine.verb = invocation.path.joined(separator: " ")
         if let typo = invocation.typo { die(typo, 2) }
         do {
             var command = try Atoll.parseAsRoot(invocation.words)
@@ -45,14 +46,7 @@ struct Atoll: AsyncParsableCommand {
         } catch {
             finish(error)
         }
-        end(0)
-    }
-
-    /// Other threads go on until the last moment, those of the event loops and those that have just done their work: what `exit`
-    /// takes down (libcrypto's tables, destructors of C++) some of them still use, and the program may end by a signal instead.
-    static func end(_ code: Int32) -> Never {
-        fflush(nil)
-        _exit(code)
+        Exit.now(0)
     }
 
     static func finish(_ error: any Error) -> Never {
@@ -60,13 +54,14 @@ struct Atoll: AsyncParsableCommand {
         case let failure as CommandFailure: die(failure.description, failure.exitCode)
         case let failure as FileFailure: die(CommandFailure(failure).description, CommandFailure(failure).exitCode)
         case is CancellationError: die("cancelled", 1)
-        case let code as ExitCode: end(code.rawValue)
+        case let exit as Exit: Exit.now(exit.code)
+        case let code as ExitCode: Exit.now(code.rawValue)
         default: break
         }
         // Help, version, and mistakes in the arguments.
         guard Atoll.exitCode(for: error) != .success else {
             print(Atoll.message(for: error))
-            end(0)
+            Exit.now(0)
         }
         let message = Atoll.message(for: error)
         let isUsage = Atoll.exitCode(for: error) == .validationFailure
@@ -78,13 +73,10 @@ struct Atoll: AsyncParsableCommand {
     private static func die(_ message: String, _ code: Int32) -> Never {
         let words = message.split(separator: " ", omittingEmptySubsequences: false).map { Terminal.shortened(String($0)) }
         Terminal.error("atoll: \(Terminal.escaped(words.joined(separator: " ")))")
-        end(code)
+        Exit.now(code)
     }
 }
 
 extension CommandLine {
     static var invocation: Invocation { Invocation(Array(arguments.dropFirst())) }
-
-    /// The command being run, such as `status` or `volume put`; empty if the arguments name none.
-    static var verb: String { invocation.path.joined(separator: " ") }
 }

@@ -7,7 +7,7 @@ struct ClusterDirectory: Sendable {
     private var givenToken: String?
     private var isFallback = false
 
-    init(_ options: EndpointOptions) {
+    init(_ options: any ClusterSelection) {
         self.init(options.dataDirectory)
         givenToken = options.tokenFile
     }

@@ -27,7 +27,7 @@ struct ClusterNodes: Sendable {
         let members: [MemberReport]
     }
 
-    static func find(_ options: EndpointOptions, _ operation: String) async throws -> ClusterNodes {
+    static func find(_ options: any ClusterSelection, _ operation: String) async throws -> ClusterNodes {
         if let remote = try RemoteEndpoint.named(by: options, operation) { return try await ask(remote, operation) }
         let directory = ClusterDirectory(options)
         return ClusterNodes(try ClusterFile.require(directory, operation), directory)

@@ -26,7 +26,8 @@ struct Connection: Sendable {
     let end: ContinuousClock.Instant?
 
     /// `limit` bounds the whole command, in place of the bounds of its requests.
-    private static func open(_ options: EndpointOptions, _ choice: Choice, limit: Duration?, _ operation: String) async throws -> Connection
+    private static func open(_ options: any ClusterSelection, _ choice: Choice, limit: Duration?, _ operation: String) async throws
+        -> Connection
     {
         let end = limit.map { ContinuousClock.now + $0 }
         if let remote = try RemoteEndpoint.named(by: options, operation) { return try await open(remote, choice, end, operation) }
@@ -102,7 +103,7 @@ struct Connection: Sendable {
 
     /// Runs `body` with a connection, and ends it.
     static func run<Result: Sendable>(
-        _ options: EndpointOptions, _ choice: Choice, limit: Duration? = nil, _ operation: String,
+        _ options: any ClusterSelection, _ choice: Choice, limit: Duration? = nil, _ operation: String,
         _ body: (Connection) async throws -> Result
     ) async throws -> Result {
         let connection = try await open(options, choice, limit: limit, operation)

@@ -11,7 +11,7 @@ struct RemoteEndpoint: Sendable {
     let source: String
 
     /// Nil where a local cluster is meant.
-    static func named(by options: EndpointOptions, _ operation: String) throws -> RemoteEndpoint? {
+    static func named(by options: any ClusterSelection, _ operation: String) throws -> RemoteEndpoint? {
         let environment = ProcessInfo.processInfo.environment
         let source = options.endpoint == nil ? "ATOLL_ENDPOINT" : "--endpoint"
         guard let text = options.endpoint ?? (options.dataDirectory == nil ? environment["ATOLL_ENDPOINT"] : nil) else { return nil }

@@ -173,7 +173,7 @@ struct Compare: AsyncParsableCommand {
             throw CommandFailure.usage("compare", "", error.description)
         } catch is CancellationError {
             throw CommandFailure(
-                "compare", "", "interrupted before there were results", exitCode: signal.map { StopRequest.exitCode($0).rawValue } ?? 1)
+                "compare", "", "interrupted before there were results", exitCode: signal.map { StopRequest.exitCode($0).code } ?? 1)
         }
     }
 

@@ -45,7 +45,7 @@ struct MountRun {
         StandardInput.whenEnded { [point] in
             if point.mounted?.isOurs ?? false { _ = point.unmount(lazily: true) }
             MountRecord.remove(point)
-            Main.end(1)
+            Exit.now(1)
         }
     }
 

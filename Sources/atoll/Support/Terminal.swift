@@ -29,9 +29,9 @@ enum Terminal {
             if count > 0 {
                 done += count
             } else if errno == EPIPE {
-                Main.end(0)
+                Exit.now(0)
             } else if errno != EINTR, errno != EAGAIN {
-                Main.end(1)
+                Exit.now(1)
             }
         }
     }

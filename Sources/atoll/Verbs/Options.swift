@@ -11,7 +11,7 @@ struct ClusterOptions: ParsableArguments {
 }
 
 /// Which cluster, local or not: what every verb takes that asks nodes by their API.
-struct EndpointOptions: ParsableArguments {
+struct EndpointOptions: ParsableArguments, ClusterSelection {
     @OptionGroup var cluster: ClusterOptions
 
     @Option(
@@ -58,6 +58,8 @@ struct TargetOptions: ParsableArguments {
     var environment: String { scope.name }
 
     var limit: Duration? { timeout.map { .milliseconds(Int64($0 * 1_000)) } }
+
+    var resolved: ClientTarget { ClientTarget(cluster: cluster, environment: environment, region: region, limit: limit) }
 }
 
 /// What to do about a network file system that lives in another region.

@@ -296,7 +296,7 @@ struct GetVerb: Sendable {
             if count > 0 {
                 buffer.moveReaderIndex(forwardBy: count)
             } else if errno == EPIPE {
-                Main.end(0)
+                Exit.now(0)
             } else if errno != EINTR {
                 throw LocalFiles.failure(operation, "standard output")
             }

@@ -1,4 +1,3 @@
-import ArgumentParser
 import Foundation
 import Synchronization
 
@@ -38,9 +37,9 @@ final class StopRequest: Sendable {
     }
 
     /// What a command ends with that was stopped by a signal and told what it knew: 130 after Ctrl-C, as shells have it.
-    static func exitCode(_ cause: String) -> ExitCode {
+    static func exitCode(_ cause: String) -> Exit {
         let numbers: [String: Int32] = ["SIGINT": SIGINT, "SIGTERM": SIGTERM, "SIGHUP": SIGHUP]
-        return ExitCode(128 + (numbers[cause] ?? SIGINT))
+        return Exit(128 + (numbers[cause] ?? SIGINT))
     }
 
     /// The cause; `cancelled` where the task was cancelled first.

@@ -1,0 +1,16 @@
+/// Identifies a cluster: a local one by its directory, or any by the address of a node. Unset values come from the environment.
+protocol ClusterSelection: Sendable {
+    var dataDirectory: String? { get }
+    /// `host:port`.
+    var endpoint: String? { get }
+    var tokenFile: String? { get }
+}
+
+/// The cluster, environment and region that a command on file systems works in.
+struct ClientTarget: Sendable {
+    var cluster: any ClusterSelection
+    var environment: String
+    var region: String?
+    /// The bound of the whole command; nil leaves each request its own.
+    var limit: Duration?
+}
