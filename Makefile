@@ -5,8 +5,11 @@
 # everything. For build commands only: the programs themselves must run with random hashing.
 BUILD_ENV := SWIFT_DETERMINISTIC_HASHING=1
 SCRATCH ?= .build
-DEBUG := --scratch-path $(SCRATCH)/debug
-RELEASE := -c release --scratch-path $(SCRATCH)/release
+# Debug information and the editor index slow every build. DEBUG_INFO=dwarf gives debuggers and profilers line numbers.
+DEBUG_INFO ?= none
+BUILD_OPTIONS := --disable-index-store -debug-info-format $(DEBUG_INFO)
+DEBUG := --scratch-path $(SCRATCH)/debug $(BUILD_OPTIONS)
+RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
 PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
@@ -19,7 +22,7 @@ REPORT ?= atoll-report
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint python-environment test-python bench-python
+    docs docs-check lint python-environment test-python test-client quick bench-python
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -31,15 +34,20 @@ release: packages
 build: packages
 	$(BUILD_ENV) swift build $(DEBUG) --build-tests
 
-test: build test-packages docs-check test-python
-	./deploy/test.sh $(SCRATCH)/debug
+# Every test. JOBS names some of the jobs of deploy/ci/plan.py.
+test: build test-packages
+	./deploy/test.sh $(SCRATCH) $(JOBS)
+
+# The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.
+quick: packages
+	@./deploy/ci/quick.sh $(SCRATCH)/debug '$(T)' '$(FILTER)' $(BUILD_OPTIONS)
 
 # The documentation tools and the Python tests use the debug build, or the program that ATOLL_BINARY names.
 ifdef ATOLL_BINARY
 TESTED_ATOLL := $(ATOLL_BINARY)
 else
 TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
-docs docs-check test-python: build test-packages
+docs docs-check test-python test-client: build test-packages
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
@@ -55,10 +63,13 @@ docs-check:
 
 # The Python SDK's tests and examples, against real clusters, and the HTML reports in Chromium. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=
-test-python: python-environment
-	./deploy/install-packages.sh $(BROWSER_PACKAGES)
+test-python: python-environment test-packages
 	ATOLL_BINARY="$(TESTED_ATOLL)" $(SCRATCH)/sdk/venv/bin/pytest --quiet --durations 10 --config-file Tests/PythonSDKTests/pytest.ini \
 	    Tests/PythonSDKTests Tests/BrowserTests $(PYTEST_ARGS)
+
+# A package outside the checkout that depends on AtollClient by git URL.
+test-client:
+	./deploy/test-client-package.sh "$(TESTED_ATOLL)" $(SCRATCH)/client
 
 python-environment:
 	./deploy/python/environment.sh $(SCRATCH)/sdk
@@ -111,15 +122,17 @@ packages:
 
 test-packages:
 	@./deploy/install-packages.sh $(TEST_PACKAGES) || echo "some tests will be skipped: not installed: $(TEST_PACKAGES)" >&2
+	@./deploy/install-packages.sh $(BROWSER_PACKAGES)
 
 # What CI checks before the tests.
 check: format-check lint
 
 format:
-	swift format -i -r --configuration .swift-format Package.swift Sources Tests
+	swift format -i -p -r --configuration .swift-format Package.swift Sources Tests
 
 format-check:
-	swift format lint -s -r --configuration .swift-format Package.swift Sources Tests
+	swift format lint -s -p -r --configuration .swift-format Package.swift Sources Tests
 
 clean:
-	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(DEMO_DIR)
+	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \
+	    $(SCRATCH)/test-logs $(DEMO_DIR)

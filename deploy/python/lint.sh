@@ -1,13 +1,13 @@
 #!/bin/sh
-# Lints the SDK, its tests, the browser tests, the examples and this directory. Usage: lint.sh DIRECTORY, where environment.sh has made its environment.
+# Lints the SDK, its tests, the browser tests, the examples, the CI scripts and this directory. Usage: lint.sh DIRECTORY, where environment.sh has made its environment.
 set -eu
 tools=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 ./deploy/install-packages.sh shellcheck
 
-set -- Sources/PythonSDK Tests/PythonSDKTests Tests/BrowserTests docs/examples deploy/python
+set -- Sources/PythonSDK Tests/PythonSDKTests Tests/BrowserTests docs/examples deploy/python deploy/ci
 "$tools/venv/bin/ruff" check --no-cache "$@"
 "$tools/venv/bin/ruff" format --no-cache --diff "$@"
 "$tools/venv/bin/mypy" --strict --config-file Sources/PythonSDK/pyproject.toml --cache-dir "$tools/mypy-cache" \
-    Sources/PythonSDK/atoll docs/examples deploy/python
-shellcheck deploy/python/*.sh
+    Sources/PythonSDK/atoll docs/examples deploy/python deploy/ci
+shellcheck deploy/python/*.sh deploy/ci/*.sh deploy/test.sh deploy/test-client-package.sh .ci/run

@@ -1,0 +1,79 @@
+"""Divides the tests into jobs, and decides which jobs may run at the same time."""
+
+import os
+from dataclasses import dataclass
+from pathlib import Path
+
+PROCESSES = r"^ProcessTests\."
+# These measure time or processor use.
+TIMED = PROCESSES + r".*/(FailoverTests/|RegionsTests/|StartTests/nineNodesStartAndIdle)"
+# These use sockets, threads or timers inside the test process, so they must not be starved.
+REAL_TIME = r"^(AtollClient|FileService|FUSEMount|HTTPAPI|NFSServer|NodeRuntime|PacketRouter|Storage|Transport)Tests\."
+TIDY = r"^TidyTests\."
+
+# Process tests, longest first. The suites of one job run in turn: the NFS tests share the name of their client kernel.
+PROCESS_JOBS = {
+    "kills": "KillTests",
+    "nfs": "NFS[A-Za-z]*Tests",
+    "mounts-a-l": "Mount[A-L][A-Za-z]*Tests",
+    "mounts-m-z": "Mount[M-Z][A-Za-z]*",
+    "compare": "(Compare|LiveNetwork)Tests",
+    "bench": "BenchTests",
+    "losses": "(Disk|Fault|NodeSet|Repair|Upkeep|Wait)Tests",
+}
+COMPUTING_JOBS = {
+    "simulation": r"^(Storage)?SimulationTests\.",
+    "node-core": r"^NodeCoreTests\.",
+}
+
+
+@dataclass(frozen=True)
+class Job:
+    name: str
+    command: list[str]
+    #: A pattern that the output must contain. It catches a filter that selects no test.
+    expected: str = ""
+
+
+@dataclass(frozen=True)
+class Queue:
+    """Jobs that start in order, at most `width` at a time."""
+
+    width: int
+    jobs: list[Job]
+
+
+def swift(bundle: Path, name: str, only: str, skip: list[str], parallel: bool = False) -> Job:
+    command = [str(bundle), "--testing-library", "swift-testing", "--filter", only]
+    for pattern in skip:
+        command += ["--skip", pattern]
+    # A process that starts while another is being started can inherit its descriptors, so process tests run in turn.
+    return Job(name, command if parallel else [*command, "--no-parallel"], "Test run with [1-9]")
+
+
+def in_background(job: Job) -> Job:
+    return Job(job.name, ["nice", "-n", "19", *job.command], job.expected)
+
+
+def stages(program: Path, scratch: Path) -> list[list[Queue]]:
+    """The stages run in turn, and the queues of a stage at the same time. Every Swift test is in exactly one job."""
+    bundle = program.parent / "atollPackageTests.xctest"
+    processors = len(os.sched_getaffinity(0))
+
+    def make(target: str) -> Job:
+        return Job(target, ["make", "--no-print-directory", target, f"SCRATCH={scratch}", f"ATOLL_BINARY={program}"])
+
+    suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
+    waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
+    waiting[1:1] = [make("test-python"), swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])]
+    waiting.append(make("docs-check"))
+
+    computing = [make("test-client"), *(swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items())]
+    computing.append(swift(bundle, "cores", ".", [PROCESSES, REAL_TIME, TIDY, *COMPUTING_JOBS.values()]))
+
+    return [
+        [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "real-time", REAL_TIME, [], parallel=True)])],
+        [Queue(1, [swift(bundle, "timed", TIMED, [])])],
+        # Tests that start processes mostly wait. Those that only compute get the processor time that is left.
+        [Queue(min(processors + 1, 4), waiting), Queue(2, [in_background(job) for job in computing])],
+    ]

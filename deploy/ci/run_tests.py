@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""Runs every test of a debug build, then lists the slowest. Each job's output is kept in SCRATCH/test-logs."""
+
+import argparse
+import re
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from dataclasses import dataclass
+from pathlib import Path
+
+import plan
+
+JOB_TIMEOUT_S = 3600
+SLOWEST_SHOWN = 20
+SWIFT_TIME = re.compile(r"Test (?!run with|case )(?P<name>.+?) (?:with \d+ test cases? )?(?:passed|failed) after (?P<seconds>[\d.]+) ")
+PYTEST_TIME = re.compile(r"^(?P<seconds>[\d.]+)s call +(?P<name>.+)$", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Result:
+    job: plan.Job
+    seconds: float
+    output: str
+    #: Empty if the job passed.
+    failure: str
+
+
+def run(job: plan.Job, logs: Path) -> Result:
+    log = logs / f"{job.name}.log"
+    start = time.monotonic()
+    with log.open("wb") as file:
+        try:
+            code = subprocess.call(job.command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, timeout=JOB_TIMEOUT_S)
+            failure = f"exit code {code}" if code else ""
+        except subprocess.TimeoutExpired:
+            failure = f"not finished after {JOB_TIMEOUT_S} s"
+        except OSError as error:
+            failure = str(error)
+    output = log.read_text(errors="replace")
+    if not failure and not re.search(job.expected, output):
+        failure = "no test ran"
+    return Result(job, time.monotonic() - start, output, failure)
+
+
+def report(result: Result) -> None:
+    print(f"{result.seconds:6.0f} s  {result.job.name}: {'FAILED, ' + result.failure if result.failure else 'passed'}")
+    lines = result.output.splitlines()
+    if result.failure:
+        # The last lines stay, whatever they are: they name the test that was running at a crash.
+        lines = [line for line in lines[:-3] if not line.startswith(("◇", "✔"))] + lines[-3:]
+    else:
+        lines = [line for line in lines if line.startswith("➜")]
+    for line in lines:
+        print(f"          {line}")
+    sys.stdout.flush()
+
+
+def run_stage(queues: list[plan.Queue], logs: Path) -> list[Result]:
+    pools = [ThreadPoolExecutor(queue.width) for queue in queues]
+    results: list[Result] = []
+    try:
+        futures = [pool.submit(run, job, logs) for pool, queue in zip(pools, queues, strict=True) for job in queue.jobs]
+        for future in as_completed(futures):
+            results.append(future.result())
+            report(results[-1])
+    finally:
+        for pool in pools:
+            pool.shutdown(wait=False, cancel_futures=True)
+    return results
+
+
+def slowest(results: list[Result]) -> list[tuple[float, str]]:
+    times = [
+        (float(match["seconds"]), f"{result.job.name}: {match['name']}")
+        for result in results
+        for pattern in (SWIFT_TIME, PYTEST_TIME)
+        for match in pattern.finditer(result.output)
+    ]
+    return sorted(times, reverse=True)[:SLOWEST_SHOWN]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=Path, help="the atoll program; the Swift tests are in its directory")
+    parser.add_argument("scratch", type=Path, help="the build directory")
+    parser.add_argument("jobs", nargs="*", help="run only these jobs")
+    options = parser.parse_args()
+
+    stages = plan.stages(options.program.resolve(), options.scratch.resolve())
+    names = [job.name for stage in stages for queue in stage for job in queue.jobs]
+    chosen: list[str] = options.jobs or names
+    for name in chosen:
+        if name not in names:
+            parser.error(f"unknown job '{name}'; choose from {', '.join(names)}")
+
+    logs: Path = options.scratch / "test-logs"
+    logs.mkdir(parents=True, exist_ok=True)
+    results: list[Result] = []
+    for stage in stages:
+        results += run_stage([plan.Queue(queue.width, [job for job in queue.jobs if job.name in chosen]) for queue in stage], logs)
+
+    print("Slowest tests:")
+    for seconds, name in slowest(results):
+        print(f"{seconds:6.0f} s  {name}")
+    failed = [result.job.name for result in results if result.failure]
+    print(f"Failed: {', '.join(failed)}. The full output is in {logs}." if failed else "All tests passed.")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
