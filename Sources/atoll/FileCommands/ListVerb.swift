@@ -110,37 +110,3 @@ extension FilesystemVerb {
         }
     }
 }
-
-extension Files {
-    /// Commits a volume's staged changes; a network file system has none.
-    func commit(_ kind: FilesystemKind, _ options: CommitOptions) async throws -> CommitReceipt? {
-        guard kind == .volume else { return nil }
-        guard case .receipt(let receipt) = try await perform(.commit(options), within: .seconds(120)) else { return nil }
-        return receipt
-    }
-}
-
-enum Receipts {
-    /// In one line, and one more for each conflict.
-    static func show(_ receipt: CommitReceipt) {
-        let regions = receipt.completeRegions.map(\.name).joined(separator: ", ")
-        if receipt.changes == 0 {
-            Terminal.line("Nothing to commit; the newest version is \(receipt.version).")
-        } else {
-            Terminal.line(
-                "Committed \(receipt.version) (\(receipt.changes) \(receipt.changes == 1 ? "change" : "changes")), complete in \(regions).")
-        }
-        for conflict in receipt.conflicts {
-            Terminal.line("Conflict \(conflict.index): \(Terminal.escaped(conflict.path.description)): \(conflict.reason)")
-        }
-    }
-
-    static func json(_ receipt: CommitReceipt, milliseconds: Double) {
-        Show.json { writer in
-            writer.object {
-                receipt.writeFields(to: &$0)
-                $0.field("ms", milliseconds)
-            }
-        }
-    }
-}

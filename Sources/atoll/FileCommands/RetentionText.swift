@@ -1,35 +1,7 @@
 import APIClient
 import APISchema
-import ArgumentParser
 import FileAPI
 import Primitives
-
-/// The retention options of `volume create`, `clone` and `volume configure`.
-struct RetentionOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Number of versions to keep, 1 to 100,000 (1,000 for a new volume).", valueName: "n"))
-    var keepVersions: UInt32?
-    @Option(
-        help: ArgumentHelp(
-            "How long to keep a version, such as 12h, 30d or forever (forever for a new volume).", valueName: "duration"))
-    var keepFor: String?
-
-    func change(_ operation: String) throws -> RetentionChange {
-        var change = RetentionChange()
-        if let keepVersions { change.versions = try RetentionText.count(keepVersions, "--keep-versions", operation) }
-        guard let keepFor else { return change }
-        if keepFor == "forever" {
-            change.ageSeconds = 0
-            return change
-        }
-        let seconds = try RetentionText.seconds(keepFor, "--keep-for", operation)
-        guard seconds > 0 else {
-            throw CommandFailure.usage(
-                operation, "--keep-for \(keepFor)", "the duration must be at least 1s", hint: "use --keep-versions 1 to keep no history")
-        }
-        change.ageSeconds = seconds
-        return change
-    }
-}
 
 /// Parses and prints version counts and durations.
 enum RetentionText {

@@ -1,0 +1,42 @@
+import ArgumentParser
+import FileAPI
+import Primitives
+
+/// `clone` of either kind, into either kind.
+struct VolumeClone: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "clone",
+        abstract: "Clone a volume, or a past version of it, without copying data.")
+    @Argument(help: "Source volume.") var source: String
+    @Argument(help: "Name of the clone.") var name: String
+    @Option(name: .customLong("at"), help: "Version to clone, such as 3 or v3.") var version: String?
+    @OptionGroup var clone: CloneArguments
+    @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
+    func run() async throws {
+        let verb = FilesystemVerb(kind: .volume, verb: "clone", target: target)
+        let version = try version.map { try VersionText.read($0, verb.operation) }
+        try await verb.clone(source, name, version: version, clone, json: output.json)
+    }
+}
+
+struct NFSClone: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "clone", abstract: "Clone a network file system without copying data.")
+    @Argument(help: "Source network file system.") var source: String
+    @Argument(help: "Name of the clone.") var name: String
+    @OptionGroup var clone: CloneArguments
+    @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
+    func run() async throws {
+        try await FilesystemVerb(kind: .nfs, verb: "clone", target: target).clone(source, name, version: nil, clone, json: output.json)
+    }
+}
+
+/// What a clone shall be.
+struct CloneArguments: ParsableArguments {
+    @Option(name: .customLong("to"), help: "Kind of the clone: nfs or volume (default: same as the source).") var kind: String?
+    @Option(help: "Primary or home region of the clone (default: same as the source).") var home: String?
+    @Option(help: "For volumes: durability level, one of region, majority (default) or all.") var durability: String?
+    @OptionGroup var retention: RetentionOptions
+}
