@@ -1,13 +1,16 @@
 import APIClient
 import APISchema
 import FileAPI
+import FileService
+import NIOCore
 import Primitives
 
 /// File operations in one session.
-struct Files: Sendable {
+struct Files: FileSession {
     let client: APIClient
     let names: FailureNames
     let session: SessionID
+    private var limit: Duration?
 
     init(_ connection: Connection, _ names: FailureNames, session: SessionID) {
         client = connection.client
@@ -25,16 +28,26 @@ struct Files: Sendable {
         CommandFailure(names.operation, shown(path), "there is no such file or directory", hint: names.lookHint)
     }
 
-    @discardableResult func perform(_ operation: FileOperation, within: Duration? = nil) async throws -> FileValue {
-        try await client.perform(operation, session: session, within: within).outcome.value
+    /// The same session with another timeout for each operation; nil selects the default.
+    func within(_ limit: Duration?) -> Files {
+        var files = self
+        files.limit = limit
+        return files
+    }
+
+    func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        try await client.perform(operation, session: session, payload: payload, within: limit)
     }
 
     /// Nil where there is nothing.
     func stat(_ path: FilePath, followLinks: Bool = true) async throws -> FileAttributes? {
-        do {
-            guard case .attributes(let attributes) = try await perform(.stat(path: path, followLinks: followLinks)) else { return nil }
+        do throws(FileFailure) {
+            guard case .attributes(let attributes) = try await perform(.stat(path: path, followLinks: followLinks)).value else {
+                return nil
+            }
             return attributes
-        } catch let failure as FileFailure where failure.code == .notFound {
+        } catch {
+            guard error.code == .notFound else { throw error }
             return nil
         }
     }
@@ -51,7 +64,7 @@ struct Files: Sendable {
         var entries: [FileEntry] = []
         var cookie: UInt64 = 0
         while true {
-            guard case .entries(let page, let next) = try await perform(.list(path: path, cookie: cookie, limit: 1_000)) else {
+            guard case .entries(let page, let next) = try await perform(.list(path: path, cookie: cookie, limit: 1_000)).value else {
                 return entries
             }
             entries += page
@@ -63,7 +76,7 @@ struct Files: Sendable {
     /// Commits a volume's staged changes; a network file system has none.
     func commit(_ kind: FilesystemKind, _ options: CommitOptions) async throws -> CommitReceipt? {
         guard kind == .volume else { return nil }
-        guard case .receipt(let receipt) = try await perform(.commit(options), within: .seconds(120)) else { return nil }
+        guard case .receipt(let receipt) = try await within(.seconds(120)).perform(.commit(options)).value else { return nil }
         return receipt
     }
 }

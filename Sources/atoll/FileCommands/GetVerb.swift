@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import CDispatch
 import FileAPI
+import FileService
 import Foundation
 import NIOCore
 import Primitives
@@ -163,7 +164,7 @@ struct GetVerb: Sendable {
         defer { directory.release() }
         let destination = directory.entry(item.local.name)
         if item.attributes.type == .symlink {
-            guard case .link(let target) = try await files.perform(.readLink(path: item.address)) else { return }
+            guard case .link(let target) = try await files.perform(.readLink(path: item.address)).value else { return }
             if force { unlink(destination) }
             guard symlink(LocalPath.terminated(target), destination) == 0 else { throw failure(item.local) }
             return LocalAttributes.setModified(destination, item.attributes.modified)
@@ -212,13 +213,13 @@ struct GetVerb: Sendable {
             return stream.modified
         }
         // The file routes take only paths from the root.
-        guard case .opened(let handle, let attributes) = try await files.perform(.open(path: relative, mode: .read)) else {
+        guard case .opened(let handle, let attributes) = try await files.perform(.open(path: relative, mode: .read)).value else {
             throw CommandFailure(operation, files.shown(item.remote), "the node did not open it", hint: "retry the download")
         }
         var offset: UInt64 = 0
         while offset < attributes.size {
             let length = UInt32(min(attributes.size - offset, UInt64(APILimits.windowBytes)))
-            let answer = try await files.client.perform(.read(handle: handle, offset: offset, length: length), session: files.session)
+            let answer = try await files.perform(.read(handle: handle, offset: offset, length: length), payload: nil)
             guard let data = answer.data, data.readableBytes > 0 else {
                 throw CommandFailure(operation, files.shown(item.remote), "it was truncated while being read", hint: "retry the download")
             }
@@ -241,10 +242,10 @@ struct GetVerb: Sendable {
         if let lost { notes.dropped(lost, item.local.shown) }
     }
 
-    private func keep(_ listed: FileValue, of item: Item, in local: String, _ files: Files, _ notes: Notes) async throws {
-        guard case .names(let names) = listed else { return }
+    private func keep(_ listed: FileOutcome, of item: Item, in local: String, _ files: Files, _ notes: Notes) async throws {
+        guard case .names(let names) = listed.value else { return }
         for name in names where name.starts(with: "user.".utf8) {
-            guard case .bytes(let value) = try await files.perform(.getXattr(path: item.address, name: name)) else { continue }
+            guard case .bytes(let value) = try await files.perform(.getXattr(path: item.address, name: name)).value else { continue }
             if !LocalAttributes.setExtended(local, name, value) { notes.dropped("extended attributes", item.local.shown) }
         }
     }

@@ -1,5 +1,6 @@
 import APISchema
 import FileAPI
+import FileService
 import Primitives
 
 /// `ls`, `rm` and `cp` of either kind.
@@ -62,7 +63,7 @@ extension FilesystemVerb {
                         operation, files.shown(path), "it is a directory", hint: "add -r to remove it and its contents")
                 }
                 try await files.names.run(path) {
-                    try await files.perform(.remove(path: path, recursive: recursive), within: .seconds(600))
+                    try await files.within(.seconds(600)).perform(.remove(path: path, recursive: recursive))
                 }
                 return try await files.commit(kind, commit)
             }
@@ -100,7 +101,7 @@ extension FilesystemVerb {
                     }
                     let to = isDirectory ? destination.appending(source.name ?? []) : destination
                     try await files.names.run(to) {
-                        try await files.perform(.copy(from: source, to: to, recursive: recursive), within: .seconds(600))
+                        try await files.within(.seconds(600)).perform(.copy(from: source, to: to, recursive: recursive))
                     }
                 }
                 return try await files.commit(kind, commit)

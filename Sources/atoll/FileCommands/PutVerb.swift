@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import FileAPI
+import FileService
 import Foundation
 import NIOCore
 import Primitives

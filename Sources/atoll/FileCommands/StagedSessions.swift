@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import FileAPI
+import FileService
 import Primitives
 
 /// Sessions that outlive a command: `volume put --stage` opens one per volume and region, and
@@ -88,25 +89,21 @@ struct StagedSessions {
     }
 
     /// False where the node has ended it; a new one follows then.
-    private func isOpen(_ session: SessionID) async throws -> Bool {
-        let result: Result<Void, FileFailure>
-        do {
-            _ = try await connection.client.perform(.sessionStatus, session: session)
-            result = .success(())
+    private func isOpen(_ files: Files) async throws -> Bool {
+        do throws(FileFailure) {
+            try await files.perform(.sessionStatus)
+            return true
         } catch {
-            result = .failure(error)
-        }
-        guard case .failure(let failure) = result else { return true }
-        switch failure.code {
-        case .badHandle, .notFound, .stale: return false
-        default: throw failure
+            guard [.badHandle, .notFound, .stale].contains(error.code) else { throw error }
+            return false
         }
     }
 
     func open(_ volume: FilesystemReport) async throws -> SessionID {
-        if let session = try find(volume), try await isOpen(session) { return session }
+        let names = FailureNames(volume, operation)
+        if let session = try find(volume), try await isOpen(Files(connection, names, session: session)) { return session }
         let options = SessionOptions(idleLimit: .seconds(86_400))
-        let session = try await FailureNames(volume, operation).run { try await connection.client.openSession(volume.id, options: options) }
+        let session = try await names.run { try await connection.client.openSession(volume.id, options: options) }
         var entries = try read().filter { $0.volume != volume.id.description || $0.node != connection.node }
         entries.append(
             Entry(
@@ -120,9 +117,10 @@ struct StagedSessions {
     func perform(_ operation: FileOperation, _ session: SessionID, _ volume: FilesystemReport, within: Duration? = nil) async throws
         -> FileValue
     {
+        let files = Files(connection, FailureNames(volume, self.operation), session: session).within(within)
         let result: Result<FileValue, FileFailure>
-        do {
-            result = .success(try await connection.client.perform(operation, session: session, within: within).outcome.value)
+        do throws(FileFailure) {
+            result = .success(try await files.perform(operation).value)
         } catch {
             result = .failure(error)
         }
@@ -134,6 +132,6 @@ struct StagedSessions {
             try write(try read().filter { $0.session != session.rawValue || $0.node != connection.node })
             throw lost(volume)
         }
-        return try await FailureNames(volume, self.operation).run { try result.get() }
+        return try await files.names.run { try result.get() }
     }
 }

@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import ArgumentParser
 import FileAPI
+import FileService
 import Primitives
 
 /// Verbs on a volume's session of this region and on its versions.
@@ -37,7 +38,7 @@ struct VolumeCommit: AsyncParsableCommand {
                 // Nothing is staged: the receipt of a session in which nothing was done says the same as that of one
                 // whose changes are committed already.
                 value = try await verb.session(volume, connection, readOnly: false) { files in
-                    try await files.perform(.commit(options), within: .seconds(120))
+                    try await files.within(.seconds(120)).perform(.commit(options)).value
                 }
             }
             guard case .receipt(let receipt) = value else { return }
@@ -126,7 +127,7 @@ struct VolumeStatus: AsyncParsableCommand {
             } else {
                 // Nothing is staged: a session for the moment tells the versions.
                 try await verb.session(volume, connection, readOnly: true) { files in
-                    guard case .session(let status) = try await files.perform(.sessionStatus) else { return }
+                    guard case .session(let status) = try await files.perform(.sessionStatus).value else { return }
                     Self.show(status, volume, usage: await Self.measure(volume, connection), output.json)
                 }
             }
@@ -198,7 +199,7 @@ struct VolumeHistory: AsyncParsableCommand {
         let verb = FilesystemVerb(kind: .volume, verb: "history", target: target)
         try await verb.run { connection in
             try await verb.session(try await verb.find(name, connection), connection, readOnly: true) { files in
-                guard case .history(let versions) = try await files.perform(.history(limit: limit)) else { return }
+                guard case .history(let versions) = try await files.perform(.history(limit: limit)).value else { return }
                 guard !output.json else { return Show.json("versions", versions) }
                 var table = Table(">Version", "Time", "Region", ">Changes", "Message")
                 for version in versions {
@@ -223,7 +224,8 @@ struct VolumeDiff: AsyncParsableCommand {
         let (first, last) = (try VersionText.read(from, verb.operation), try VersionText.read(to, verb.operation))
         try await verb.run { connection in
             try await verb.session(try await verb.find(name, connection), connection, readOnly: true) { files in
-                guard case .changes(let changes, let truncated) = try await files.perform(.diff(from: first, to: last, limit: limit)) else {
+                guard case .changes(let changes, let truncated) = try await files.perform(.diff(from: first, to: last, limit: limit)).value
+                else {
                     return
                 }
                 guard !output.json else {
@@ -261,7 +263,7 @@ struct VolumeRollback: AsyncParsableCommand {
                 "Publish version \(version) of '\(name)' as the newest?", yes: confirm.yes, operation: verb.operation, object: name)
             try await verb.session(volume, connection, readOnly: false) { files in
                 let clock = ContinuousClock.now
-                switch try await files.perform(.rollback(to: version), within: .seconds(120)) {
+                switch try await files.within(.seconds(120)).perform(.rollback(to: version)).value {
                 case .receipt(let receipt) where output.json:
                     Receipts.json(receipt, milliseconds: (ContinuousClock.now - clock).inMilliseconds)
                 case .receipt(let receipt): Receipts.show(receipt)
@@ -288,7 +290,7 @@ struct VolumeConflicts: AsyncParsableCommand {
                     try await files.perform(.resolveConflict(index: resolve))
                     return Terminal.line("Conflict \(resolve) is resolved.")
                 }
-                guard case .conflicts(let conflicts) = try await files.perform(.conflicts(limit: limit)) else { return }
+                guard case .conflicts(let conflicts) = try await files.perform(.conflicts(limit: limit)).value else { return }
                 guard !output.json else { return Show.json("conflicts", conflicts) }
                 var table = Table(">Number", "Path", "Reason", ">Losing version", ">Size")
                 for conflict in conflicts {
