@@ -1,5 +1,6 @@
 import Consensus
 import Foundation
+import NodeAPI
 import NodeCore
 import Testing
 

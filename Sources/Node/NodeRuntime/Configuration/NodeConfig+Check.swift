@@ -1,4 +1,4 @@
-import NodeAPI
+package import NodeAPI
 internal import Primitives
 
 /// A mistake in a configuration file, by file and key.

@@ -1,5 +1,3 @@
-package import NodeAPI
-
 /// The configuration of one node: what may differ from node to node. It is read from a YAML file
 /// (`docs/reference/configuration.md`); every setting has a unit, a default where one makes sense,
 /// a range and advice, and `check` tells the first mistake by file and key.

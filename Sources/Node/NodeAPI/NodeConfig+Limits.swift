@@ -1,5 +1,3 @@
-import NodeAPI
-
 /// What a node may use of its machine.
 package struct NodeLimits: Sendable, Hashable, Codable {
     /// Bytes of chunks kept in memory. Default 256 MiB, range 16 MiB to 1 TiB. Advice: a quarter of
@@ -28,7 +26,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     package var repairBytesPerSecond: UInt64 = 32 << 20
 
     /// A quarter of the grace.
-    var touchSpan: Duration { .milliseconds(garbageGraceSeconds * 250) }
+    package var touchSpan: Duration { .milliseconds(garbageGraceSeconds * 250) }
 
     /// Seconds after which the replicas of a node that is dead are put on another one. Default 300, range 5
     /// to 86,400; that of the catalog's leader counts. Advice: longer than a machine takes to start again.
