@@ -4,20 +4,16 @@ import FileAPI
 import Primitives
 
 extension FilesystemVerb {
-    func clone(_ source: String, _ name: String, version: VersionID?, _ wanted: CloneArguments, json: Bool) async throws {
-        guard let to = wanted.kind.map({ word in FilesystemKind.allCases.first { $0.word == word } }) ?? kind else {
-            throw CommandFailure.usage(operation, "--to \(wanted.kind ?? "")", "expected nfs or volume")
-        }
-        let retention = try wanted.retention.change(operation)
-        guard to == .volume || retention.isEmpty else {
-            throw CommandFailure.usage(
-                operation, name, "a network file system has no versions", hint: "add --to volume, or omit --keep-versions and --keep-for")
-        }
+    /// `home` defaults to the region of the source.
+    func clone(
+        _ source: String, at version: VersionID?, as name: String, kind to: FilesystemKind, home: String?, durability: String?,
+        retention: RetentionChange, json: Bool
+    ) async throws {
         try await run { connection in
             let found = try await find(source, connection)
             var new = NewFilesystem(
-                kind: to, name: name, environment: target.environment, region: wanted.home.map { RegionID($0) } ?? found.region,
-                durability: wanted.durability)
+                kind: to, name: name, environment: target.environment, region: home.map { RegionID($0) } ?? found.region,
+                durability: durability)
             new.retention = retention
             let report: FilesystemReport
             do {

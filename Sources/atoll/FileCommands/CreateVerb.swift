@@ -5,25 +5,15 @@ import Primitives
 
 /// `create`, `list`, `rename` and `delete` of either kind.
 extension FilesystemVerb {
-    func create(
-        _ name: String, region: String?, durability: String?, maximumLag: Double? = nil, maximumLagBytes: UInt64? = nil,
-        voterRegions: UInt32? = nil, retention: RetentionChange = RetentionChange(), root: RootOptions, json: Bool
-    ) async throws {
-        var new = NewFilesystem(
-            kind: kind, name: name, environment: target.environment, region: region.map { RegionID($0) }, durability: durability)
-        new.maximumLag = maximumLag
-        new.maximumLagBytes = maximumLagBytes
-        new.voterRegions = voterRegions
-        new.retention = retention
-        try root.apply(to: &new, operation)
-        try await run { [new] connection in
+    func create(_ name: String, _ new: NewFilesystem, json: Bool) async throws {
+        try await run { connection in
             let report: FilesystemReport
             do throws(FileFailure) {
                 report = try await connection.client.createFilesystem(new)
             } catch {
                 throw error.naming("'\(name)'")
             }
-            let kept = try await confirmedRetention(retention, of: report, connection)
+            let kept = try await confirmedRetention(new.retention, of: report, connection)
             guard !json else { return Show.json { report.write(to: &$0) } }
             Terminal.line("Created \(kind.noun) '\(name)' (\(report.id)) in environment '\(report.environment)'.")
             Terminal.line(

@@ -9,11 +9,19 @@ struct FilesystemVerb: Sendable {
     let kind: FilesystemKind
     /// `put`, `ls`, …
     let verb: String
-    let target: TargetOptions
+    let target: ClientTarget
     /// Refuse a network file system that lives elsewhere.
-    var requireLocal = false
+    let requireLocal: Bool
     /// The verb that was said, where it is another one.
-    var says: String?
+    let says: String?
+
+    init(kind: FilesystemKind, verb: String, target: ClientTarget, requireLocal: Bool = false, says: String? = nil) {
+        self.kind = kind
+        self.verb = verb
+        self.target = target
+        self.requireLocal = requireLocal
+        self.says = says
+    }
 
     /// Verbs that use files, and so pay for the distance.
     private var usesFiles: Bool { ["ls", "put", "get", "rm", "cp", "mount", "run"].contains(verb) }
@@ -76,6 +84,15 @@ struct FilesystemVerb: Sendable {
             throw CommandFailure.usage(operation, text, "a path cannot contain \"..\" or exceed 4,096 bytes")
         }
         return path
+    }
+
+    /// Connects, finds the file system `name` and runs `body` in a new session on it.
+    func session<Result: Sendable>(
+        on name: String, readOnly: Bool, version: VersionID? = nil, _ body: (Files) async throws -> Result
+    ) async throws -> Result {
+        try await run { connection in
+            try await session(try await find(name, connection), connection, readOnly: readOnly, version: version, body)
+        }
     }
 
     /// Runs `body` in a session that ends with it.

@@ -16,6 +16,13 @@ struct GetVerb: Sendable {
     let local: String
     let force: Bool
 
+    init(_ verb: FilesystemVerb, remote: String, local: String, force: Bool) {
+        self.verb = verb
+        self.remote = remote
+        self.local = local
+        self.force = force
+    }
+
     private struct Item: Sendable {
         var remote: FilePath
         var local: LocalPath
@@ -40,8 +47,15 @@ struct GetVerb: Sendable {
         return try verb.path(remote)
     }
 
-    func run(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
-        if local == "-" { return try await toOutput(files) }
+    /// Downloads from the file system `name`, and prints the totals unless the content goes to standard output.
+    func run(from name: String, version: VersionID? = nil) async throws {
+        try await verb.session(on: name, readOnly: true, version: version) { files in
+            if local == "-" { return try await toOutput(files) }
+            Terminal.line("Fetched \(try await toDisk(files).summary).")
+        }
+    }
+
+    private func toDisk(_ files: Files) async throws -> TransferTotals {
         Interruption.watch(operation, left: "completed downloads were kept; partial files were discarded")
         let items = try await collect(files)
         for item in items where !force && item.attributes.type != .directory && item.local.exists {
@@ -58,7 +72,7 @@ struct GetVerb: Sendable {
         for item in items.reversed() where item.attributes.type == .directory && !item.isOnTheWay {
             try await finishDirectory(item, files, notes)
         }
-        return (progress.done, items.count { $0.attributes.type != .directory })
+        return TransferTotals(bytes: progress.done, files: items.count { $0.attributes.type != .directory })
     }
 
     private func makeDirectory(_ path: LocalPath) throws {
@@ -260,7 +274,7 @@ struct GetVerb: Sendable {
             operation, shown, "there is no local directory \(path.parent.shown)", hint: "create it first, or choose another path")
     }
 
-    private func toOutput(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
+    private func toOutput(_ files: Files) async throws {
         var found: [Item]
         if try await isPattern(files) {
             found = try await glob(files).filter { $0.attributes.type == .file }.sorted { $0.remote < $1.remote }
@@ -287,7 +301,6 @@ struct GetVerb: Sendable {
                 }
             }
         }
-        return (progress.done, found.count)
     }
 
     private func write(_ buffer: ByteBuffer, to file: Int32) throws {

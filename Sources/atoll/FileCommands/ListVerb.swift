@@ -21,11 +21,11 @@ extension FilesystemVerb {
     }
 
     /// On a terminal a table; in a pipe the paths, one a line.
-    func list(_ name: String, _ text: String, version: UInt64?, json: Bool) async throws {
+    func list(_ name: String, _ text: String, version: VersionID?, json: Bool) async throws {
         let path = try path(text)
         try await run { connection in
             let filesystem = try await find(name, connection)
-            let entries = try await session(filesystem, connection, readOnly: true, version: version.map { VersionID($0) }) { files in
+            let entries = try await session(filesystem, connection, readOnly: true, version: version) { files in
                 let attributes = try await files.existing(path)
                 guard attributes.type == .directory else { return [Entry(path: path, attributes: attributes)] }
                 return try await files.list(path).map { Entry(path: path.appending($0.name), attributes: $0.attributes) }
@@ -67,7 +67,7 @@ extension FilesystemVerb {
                 }
                 return try await files.commit(kind, commit)
             }
-            if json, let receipt { return Receipts.json(receipt, milliseconds: (ContinuousClock.now - clock).inMilliseconds) }
+            if json, let receipt { return Receipts.show(receipt, since: clock, json: true) }
             Terminal.line("\(Terminal.escaped(path.description)) was deleted successfully!")
             receipt.map { Receipts.show($0) }
         }
@@ -106,8 +106,7 @@ extension FilesystemVerb {
                 }
                 return try await files.commit(kind, commit)
             }
-            if json, let receipt { return Receipts.json(receipt, milliseconds: (ContinuousClock.now - clock).inMilliseconds) }
-            receipt.map { Receipts.show($0) }
+            if let receipt { Receipts.show(receipt, since: clock, json: json) }
         }
     }
 }

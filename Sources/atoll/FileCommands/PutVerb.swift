@@ -9,13 +9,23 @@ import Primitives
 /// `put`: a file, a directory with all that is in it, or the standard input (`-`).
 struct PutVerb: Sendable {
     let verb: FilesystemVerb
-    let name: String
     let local: String
     let remote: String
     let force: Bool
     let commit: CommitOptions
     /// A session that stays open: nothing is committed.
     let stage: SessionID?
+
+    init(
+        _ verb: FilesystemVerb, local: String, remote: String, force: Bool, commit: CommitOptions = CommitOptions(), stage: SessionID? = nil
+    ) {
+        self.verb = verb
+        self.local = local
+        self.remote = remote
+        self.force = force
+        self.commit = commit
+        self.stage = stage
+    }
 
     /// A local thing and the place for it.
     private struct Item: Sendable {
@@ -42,17 +52,16 @@ struct PutVerb: Sendable {
     }
 
     /// Returns what was stored, and the receipt where it was committed.
-    func run(_ filesystem: FilesystemReport, _ connection: Connection) async throws -> (bytes: UInt64, files: Int, receipt: CommitReceipt?)
-    {
+    func run(_ filesystem: FilesystemReport, _ connection: Connection) async throws -> (totals: TransferTotals, receipt: CommitReceipt?) {
         Interruption.watch(operation, left: left)
         if let stage {
             let names = FailureNames(filesystem, operation)
             let stored = try await names.run { try await store(Files(connection, names, session: stage)) }
-            return (stored.bytes, stored.files, nil)
+            return (stored, nil)
         }
         return try await verb.session(filesystem, connection, readOnly: false) { files in
             let stored = try await store(files)
-            return (stored.bytes, stored.files, try await files.commit(verb.kind, commit))
+            return (stored, try await files.commit(verb.kind, commit))
         }
     }
 
@@ -62,7 +71,7 @@ struct PutVerb: Sendable {
         return stage == nil ? "nothing was committed" : "fully uploaded files remain staged"
     }
 
-    private func store(_ files: Files) async throws -> (bytes: UInt64, files: Int) {
+    private func store(_ files: Files) async throws -> TransferTotals {
         var destination = try verb.path(remote)
         if local == "-" { return try await storeInput(files, destination) }
         guard let status = FileStatus(local) else { throw CommandFailure(operation, local, "there is no such local file or directory") }
@@ -92,7 +101,7 @@ struct PutVerb: Sendable {
                 try await putExtended(item, files)
             }
         }
-        return (progress.done, items.count { !$0.status.isDirectory })
+        return TransferTotals(bytes: progress.done, files: items.count { !$0.status.isDirectory })
     }
 
     /// Everything below a local directory, directories before what is in them.
@@ -155,14 +164,14 @@ struct PutVerb: Sendable {
         }
     }
 
-    private func storeInput(_ files: Files, _ destination: FilePath) async throws -> (bytes: UInt64, files: Int) {
+    private func storeInput(_ files: Files, _ destination: FilePath) async throws -> TransferTotals {
         let progress = Progress(operation, total: nil)
         defer { progress.end() }
         let options = PutOptions(force: force, session: files.session)
         let input = LocalReader(input: STDIN_FILENO, operation)
         return try await files.names.run(destination) {
             let stored = try await files.client.put(files.filesystem, destination, input.buffers(progress), length: nil, options: options)
-            return (stored.bytes, 1)
+            return TransferTotals(bytes: stored.bytes, files: 1)
         }
     }
 

@@ -17,7 +17,10 @@ enum Receipts {
         }
     }
 
-    static func json(_ receipt: CommitReceipt, milliseconds: Double) {
+    /// The JSON includes the milliseconds since `start`.
+    static func show(_ receipt: CommitReceipt, since start: ContinuousClock.Instant, json: Bool) {
+        guard json else { return show(receipt) }
+        let milliseconds = (ContinuousClock.now - start).inMilliseconds
         Show.json { writer in
             writer.object {
                 receipt.writeFields(to: &$0)

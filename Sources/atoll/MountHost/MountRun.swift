@@ -7,28 +7,25 @@ import Primitives
 import Synchronization
 
 /// A mount in this process: from the session to the last commit.
-struct MountRun {
+struct MountRun: Sendable {
     /// How long the commit at the end may take.
     static let lastCommit = Duration.seconds(60)
     /// How long open files may keep a mount that was taken away.
     private static let farewell = Duration.seconds(5)
 
-    let verb: MountVerb
+    let verb: MountSettings
     let point: MountPoint
 
-    init(_ verb: MountVerb, _ point: MountPoint) {
+    init(_ verb: MountSettings, _ point: MountPoint) {
         self.verb = verb
         self.point = point
     }
 
     func run() async throws {
         if verb.endWithInput { endWithInput() }
-        let (kind, name) = try verb.parts()
-        var target = TargetOptions()
-        (target.cluster, target.scope, target.region, target.timeout) = (verb.cluster, verb.scope, verb.region, nil)
-        let files = FilesystemVerb(kind: kind, verb: "mount", target: target, requireLocal: verb.distance.requireLocal)
-        try await Connection.run(verb.cluster, .region(verb.region), "mount") { connection in
-            let found = try await files.find(name, connection)
+        let files = FilesystemVerb(kind: verb.kind, verb: "mount", target: verb.target, requireLocal: verb.requireLocal)
+        try await Connection.run(verb.target.cluster, .region(verb.target.region), "mount") { connection in
+            let found = try await files.find(verb.name, connection)
             let served = try await begin(found, connection, isGuarded: false)
             Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
                 // What is open stays usable while the last commit is made.
@@ -51,12 +48,9 @@ struct MountRun {
 
     /// As `run`, for as long as `body` takes; then it is taken away, whoever has files open there.
     func run<Result: Sendable>(while body: () async throws -> Result) async throws -> Result {
-        let (kind, name) = try verb.parts()
-        var target = TargetOptions()
-        (target.cluster, target.scope, target.region, target.timeout) = (verb.cluster, verb.scope, verb.region, nil)
-        let files = FilesystemVerb(kind: kind, verb: "run", target: target, requireLocal: verb.distance.requireLocal)
-        return try await Connection.run(verb.cluster, .region(verb.region), "run") { connection in
-            let served = try await begin(try await files.find(name, connection), connection, isGuarded: true)
+        let files = FilesystemVerb(kind: verb.kind, verb: "run", target: verb.target, requireLocal: verb.requireLocal)
+        return try await Connection.run(verb.target.cluster, .region(verb.target.region), "run") { connection in
+            let served = try await begin(try await files.find(verb.name, connection), connection, isGuarded: true)
             let result: Swift.Result<Result, any Error>
             do { result = .success(try await body()) } catch { result = .failure(error) }
             // If the program has unmounted it, the guard is on top and must stay.
@@ -83,8 +77,8 @@ struct MountRun {
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = verb.readOnly || verb.at != nil
-        options.localLocks = verb.locks.localLocks
-        options.refusesLocks = verb.locks.refuseLocks
+        options.localLocks = verb.localLocks
+        options.refusesLocks = verb.refuseLocks
         options.allowsOthers = geteuid() == 0
         if let seconds = verb.attributeCache { options.attributeSeconds = seconds }
         if let path = verb.subPath {
@@ -126,7 +120,7 @@ struct MountRun {
             await endpoint.end(closes: !endpoint.isAdopted)
             throw error
         }
-        if verb.locks.localLocks {
+        if verb.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
         let tasks =
@@ -146,7 +140,7 @@ struct MountRun {
     /// The absolute path of the file that this mount's token came from; nil for ATOLL_TOKEN.
     private func tokenFile(_ connection: Connection) -> String? {
         if let directory = connection.directory { return LocalFiles.absolute(directory.tokenFile) }
-        guard let file = verb.cluster.tokenFile ?? ProcessInfo.processInfo.environment["ATOLL_TOKEN_FILE"] else { return nil }
+        guard let file = verb.target.cluster.tokenFile ?? ProcessInfo.processInfo.environment["ATOLL_TOKEN_FILE"] else { return nil }
         return LocalFiles.absolute(file)
     }
 
@@ -231,7 +225,7 @@ struct MountRun {
         options.keepsSnapshot = kind == .volume
         options.asksOnce = true
         options.tellsWaits = true
-        options.requireLocal = verb.distance.requireLocal
+        options.requireLocal = verb.requireLocal
         // Commits are the mount's own: its journal has to know what they published.
         return options
     }

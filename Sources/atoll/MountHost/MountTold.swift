@@ -25,6 +25,12 @@ enum MountTold {
         }
     }
 
+    static func showJSON(_ report: some Encodable) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .prettyPrinted, .withoutEscapingSlashes]
+        Terminal.line(String(decoding: try encoder.encode(report), as: UTF8.self))
+    }
+
     /// The mount that a path leads into, and the names from there on, without a look at what is in it. Nil where it leads into none, or by `..`.
     private static func place(_ path: String) -> (root: String, names: String)? {
         let names = LocalFiles.absolute(path).split(separator: "/").filter { $0 != "." }

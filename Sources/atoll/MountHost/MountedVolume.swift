@@ -28,19 +28,25 @@ struct MountedVolume {
     }
 
     /// The node that has the session, with the mount's own token unless --token-file names another.
-    func target(_ options: TargetOptions) -> TargetOptions {
-        var target = options
-        guard options.cluster.endpoint == nil else { return target }
-        let directory = ClusterDirectory(options.cluster.dataDirectory)
+    func target(_ target: ClientTarget) -> ClientTarget {
+        let cluster = target.cluster
+        guard cluster.endpoint == nil else { return target }
+        let directory = ClusterDirectory(cluster.dataDirectory)
+        var node = Node(endpoint: record.address, tokenFile: cluster.tokenFile)
         if let file = record.tokenFile, Self.isReadableFile(file) {
-            target.cluster.tokenFile = options.cluster.tokenFile ?? file
+            node.tokenFile = cluster.tokenFile ?? file
         } else if LocalFiles.exists(directory.tokenFile), ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"] == nil {
-            target.cluster.tokenFile = options.cluster.tokenFile ?? directory.tokenFile
+            node.tokenFile = cluster.tokenFile ?? directory.tokenFile
         }
-        target.cluster.endpoint = record.address
-        target.cluster.cluster.dataDirectory = nil
-        target.region = nil
+        var target = target
+        (target.cluster, target.region) = (node, nil)
         return target
+    }
+
+    private struct Node: ClusterSelection {
+        let endpoint: String?
+        var tokenFile: String?
+        var dataDirectory: String? { nil }
     }
 
     /// False for a pipe such as `<(…)`, which only the mount could read.

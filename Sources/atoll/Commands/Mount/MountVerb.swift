@@ -83,11 +83,21 @@ struct MountVerb: AsyncParsableCommand {
         let point = MountPoint(mountPoint)
         try point.prepare()
         try MountRecord.makeFolder()
-        if foreground { return try await MountRun(self, point).run() }
+        if foreground { return try await MountRun(settings(), point).run() }
         try await MountDaemon(point).start(arguments: CommandLine.arguments)
     }
 
-    func version() throws -> VersionID? { try at.map { try VersionText.read($0, "mount") } }
+    func settings() throws -> MountSettings {
+        let (kind, name) = try parts()
+        let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
+        var settings = MountSettings(kind: kind, name: name, target: target, cache: try cache.resolved(), patience: patience)
+        (settings.readOnly, settings.at, settings.subPath) = (readOnly, at, subPath)
+        (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
+        (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
+        (settings.accessLog, settings.record) = (accessLog, record)
+        (settings.requireLocal, settings.endWithInput) = (distance.requireLocal, endWithInput)
+        return settings
+    }
 
     var patience: SessionEndpoint.Patience {
         switch onUnreachable {

@@ -77,7 +77,7 @@ struct AppStop: AsyncParsableCommand {
             throw CommandFailure(
                 "app stop", app, "it is a volume, and volumes cannot be stopped", hint: "to delete it, run `atoll volume delete \(app)`")
         }
-        let verb = FilesystemVerb(kind: .nfs, verb: "delete", target: target, says: "app stop")
+        let verb = FilesystemVerb(kind: .nfs, verb: "delete", target: target.resolved, says: "app stop")
         try await verb.delete(try await verb.find(app, connection), yes: confirm.yes, connection)
     }
 }

@@ -14,9 +14,9 @@ struct VolumeClone: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "clone", target: target)
+        let verb = target.verb(.volume, "clone")
         let version = try version.map { try VersionText.read($0, verb.operation) }
-        try await verb.clone(source, name, version: version, clone, json: output.json)
+        try await clone.run(verb, source, name, version: version, json: output.json)
     }
 }
 
@@ -29,7 +29,7 @@ struct NFSClone: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "clone", target: target).clone(source, name, version: nil, clone, json: output.json)
+        try await clone.run(target.verb(.nfs, "clone"), source, name, version: nil, json: output.json)
     }
 }
 
@@ -39,4 +39,17 @@ struct CloneArguments: ParsableArguments {
     @Option(help: "Primary or home region of the clone (default: same as the source).") var home: String?
     @Option(help: "For volumes: durability level, one of region, majority (default) or all.") var durability: String?
     @OptionGroup var retention: RetentionOptions
+
+    func run(_ verb: FilesystemVerb, _ source: String, _ name: String, version: VersionID?, json: Bool) async throws {
+        guard let to = kind.map({ word in FilesystemKind.allCases.first { $0.word == word } }) ?? verb.kind else {
+            throw CommandFailure.usage(verb.operation, "--to \(kind ?? "")", "expected nfs or volume")
+        }
+        let change = try retention.change(verb.operation)
+        guard to == .volume || change.isEmpty else {
+            throw CommandFailure.usage(
+                verb.operation, name, "a network file system has no versions",
+                hint: "add --to volume, or omit --keep-versions and --keep-for")
+        }
+        try await verb.clone(source, at: version, as: name, kind: to, home: home, durability: durability, retention: change, json: json)
+    }
 }

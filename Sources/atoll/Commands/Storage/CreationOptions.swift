@@ -1,4 +1,4 @@
-import APISchema
+import APIClient
 import ArgumentParser
 import FileAPI
 import Foundation

@@ -5,7 +5,8 @@ import FileAPI
 import Primitives
 
 /// `atoll nfs …`: network file systems.
-struct NFS: AsyncParsableCommand {
+struct NFS: FilesystemCommandGroup {
+    static let kind = FilesystemKind.nfs
     static let configuration = CommandConfiguration(
         commandName: "nfs", abstract: "Manage network file systems: one primary region, locks and close-to-open consistency.",
         discussion: """
@@ -20,6 +21,10 @@ struct NFS: AsyncParsableCommand {
         ])
 }
 
+typealias NFSList = FilesystemListCommand<NFS>
+typealias NFSRename = FilesystemRenameCommand<NFS>
+typealias NFSDelete = FilesystemDeleteCommand<NFS>
+
 struct NFSCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Create a network file system.",
@@ -33,18 +38,10 @@ struct NFSCreate: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "create", target: target).create(
-            name, region: primary, durability: nil, root: root, json: output.json)
-    }
-}
-
-struct NFSList: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List network file systems and their primary regions.")
-    @Flag(help: "Include all environments.") var allEnvironments = false
-    @OptionGroup var target: TargetOptions
-    @OptionGroup var output: OutputOptions
-    func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "list", target: target).list(allEnvironments: allEnvironments, json: output.json)
+        var new = NewFilesystem(
+            kind: .nfs, name: name, environment: target.environment, region: primary.map { RegionID($0) }, durability: nil)
+        try root.apply(to: &new, "nfs create")
+        try await target.verb(.nfs, "create").create(name, new, json: output.json)
     }
 }
 
@@ -61,8 +58,7 @@ struct NFSLs: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "ls", target: target, requireLocal: distance.requireLocal).list(
-            name, path, version: nil, json: output.json)
+        try await target.verb(.nfs, "ls", distance).list(name, path, version: nil, json: output.json)
     }
 }
 
@@ -79,12 +75,12 @@ struct NFSPut: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        let verb = FilesystemVerb(kind: .nfs, verb: "put", target: target, requireLocal: distance.requireLocal)
-        let put = PutVerb(verb: verb, name: name, local: local, remote: remote, force: true, commit: CommitOptions(), stage: nil)
+        let verb = target.verb(.nfs, "put", distance)
+        let put = PutVerb(verb, local: local, remote: remote, force: true)
         try put.check()
         try await verb.run { connection in
             let stored = try await put.run(try await verb.find(name, connection), connection)
-            Terminal.line("Wrote \(stored.bytes) bytes in \(stored.files) \(stored.files == 1 ? "file" : "files").")
+            Terminal.line("Wrote \(stored.totals.summary).")
         }
     }
 }
@@ -104,12 +100,8 @@ struct NFSGet: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        let verb = FilesystemVerb(kind: .nfs, verb: "get", target: target, requireLocal: distance.requireLocal)
-        try await verb.run { connection in
-            try await verb.session(try await verb.find(name, connection), connection, readOnly: true) { files in
-                try await GetVerb(verb: verb, remote: remote, local: local, force: force).run(files, say: local != "-")
-            }
-        }
+        let verb = target.verb(.nfs, "get", distance)
+        try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name)
     }
 }
 
@@ -121,8 +113,7 @@ struct NFSRm: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "rm", target: target, requireLocal: distance.requireLocal).remove(
-            name, path, recursive: recursive, commit: CommitOptions())
+        try await target.verb(.nfs, "rm", distance).remove(name, path, recursive: recursive, commit: CommitOptions())
     }
 }
 
@@ -135,34 +126,6 @@ struct NFSCp: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "cp", target: target, requireLocal: distance.requireLocal).copy(
-            name, paths, recursive: recursive, commit: CommitOptions())
-    }
-}
-
-struct NFSRename: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "rename", abstract: "Rename a network file system.")
-    @Argument(help: "Current name.") var old: String
-    @Argument(help: "New name.") var new: String
-    @OptionGroup var confirm: ConfirmOptions
-    @OptionGroup var target: TargetOptions
-    func run() async throws { try await FilesystemVerb(kind: .nfs, verb: "rename", target: target).rename(old, to: new, yes: confirm.yes) }
-}
-
-struct NFSDelete: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete a network file system and all its data.")
-    @Argument(help: "Network file system name.") var name: String
-    @Flag(help: "Succeed if the file system does not exist.") var allowMissing = false
-    @OptionGroup var confirm: ConfirmOptions
-    @OptionGroup var target: TargetOptions
-    func run() async throws {
-        try await FilesystemVerb(kind: .nfs, verb: "delete", target: target).delete(name, allowMissing: allowMissing, yes: confirm.yes)
-    }
-}
-
-extension GetVerb {
-    func run(_ files: Files, say: Bool) async throws {
-        let got = try await run(files)
-        if say { Terminal.line("Fetched \(got.bytes) bytes in \(got.files) \(got.files == 1 ? "file" : "files").") }
+        try await target.verb(.nfs, "cp", distance).copy(name, paths, recursive: recursive, commit: CommitOptions())
     }
 }

@@ -23,7 +23,7 @@ struct NFSClients: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let verb = FilesystemVerb(kind: .nfs, verb: "clients", target: target)
+        let verb = target.verb(.nfs, "clients")
         try await verb.run { connection in
             var found: [FilesystemReport] = []
             if let name {
@@ -43,7 +43,7 @@ struct NFSClients: AsyncParsableCommand {
                 table.add(
                     row.filesystem.label, String(decoding: client.owner, as: UTF8.self), client.address, client.version,
                     client.region?.name ?? "-", client.node.description, String(client.locks),
-                    client.leaseMilliseconds == 0 ? "over" : "\((client.leaseMilliseconds + 999) / 1_000) s")
+                    leaseLeft(client))
             }
             table.show()
         }
@@ -58,7 +58,7 @@ struct NFSLocks: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = FilesystemVerb(kind: .nfs, verb: "locks", target: target)
+        let verb = target.verb(.nfs, "locks")
         try await verb.run { connection in
             let state = try await connection.client.nfsState(try await verb.find(name, connection).id)
             if output.json { return Show.json("locks", state.locks) }
@@ -66,7 +66,7 @@ struct NFSLocks: AsyncParsableCommand {
             for lock in state.locks {
                 let client = state.clients.first { $0.number == lock.client && $0.node == lock.node }
                 let end = lock.length.map { String(lock.start + $0) } ?? "end"
-                let lease = client.map { $0.leaseMilliseconds == 0 ? "over" : "\(($0.leaseMilliseconds + 999) / 1_000) s" }
+                let lease = client.map(leaseLeft)
                 table.add(
                     place(lock.path, lock.inode), "\(lock.start)..\(end)", lock.isExclusive ? "write" : "read",
                     client.map { String(decoding: $0.owner, as: UTF8.self) } ?? "a mount or session", client?.address ?? "-",
@@ -75,6 +75,10 @@ struct NFSLocks: AsyncParsableCommand {
             table.show()
         }
     }
+}
+
+private func leaseLeft(_ client: NFSClientReport) -> String {
+    client.leaseMilliseconds == 0 ? "over" : "\((client.leaseMilliseconds + 999) / 1_000) s"
 }
 
 /// Without a path its number, which `find -inum` finds in a mount.
@@ -90,7 +94,7 @@ struct NFSDelegations: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = FilesystemVerb(kind: .nfs, verb: "delegations", target: target)
+        let verb = target.verb(.nfs, "delegations")
         try await verb.run { connection in
             let state = try await connection.client.nfsState(try await verb.find(name, connection).id)
             if output.json { return Show.json("delegations", state.delegations) }
@@ -101,7 +105,7 @@ struct NFSDelegations: AsyncParsableCommand {
                     place(held.path, held.inode), held.isForWriting ? "write" : "read",
                     client.map { String(decoding: $0.owner, as: UTF8.self) } ?? "-", client?.address ?? "-", held.region?.name ?? "-",
                     held.node.description, held.granted.rfc3339, held.isRecalled ? "yes" : "no",
-                    client.map { $0.leaseMilliseconds == 0 ? "over" : "\(($0.leaseMilliseconds + 999) / 1_000) s" } ?? "-")
+                    client.map(leaseLeft) ?? "-")
             }
             table.show()
         }

@@ -5,7 +5,8 @@ import FileAPI
 import Primitives
 
 /// `atoll volume …`: volumes.
-struct Volume: AsyncParsableCommand {
+struct Volume: FilesystemCommandGroup {
+    static let kind = FilesystemKind.volume
     static let configuration = CommandConfiguration(
         commandName: "volume", abstract: "Manage volumes: replicated to every region, with changes published by commits.",
         discussion: """
@@ -21,6 +22,10 @@ struct Volume: AsyncParsableCommand {
             VolumeConflicts.self, VolumeStatus.self, VolumeClone.self, VolumeConfigure.self, VolumePrune.self,
         ])
 }
+
+typealias VolumeList = FilesystemListCommand<Volume>
+typealias VolumeRename = FilesystemRenameCommand<Volume>
+typealias VolumeDelete = FilesystemDeleteCommand<Volume>
 
 struct VolumeCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -63,19 +68,12 @@ struct VolumeCreate: AsyncParsableCommand {
         if let voterRegions, ![1, 3, 5].contains(voterRegions) {
             throw CommandFailure.usage("volume create", "--voter-regions \(voterRegions)", "must be 1, 3 or 5")
         }
-        try await FilesystemVerb(kind: .volume, verb: "create", target: target).create(
-            name, region: home, durability: durability, maximumLag: maxLag, maximumLagBytes: maxLagBytes, voterRegions: voterRegions,
-            retention: try retention.change("volume create"), root: root, json: output.json)
-    }
-}
-
-struct VolumeList: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List volumes.")
-    @Flag(help: "Include all environments.") var allEnvironments = false
-    @OptionGroup var target: TargetOptions
-    @OptionGroup var output: OutputOptions
-    func run() async throws {
-        try await FilesystemVerb(kind: .volume, verb: "list", target: target).list(allEnvironments: allEnvironments, json: output.json)
+        var new = NewFilesystem(
+            kind: .volume, name: name, environment: target.environment, region: home.map { RegionID($0) }, durability: durability)
+        (new.maximumLag, new.maximumLagBytes, new.voterRegions) = (maxLag, maxLagBytes, voterRegions)
+        new.retention = try retention.change("volume create")
+        try root.apply(to: &new, "volume create")
+        try await target.verb(.volume, "create").create(name, new, json: output.json)
     }
 }
 
@@ -93,8 +91,7 @@ struct VolumeLs: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let version = try at.map { try VersionText.read($0, "volume ls") }
-        try await FilesystemVerb(kind: .volume, verb: "ls", target: target).list(
-            name, path, version: version?.rawValue, json: output.json)
+        try await target.verb(.volume, "ls").list(name, path, version: version, json: output.json)
     }
 }
 
@@ -145,22 +142,19 @@ struct VolumePut: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "put", target: target)
+        let verb = target.verb(.volume, "put")
         try await verb.run { connection in
             let options = try commit.options(verb.operation)
             let volume = try await verb.find(name, connection)
             let session = stage ? try await StagedSessions(connection, verb.operation).open(volume) : nil
-            let put = PutVerb(verb: verb, name: name, local: local, remote: remote, force: force, commit: options, stage: session)
+            let put = PutVerb(verb, local: local, remote: remote, force: force, commit: options, stage: session)
             try put.check()
             let clock = ContinuousClock.now
             let stored = try await put.run(volume, connection)
             guard let receipt = stored.receipt else {
-                return Terminal.line(
-                    "Staged \(stored.bytes) bytes in \(stored.files) \(stored.files == 1 ? "file" : "files"). `atoll volume commit \(name)` publishes them."
-                )
+                return Terminal.line("Staged \(stored.totals.summary). `atoll volume commit \(name)` publishes them.")
             }
-            if output.json { return Receipts.json(receipt, milliseconds: (ContinuousClock.now - clock).inMilliseconds) }
-            Receipts.show(receipt)
+            Receipts.show(receipt, since: clock, json: output.json)
         }
     }
 }
@@ -179,14 +173,9 @@ struct VolumeGet: AsyncParsableCommand {
     @Option(help: "Read from this version.") var at: String?
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "get", target: target)
+        let verb = target.verb(.volume, "get")
         let version = try at.map { try VersionText.read($0, verb.operation) }
-        try await verb.run { connection in
-            let volume = try await verb.find(name, connection)
-            try await verb.session(volume, connection, readOnly: true, version: version) { files in
-                try await GetVerb(verb: verb, remote: remote, local: local, force: force).run(files, say: local != "-")
-            }
-        }
+        try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name, version: version)
     }
 }
 
@@ -199,7 +188,7 @@ struct VolumeRm: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "rm", target: target)
+        let verb = target.verb(.volume, "rm")
         try await verb.remove(name, path, recursive: recursive, commit: try commit.options(verb.operation), json: output.json)
     }
 }
@@ -214,29 +203,7 @@ struct VolumeCp: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "cp", target: target)
+        let verb = target.verb(.volume, "cp")
         try await verb.copy(name, paths, recursive: recursive, commit: try commit.options(verb.operation), json: output.json)
-    }
-}
-
-struct VolumeRename: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "rename", abstract: "Rename a volume.")
-    @Argument(help: "Current name.") var old: String
-    @Argument(help: "New name.") var new: String
-    @OptionGroup var confirm: ConfirmOptions
-    @OptionGroup var target: TargetOptions
-    func run() async throws {
-        try await FilesystemVerb(kind: .volume, verb: "rename", target: target).rename(old, to: new, yes: confirm.yes)
-    }
-}
-
-struct VolumeDelete: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "delete", abstract: "Delete a volume and all its data.")
-    @Argument(help: "Volume name.") var name: String
-    @Flag(help: "Succeed if the volume does not exist.") var allowMissing = false
-    @OptionGroup var confirm: ConfirmOptions
-    @OptionGroup var target: TargetOptions
-    func run() async throws {
-        try await FilesystemVerb(kind: .volume, verb: "delete", target: target).delete(name, allowMissing: allowMissing, yes: confirm.yes)
     }
 }

@@ -15,7 +15,7 @@ struct VolumeConfigure: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "configure", target: target)
+        let verb = target.verb(.volume, "configure")
         let change = try retention.change(verb.operation)
         guard !change.isEmpty else {
             throw CommandFailure.usage(
@@ -57,7 +57,7 @@ struct VolumePrune: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let verb = FilesystemVerb(kind: .volume, verb: "prune", target: target)
+        let verb = target.verb(.volume, "prune")
         let rule = try pruneRule(verb.operation)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)

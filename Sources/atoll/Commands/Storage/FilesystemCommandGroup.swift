@@ -1,0 +1,47 @@
+import ArgumentParser
+import FileAPI
+import Primitives
+
+/// `nfs` or `volume`. Subcommands that take the same arguments in both are generic over the group.
+protocol FilesystemCommandGroup: AsyncParsableCommand, Sendable {
+    static var kind: FilesystemKind { get }
+}
+
+extension TargetOptions {
+    /// The subcommand `name` of `nfs` or `volume`, directed at this target.
+    func verb(_ kind: FilesystemKind, _ name: String, _ distance: DistanceOptions? = nil) -> FilesystemVerb {
+        FilesystemVerb(kind: kind, verb: name, target: resolved, requireLocal: distance?.requireLocal ?? false)
+    }
+}
+
+struct FilesystemListCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "list", abstract: Group.kind == .nfs ? "List network file systems and their primary regions." : "List volumes.")
+    }
+    @Flag(help: "Include all environments.") var allEnvironments = false
+    @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
+    func run() async throws { try await target.verb(Group.kind, "list").list(allEnvironments: allEnvironments, json: output.json) }
+}
+
+struct FilesystemRenameCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration { CommandConfiguration(commandName: "rename", abstract: "Rename a \(Group.kind.noun).") }
+    @Argument(help: "Current name.") var old: String
+    @Argument(help: "New name.") var new: String
+    @OptionGroup var confirm: ConfirmOptions
+    @OptionGroup var target: TargetOptions
+    func run() async throws { try await target.verb(Group.kind, "rename").rename(old, to: new, yes: confirm.yes) }
+}
+
+struct FilesystemDeleteCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(commandName: "delete", abstract: "Delete a \(Group.kind.noun) and all its data.")
+    }
+    @Argument(help: Group.kind == .nfs ? "Network file system name." : "Volume name.") var name: String
+    @Flag(help: Group.kind == .nfs ? "Succeed if the file system does not exist." : "Succeed if the volume does not exist.")
+    var allowMissing = false
+    @OptionGroup var confirm: ConfirmOptions
+    @OptionGroup var target: TargetOptions
+    func run() async throws { try await target.verb(Group.kind, "delete").delete(name, allowMissing: allowMissing, yes: confirm.yes) }
+}
