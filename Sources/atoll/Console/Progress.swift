@@ -37,7 +37,6 @@ final class Progress: Sendable {
     }
 
     var done: UInt64 { state.withLock { $0.done } }
-    var seconds: Double { Double((ContinuousClock.now - began).inNanosecondsForDisplay) / 1e9 }
 
     private func text(_ done: UInt64, _ elapsed: Duration) -> String {
         let seconds = Double(elapsed.inNanosecondsForDisplay) / 1e9

@@ -1,5 +1,5 @@
 import Foundation
-import NodeRuntime
+import NodeAPI
 
 /// What a node needs of the machine it runs on.
 struct MachineExamination {

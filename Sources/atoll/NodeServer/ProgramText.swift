@@ -7,9 +7,8 @@ enum ProgramText {
 
     /// Reads what is not in memory yet, so that it takes a while. Where the kernel can not do it, all stays as it is.
     static func useHugePages() {
-        guard let program = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe"),
-            let maps = try? LocalFiles.text("/proc/self/maps")
-        else { return }
+        guard let maps = try? LocalFiles.text("/proc/self/maps") else { return }
+        let program = Executable.path
         for line in maps.split(separator: "\n") {
             // proc_pid_maps(5): addresses, permissions, offset, device, inode, path.
             let words = line.split(separator: " ", maxSplits: 5)

@@ -9,9 +9,21 @@ import NodeRuntime
 import Primitives
 import Transport
 
+/// Runs the node that a configuration file describes, and logs to standard error. Call it once in a process.
+func runNode(configurationFile: String, readyFile: String?, endsWithInput: Bool) async throws {
+    let log = BackgroundLogStream { line in _ = try? FileHandle.standardError.write(contentsOf: Data(line.utf8)) }
+    defer { log.flush(timeoutSeconds: 2) }
+    LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: log) }
+    do {
+        try await runNode(try ReadConfig.read(configurationFile), readyFile: readyFile, endsWithInput: endsWithInput)
+    } catch let error as ConfigError {
+        throw CommandFailure("node", "", error.description, exitCode: 2)
+    }
+}
+
 /// Runs a node with its HTTP server until it is told to end, then stops taking requests, hands over
 /// what it leads and leaves. Errors at the start end it at once, with one line.
-func runNode(_ config: NodeConfig, readyFile: String? = nil, endsWithInput: Bool = false) async throws {
+private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bool) async throws {
     Allocator.keepBuffers()
     var logger = Logger(label: "atoll")
     logger[metadataKey: "node"] = "\(config.node.name)"

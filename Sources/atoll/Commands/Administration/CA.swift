@@ -1,7 +1,5 @@
 import ArgumentParser
-import Foundation
-import Primitives
-import Transport
+import NodeAPI
 
 /// `atoll ca …`: the cluster's authority, for nodes on real machines.
 struct CA: AsyncParsableCommand {
@@ -15,18 +13,7 @@ struct CAInit: AsyncParsableCommand {
         commandName: "init", abstract: "Create a cluster identity: CA, gossip key and admin token.")
     @Argument(help: "New directory for the CA. Keep it off the nodes: anyone with ca-key.pem can add nodes.") var directory: String
     func run() async throws {
-        guard !ClusterAuthority.exists(in: directory) else {
-            throw CommandFailure.usage("ca init", directory, "a certificate authority already exists", hint: "choose another directory")
-        }
-        try LocalFiles.makeDirectory(directory, mode: 0o700)
-        let id = Base62.encode(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
-        do {
-            try ClusterAuthority.create(clusterID: id).save(to: directory)
-            try KeyRing.create().save(to: "\(directory)/gossip-keys")
-            try LocalFiles.write("atoll-" + Hex.encode(try randomBytes(32)) + "\n", to: "\(directory)/admin-token", secret: true)
-        } catch let error as TransportError {
-            throw CommandFailure("ca init", directory, error.description)
-        }
+        let id = try Certificates.createAuthority(in: directory)
         Terminal.line(
             """
             Created cluster \(id) in \(directory):
@@ -57,22 +44,11 @@ struct CAIssue: AsyncParsableCommand {
             throw CommandFailure.usage("ca issue", output, "no node or client specified", hint: "specify --node N or --client NAME")
         }
         guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "node ids start at 1") }
-        guard !TLSIdentity.exists(in: output) else {
-            throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
-        }
-        do {
-            let identity = try ClusterAuthority.load(from: authority).issue(
-                node: NodeID(node), hosts: host + ["localhost", "127.0.0.1", "::1"])
-            try LocalFiles.makeDirectory(output, mode: 0o700)
-            try identity.save(to: output)
-            try copySecrets()
-            let configuration = try writeConfiguration(node, identity.clusterID)
-            Terminal.line("Created the identity of node \(node) of cluster \(identity.clusterID) in \(output).")
-            Terminal.line(
-                "  node.pem, node-key.pem, ca.pem, gossip-keys, admin-token\(configuration ? ", node.yaml" : ""): copy all to the node")
-        } catch let error as TransportError {
-            throw CommandFailure("ca issue", authority, error.description)
-        }
+        let cluster = try Certificates.issue(node: node, hosts: host, from: authority, to: output)
+        let configuration = try writeConfiguration(node, cluster)
+        Terminal.line("Created the identity of node \(node) of cluster \(cluster) in \(output).")
+        Terminal.line(
+            "  node.pem, node-key.pem, ca.pem, gossip-keys, admin-token\(configuration ? ", node.yaml" : ""): copy all to the node")
     }
 
     private func issue(client: String) throws {
@@ -81,24 +57,8 @@ struct CAIssue: AsyncParsableCommand {
                 "ca issue", output, "--client cannot be combined with --node, --host, --name, --region or --seed",
                 hint: "these options apply only to nodes")
         }
-        guard !ClientIdentity.exists(in: output) else {
-            throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
-        }
-        do {
-            let identity = try ClusterAuthority.load(from: authority).issue(client: client)
-            try LocalFiles.makeDirectory(output, mode: 0o700)
-            try identity.save(to: output)
-        } catch let error as TransportError {
-            throw CommandFailure("ca issue", authority, error.description)
-        }
+        try Certificates.issue(client: client, from: authority, to: output)
         Terminal.line("Created the identity of client \(client) in \(output): copy client.pem, client-key.pem and ca.pem to its host.")
-    }
-
-    /// What every node has: beside its own identity, so that one directory goes to the machine.
-    private func copySecrets() throws {
-        for name in ["gossip-keys", "admin-token"] where LocalFiles.exists("\(authority)/\(name)") {
-            try LocalFiles.write(try LocalFiles.text("\(authority)/\(name)"), to: "\(output)/\(name)", secret: true)
-        }
     }
 
     /// The configuration of a node that joins; false where too little was said for one.
@@ -109,24 +69,9 @@ struct CAIssue: AsyncParsableCommand {
             }
             return false
         }
-        let path = "\(output)/node.yaml"
-        let seeds = seed.map { "\"\($0)\"" }.joined(separator: ", ")
-        try LocalFiles.write(
-            """
-            # A node that joins the cluster: docs/reference/configuration.md has every setting.
-            node: {id: \(node), name: \(name), region: \(region)}
-            cluster: {id: \(cluster), name: production}
-            data_dir: /var/lib/atoll
-            tls_dir: \(directory)
-            gossip_key_file: \(directory)/gossip-keys
-            admin_token_file: \(directory)/admin-token
-            listen: {host: 0.0.0.0, peer: 7400, gossip: 7400, http: 7480}
-            advertise_host: \(address)
-            seeds: [\(seeds)]
-            limits: {weight: 100}
-
-            """, to: path)
-        _ = try ReadConfig.read(path)
+        try JoinConfiguration.write(
+            to: "\(output)/node.yaml", node: .init(id: node, name: name, region: region), cluster: cluster, address: address, seeds: seed,
+            directory: directory)
         return true
     }
 }

@@ -1,9 +1,5 @@
-import APIClient
 import APISchema
 import ArgumentParser
-import FileAPI
-import Foundation
-import Synchronization
 
 /// `atoll gc`: collects garbage and compacts on every node, and reports the bytes freed.
 struct CollectGarbage: AsyncParsableCommand {
@@ -22,39 +18,13 @@ struct CollectGarbage: AsyncParsableCommand {
     var timeout = 3_600
     @OptionGroup var output: OutputOptions
 
-    private struct Row: JSONEncodable {
-        let node: ClusterFile.Node
-        let report: CollectionReport
-
-        func write(to writer: inout JSONWriter) {
-            writer.object { writer in
-                writer.field("name", node.name)
-                writer.field("id", node.id)
-                writer.field("region", node.region)
-                report.writeFields(to: &writer)
-            }
-        }
-    }
-
     func validate() throws {
         guard (1...86_400).contains(timeout) else { throw ValidationError("--timeout takes 1 to 86400 seconds") }
     }
 
     func run() async throws {
         let nodes = try await ClusterNodes.find(cluster, "gc")
-        let end = ContinuousClock.now + .seconds(timeout)
-        let progress = CollectionProgress(nodes: nodes.nodes.count)
-        let asked = await nodes.poll(within: .seconds(timeout + 60)) { client in
-            try await Self.collect(client, until: end, progress)
-        }
-        progress.end()
-        if asked.answers.isEmpty, !asked.refused.isEmpty { throw nodes.refusal("gc") }
-        let rows = nodes.nodes.map { node -> Row in
-            if let found = asked.answers.first(where: { $0.node.id == node.id }) { return Row(node: node, report: found.answer) }
-            var report = CollectionReport(state: "unreachable")
-            report.failure = asked.refused.contains(node) ? "it does not accept the token" : "it is not running"
-            return Row(node: node, report: report)
-        }
+        let rows = try await GarbageCollection.run(on: nodes, timeoutSeconds: timeout)
         show(rows)
         let unfinished = rows.filter { $0.report.state != "done" }
         guard let first = unfinished.first else { return }
@@ -63,37 +33,7 @@ struct CollectGarbage: AsyncParsableCommand {
             hint: "\(unfinished.count) of \(rows.count) nodes did not finish; see `atoll status`, then run `atoll gc` again")
     }
 
-    /// Starts the collection on one node and follows it. Throws only if the node does not know the token.
-    private static func collect(_ base: APIClient, until end: ContinuousClock.Instant, _ progress: CollectionProgress) async throws
-        -> CollectionReport
-    {
-        let client = base.sibling(base.address, options: APIClientOptions(timeout: .seconds(10), retryFor: .seconds(3)))
-        var report = CollectionReport(state: "unreachable")
-        var refusal: FileFailure?
-        do throws(FileFailure) {
-            report = try await client.startCollection()
-            while report.isRunning, ContinuousClock.now < end {
-                progress.update(base.address, report)
-                try? await Task.sleep(for: .milliseconds(200))
-                report = try await client.collection()
-            }
-            if report.isRunning { report.failure = "the collection is still running after --timeout" }
-            if report.state == "idle" {
-                report.state = "failed"
-                report.failure = "the node restarted during the collection"
-            }
-        } catch {
-            if error.isAboutToken { refusal = error }
-            report.state = error.code.isRetryable || error.code == .timedOut ? "unreachable" : "failed"
-            report.failure = error.code == .notFound ? "the node runs an older version without this command" : error.cause
-        }
-        progress.update(base.address, report)
-        await client.shutdown()
-        if let refusal { throw refusal }
-        return report
-    }
-
-    private func show(_ rows: [Row]) {
+    private func show(_ rows: [GarbageCollection.Row]) {
         let freed: UInt64 = rows.reduce(0) { $0 + $1.report.freedBytes }
         let protected: UInt64 = rows.reduce(0) { $0 + $1.report.protectedBytes }
         guard !output.json else {
@@ -124,26 +64,4 @@ struct CollectGarbage: AsyncParsableCommand {
             Terminal.error("\(Show.bytes(protected)) was kept: an open session, a write in flight or a leaderless file system may need it.")
         }
     }
-}
-
-/// One line of progress for all nodes, on a terminal only.
-private final class CollectionProgress: Sendable {
-    private let nodes: Int
-    private let reports = Mutex<[String: CollectionReport]>([:])
-
-    init(nodes: Int) { self.nodes = nodes }
-
-    func update(_ address: String, _ report: CollectionReport) {
-        guard Terminal.errorIsTerminal else { return }
-        let all = reports.withLock { reports -> [CollectionReport] in
-            reports[address] = report
-            return Array(reports.values)
-        }
-        let freed: UInt64 = all.reduce(0) { $0 + $1.freedBytes }
-        let done = all.filter { $0.state == "done" }.count
-        let phase = all.contains { $0.state == "collecting" } ? "collecting" : "compacting"
-        Terminal.progress("gc: \(phase), \(done) of \(nodes) nodes done, \(Show.bytes(freed)) freed")
-    }
-
-    func end() { if Terminal.errorIsTerminal { Terminal.progress("") } }
 }

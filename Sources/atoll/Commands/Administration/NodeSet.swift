@@ -60,22 +60,9 @@ struct NodeDrain: AsyncParsableCommand {
             throw CommandFailure.usage("node drain", "--wait \(wait)", "must be 1 to 86400 seconds")
         }
         let report = try await Connection.run(cluster, .any, "node drain") { connection in
-            var report = try await connection.client.setDrain(node, !undo)
+            let report = try await connection.client.setDrain(node, !undo)
             guard let wait, !undo else { return report }
-            let end = ContinuousClock.now + .seconds(wait)
-            while report.state != "drained" {
-                guard ContinuousClock.now < end else {
-                    throw CommandFailure(
-                        "node drain", node, "after \(wait) s it still holds \(report.holds ?? "something")",
-                        hint:
-                            "draining continues; see `atoll node list`; its region may need another node; "
-                            + "`atoll node drain \(node) --undo` cancels it"
-                    )
-                }
-                try await Task.sleep(for: .milliseconds(300))
-                if let now = try await connection.client.nodes().first(where: { $0.id == report.id }) { report = now }
-            }
-            return report
+            return try await NodeRetirement.waitUntilDrained(report, named: node, seconds: wait, connection.client)
         }
         if output.json { return Show.json { report.write(to: &$0) } }
         let who = "\(report.name) (\(report.id))"
@@ -105,28 +92,8 @@ struct NodeRemove: AsyncParsableCommand {
         let (report, directory) = try await Connection.run(cluster, .any, "node remove") { connection in
             (try await connection.client.removeNode(node, force: force), connection.directory)
         }
-        if let directory { try await forget(report, directory) }
+        if let directory { try await NodeRetirement.forget(report, directory) }
         if output.json { return Show.json { report.write(to: &$0) } }
         Terminal.line("\(report.name) (\(report.id)) is removed. Its data directory may be deleted.")
-    }
-
-    /// A local cluster's file names the nodes that `atoll up` starts.
-    private func forget(_ report: CatalogNodeReport, _ directory: ClusterDirectory) async throws {
-        try await directory.locked("node remove") {
-            var file = try ClusterFile.require(directory, "node remove")
-            guard let gone = file.nodes.first(where: { $0.id == report.id.rawValue }) else { return }
-            file.nodes.removeAll { $0.id == gone.id }
-            file.regions.removeAll { region in !file.nodes.contains { $0.region == region } }
-            try file.write(to: directory.clusterFile)
-            guard let process = ReadyFile.read(directory.ready(gone.name))?.process, process.state != .gone else { return }
-            process.signal(SIGTERM)
-            process.signal(SIGCONT)
-            if !(await process.waitUntilGone(.seconds(10))) { process.signal(SIGKILL) }
-        }
-        try await directory.locked("node remove") {
-            // Those that stay have the links of the region among them.
-            let file = try ClusterFile.require(directory, "node remove")
-            try await LinkFaults.set(try LinkFaults.read(directory), file, directory, "node remove")
-        }
     }
 }

@@ -1,7 +1,4 @@
 import ArgumentParser
-import Foundation
-import Logging
-import NodeRuntime
 
 /// `atoll node`: one node, for real machines, and what an operator decides about nodes.
 struct NodeVerb: AsyncParsableCommand {
@@ -31,13 +28,6 @@ struct NodeRun: AsyncParsableCommand {
     var endWithInput = false
 
     func run() async throws {
-        let log = BackgroundLogStream { line in _ = try? FileHandle.standardError.write(contentsOf: Data(line.utf8)) }
-        defer { log.flush(timeoutSeconds: 2) }
-        LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: log) }
-        do {
-            try await runNode(try ReadConfig.read(config), readyFile: readyFile, endsWithInput: endWithInput)
-        } catch let error as ConfigError {
-            throw CommandFailure("node", "", error.description, exitCode: 2)
-        }
+        try await runNode(configurationFile: config, readyFile: readyFile, endsWithInput: endWithInput)
     }
 }

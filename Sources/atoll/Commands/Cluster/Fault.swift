@@ -1,5 +1,4 @@
 import ArgumentParser
-import Foundation
 
 /// `atoll fault …`: makes things go wrong on a local cluster.
 struct Fault: AsyncParsableCommand {
@@ -15,6 +14,11 @@ struct Fault: AsyncParsableCommand {
             FaultPartition.self, FaultIsolate.self, FaultSlow.self, FaultHeal.self, FaultKill.self, FaultRestart.self, FaultPause.self,
             FaultResume.self,
         ])
+
+    fileprivate static func inject(_ fault: LinkFaults.Fault, _ cluster: ClusterOptions, _ operation: String) async throws {
+        try await LinkFaults.add(fault, ClusterDirectory(cluster.dataDirectory), operation)
+        Terminal.line("Fault injected: \(fault.words). Run `atoll fault heal` to clear it.")
+    }
 }
 
 struct FaultPartition: AsyncParsableCommand {
@@ -22,14 +26,14 @@ struct FaultPartition: AsyncParsableCommand {
     @Argument(help: "First region.") var a: String
     @Argument(help: "Second region.") var b: String
     @OptionGroup var cluster: ClusterOptions
-    func run() async throws { try await LinkFaults.add(.init(kind: "partition", places: [a, b]), cluster, "fault partition") }
+    func run() async throws { try await Fault.inject(.init(kind: "partition", places: [a, b]), cluster, "fault partition") }
 }
 
 struct FaultIsolate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "isolate", abstract: "Isolate a region from all others.")
     @Argument(help: "Region to isolate.") var region: String
     @OptionGroup var cluster: ClusterOptions
-    func run() async throws { try await LinkFaults.add(.init(kind: "isolate", places: [region]), cluster, "fault isolate") }
+    func run() async throws { try await Fault.inject(.init(kind: "isolate", places: [region]), cluster, "fault isolate") }
 }
 
 struct FaultSlow: AsyncParsableCommand {
@@ -49,7 +53,7 @@ struct FaultSlow: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await LinkFaults.add(.init(kind: "slow", places: [a, b], roundTripMilliseconds: rtt, loss: loss), cluster, "fault slow")
+        try await Fault.inject(.init(kind: "slow", places: [a, b], roundTripMilliseconds: rtt, loss: loss), cluster, "fault slow")
     }
 }
 
@@ -58,13 +62,7 @@ struct FaultHeal: AsyncParsableCommand {
         commandName: "heal", abstract: "Clear all link faults and resume paused nodes.")
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let directory = ClusterDirectory(cluster.dataDirectory)
-        let file = try ClusterFile.require(directory, "fault heal")
-        try await LinkFaults.requireToken(file, directory, "fault heal")
-        for node in file.nodes {
-            if let process = ReadyFile.read(directory.ready(node.name))?.process, process.state == .paused { process.signal(SIGCONT) }
-        }
-        try await LinkFaults.set([], file, directory, "fault heal")
+        try await LinkFaults.heal(ClusterDirectory(cluster.dataDirectory), "fault heal")
         Terminal.line("All link faults cleared.")
     }
 }

@@ -6,7 +6,7 @@ struct FaultKill: AsyncParsableCommand {
     @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let target = try FaultTarget(node, cluster, "fault kill")
+        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault kill")
         let process = try target.running("fault kill")
         process.signal(SIGKILL)
         guard await process.waitUntilGone(.seconds(5)) else {
@@ -21,23 +21,8 @@ struct FaultRestart: AsyncParsableCommand {
     @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let target = try FaultTarget(node, cluster, "fault restart")
-        let network = try LiveNetwork.require(target.file, target.directory, "fault restart")
-        if let process = target.process, process.state != .gone {
-            process.signal(SIGTERM)
-            process.signal(SIGCONT)
-            if !(await process.waitUntilGone(.seconds(10))) {
-                process.signal(SIGKILL)
-                _ = await process.waitUntilGone(.seconds(5))
-            }
-        }
-        // A node reads its keys and rules as it starts: nothing changes them meanwhile.
-        try await target.directory.locked("fault restart") {
-            var launcher = try NodeLauncher(directory: target.directory, leash: .join)
-            launcher.network = network
-            let child = try launcher.start(target.node)
-            try await launcher.wait(for: [child], bound: .seconds(60))
-        }
+        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault restart")
+        try await target.restart("fault restart")
         Terminal.line("\(target.node.name) is ready.")
     }
 }
@@ -47,7 +32,7 @@ struct FaultPause: AsyncParsableCommand {
     @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let target = try FaultTarget(node, cluster, "fault pause")
+        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault pause")
         try target.running("fault pause").signal(SIGSTOP)
         Terminal.line("\(target.node.name) is paused. Run `atoll fault resume \(target.node.name)` to resume it.")
     }
@@ -58,7 +43,7 @@ struct FaultResume: AsyncParsableCommand {
     @Argument(help: "Node name or id.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let target = try FaultTarget(node, cluster, "fault resume")
+        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault resume")
         try target.running("fault resume").signal(SIGCONT)
         Terminal.line("\(target.node.name) resumed.")
     }

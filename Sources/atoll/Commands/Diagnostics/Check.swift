@@ -19,20 +19,21 @@ struct CheckStore: AsyncParsableCommand {
     @Flag(help: "Rebuild the index from the intact chunks.") var repair = false
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let directory = try CheckedDirectory.find(directory, part: "chunks", "check store") { LocalFiles.exists("\($0)/store.json") }
-        let progress = Progress("check store", total: nil)
-        var last: UInt64 = 0
-        let result: StoreCheckResult
-        do {
-            result = try StoreCheck.run(directory, repair: repair) { done, _ in
-                progress.add(Int(done - min(last, done)))
-                last = done
-            }
-        } catch {
-            throw CommandFailure("check store", directory, "\(error)")
-        }
-        progress.end()
+        let (directory, result) = try StorageChecks.store(directory, repair: repair)
         let isWhole = result.isSound && result.lostChunks.isEmpty
+        show(result, isWhole: isWhole)
+        guard !isWhole else { return }
+        let lost = result.lostChunks.isEmpty ? "" : ", \(result.lostChunks.count) lost chunks"
+        throw CommandFailure(
+            "check store", directory,
+            "\(result.findings.count) \(result.findings.count == 1 ? "finding" : "findings")\(lost)\(repair ? " that cannot be repaired locally" : "")",
+            hint: repair
+                ? "lost chunks are restored from other nodes when the node runs"
+                : "--repair rebuilds the index; lost chunks are restored from other nodes"
+        )
+    }
+
+    private func show(_ result: StoreCheckResult, isWhole: Bool) {
         if output.json {
             Show.json { writer in
                 writer.object {
@@ -59,14 +60,5 @@ struct CheckStore: AsyncParsableCommand {
             }
             Terminal.line(isWhole ? result.wasRepaired ? "Repaired." : "No damage found." : "Damaged.")
         }
-        guard !isWhole else { return }
-        let lost = result.lostChunks.isEmpty ? "" : ", \(result.lostChunks.count) lost chunks"
-        throw CommandFailure(
-            "check store", directory,
-            "\(result.findings.count) \(result.findings.count == 1 ? "finding" : "findings")\(lost)\(repair ? " that cannot be repaired locally" : "")",
-            hint: repair
-                ? "lost chunks are restored from other nodes when the node runs"
-                : "--repair rebuilds the index; lost chunks are restored from other nodes"
-        )
     }
 }

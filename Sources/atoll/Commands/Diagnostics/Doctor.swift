@@ -1,4 +1,3 @@
-import APISchema
 import ArgumentParser
 
 /// `atoll doctor`: diagnoses problems on this machine and in its cluster, and suggests fixes.
@@ -16,19 +15,7 @@ struct Doctor: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let directory = ClusterDirectory(cluster.dataDirectory)
-        let isRemote = try RemoteEndpoint.named(by: cluster, "doctor") != nil
-        let nodes = isRemote ? [] : MachineExamination.nodes(of: directory)
-        var findings = await MachineExamination(directory: directory.path, nodes: nodes).findings()
-        if isRemote || LocalFiles.exists(directory.clusterFile) {
-            do {
-                findings += await ClusterExamination(cluster: try await ClusterNodes.find(cluster, "doctor")).findings()
-            } catch let failure as CommandFailure where isRemote {
-                findings.append(Finding(.wrong, "cluster", "\(failure.object): \(failure.cause); \(failure.hint)"))
-            }
-        } else {
-            findings.append(Finding(.note, "cluster", "no cluster at \(directory.path); start one with `atoll up`"))
-        }
+        let findings = try await Examination.findings(cluster)
         if output.json { Show.json("findings", findings) } else { Self.show(findings) }
         let wrong = findings.count { $0.grade == .wrong }
         guard wrong == 0 else { throw CommandFailure("doctor", "", "\(wrong) of \(findings.count) checks failed", hint: "see above") }

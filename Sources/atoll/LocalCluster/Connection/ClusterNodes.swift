@@ -18,6 +18,11 @@ struct ClusterNodes: Sendable {
     struct Local: Sendable {
         let file: ClusterFile
         let directory: ClusterDirectory
+
+        init(file: ClusterFile, directory: ClusterDirectory) {
+            self.file = file
+            self.directory = directory
+        }
     }
 
     struct Seen: Sendable {

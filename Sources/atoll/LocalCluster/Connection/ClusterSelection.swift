@@ -13,4 +13,11 @@ struct ClientTarget: Sendable {
     var region: String?
     /// The bound of the whole command; nil leaves each request its own.
     var limit: Duration?
+
+    init(cluster: any ClusterSelection, environment: String, region: String? = nil, limit: Duration? = nil) {
+        self.cluster = cluster
+        self.environment = environment
+        self.region = region
+        self.limit = limit
+    }
 }

@@ -60,7 +60,7 @@ struct Connection: Sendable {
     private static func nobody(
         _ candidates: [ClusterFile.Node], _ place: String, _ directory: ClusterDirectory, _ operation: String
     ) -> CommandFailure {
-        guard let paused = candidates.first(where: { ReadyFile.read(directory.ready($0.name))?.process.state == .paused }) else {
+        guard let paused = candidates.first(where: { directory.state(of: $0) == .paused }) else {
             return CommandFailure(
                 operation, "", "no node of \(place) is running",
                 hint: "see `atoll status`; `\(directory.upCommand)` starts the stopped nodes"

@@ -20,12 +20,6 @@ struct RegionMeasurements {
     var pairs: [Pair]
 
     /// A cluster that has just started has not probed all its links yet: waits for that, `patience` at most.
-    static func collect(
-        _ file: ClusterFile, _ directory: ClusterDirectory, for verb: String, patience: Duration
-    ) async throws -> RegionMeasurements {
-        try await collect(ClusterNodes(file, directory), for: verb, patience: patience)
-    }
-
     static func collect(_ cluster: ClusterNodes, for verb: String, patience: Duration) async throws -> RegionMeasurements {
         let end = ContinuousClock.now + patience
         while true {

@@ -77,6 +77,10 @@ struct ClusterDirectory: Sendable {
     func data(_ name: String) -> String { "\(node(name))/data" }
     func tls(_ name: String) -> String { "\(node(name))/tls" }
 
+    /// The process that last reported this node ready. It may have exited since.
+    func process(of node: ClusterFile.Node) -> NodeProcess? { ReadyFile.read(ready(node.name))?.process }
+    func state(of node: ClusterFile.Node) -> NodeProcess.State { process(of: node)?.state ?? .gone }
+
     /// Holds the lock of the directory while `body` changes it: two `up` at once would choose the same things twice.
     func locked<Result>(_ operation: String, _ body: () async throws -> Result) async throws -> Result {
         let file = open(lockFile, O_RDWR | O_CREAT | O_CLOEXEC, 0o644)

@@ -1,6 +1,5 @@
 import Foundation
 import NodeAPI
-import NodeRuntime
 import Primitives
 import Transport
 import Workloads
@@ -15,7 +14,15 @@ struct ClusterMaker {
     let nodesPerRegion: Int
     /// Nil for `none`.
     let mapText: String?
-    var network = ClusterFile.Network.loopback
+    let network: ClusterFile.Network
+
+    init(directory: ClusterDirectory, regions: [String], nodesPerRegion: Int, mapText: String?, network: ClusterFile.Network = .loopback) {
+        self.directory = directory
+        self.regions = regions
+        self.nodesPerRegion = nodesPerRegion
+        self.mapText = mapText
+        self.network = network
+    }
 
     /// Whether the regions are in the map.
     func check() throws { _ = try checkedMap() }

@@ -9,8 +9,7 @@ enum RegionMapFile {
     /// `simulations/regions` below this folder, beside the program, or above it (a source tree).
     static func folders() -> [String] {
         var folders = [LocalFiles.absolute("simulations/regions")]
-        var place = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
-        place = (place as NSString).deletingLastPathComponent
+        var place = (Executable.path as NSString).deletingLastPathComponent
         folders.append("\(place)/../share/atoll/regions")
         while place.count > 1 {
             folders.append("\(place)/simulations/regions")

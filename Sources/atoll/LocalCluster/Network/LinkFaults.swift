@@ -6,13 +6,20 @@ import Primitives
 import Transport
 
 /// The faults of links that hold now: kept in a file, because nodes that start later must know them too.
-struct LinkFaults {
-    struct Fault: Hashable, JSONEncodable {
+enum LinkFaults {
+    struct Fault: Sendable, Hashable, JSONEncodable {
         /// `partition`, `isolate` or `slow`.
         var kind: String
         var places: [String]
-        var roundTripMilliseconds = 0.0
-        var loss = 0.0
+        var roundTripMilliseconds: Double
+        var loss: Double
+
+        init(kind: String, places: [String], roundTripMilliseconds: Double = 0, loss: Double = 0) {
+            self.kind = kind
+            self.places = places
+            self.roundTripMilliseconds = roundTripMilliseconds
+            self.loss = loss
+        }
 
         func write(to writer: inout JSONWriter) {
             writer.object {
@@ -43,8 +50,7 @@ struct LinkFaults {
         }
     }
 
-    static func add(_ fault: Fault, _ options: ClusterOptions, _ operation: String) async throws {
-        let directory = ClusterDirectory(options.dataDirectory)
+    static func add(_ fault: Fault, _ directory: ClusterDirectory, _ operation: String) async throws {
         let file = try ClusterFile.require(directory, operation)
         for place in fault.places where !file.regions.contains(place) { throw file.unknownRegion(place, operation) }
         guard Set(fault.places).count == fault.places.count else {
@@ -53,7 +59,16 @@ struct LinkFaults {
         var faults = try read(directory)
         if !faults.contains(fault) { faults.append(fault) }
         try await set(faults, file, directory, operation)
-        Terminal.line("Fault injected: \(fault.words). Run `atoll fault heal` to clear it.")
+    }
+
+    /// Resumes paused nodes and clears all link faults.
+    static func heal(_ directory: ClusterDirectory, _ operation: String) async throws {
+        let file = try ClusterFile.require(directory, operation)
+        try await requireToken(file, directory, operation)
+        for node in file.nodes {
+            if let process = directory.process(of: node), process.state == .paused { process.signal(SIGCONT) }
+        }
+        try await set([], file, directory, operation)
     }
 
     static func read(_ directory: ClusterDirectory) throws -> [Fault] {
@@ -67,7 +82,7 @@ struct LinkFaults {
     }
 
     /// What can not be told to the nodes must not be written either. A router takes no token.
-    static func requireToken(_ file: ClusterFile, _ directory: ClusterDirectory, _ operation: String) async throws {
+    private static func requireToken(_ file: ClusterFile, _ directory: ClusterDirectory, _ operation: String) async throws {
         guard file.network == .loopback else { return }
         let nodes = ClusterNodes(file, directory)
         let asked = await nodes.poll { client in try await client.status() }
@@ -88,10 +103,10 @@ struct LinkFaults {
         let told = await ClusterNodes(file, directory).ask { client in try await client.putLinkRules(bytes) }
         let names = told.map(\.node.name)
         let missed = file.nodes.filter { node in
-            !names.contains(node.name) && ReadyFile.read(directory.ready(node.name))?.process.state ?? .gone != .gone
+            !names.contains(node.name) && directory.state(of: node) != .gone
         }
         guard missed.isEmpty else {
-            let isPaused = missed.allSatisfy { ReadyFile.read(directory.ready($0.name))?.process.state == .paused }
+            let isPaused = missed.allSatisfy { directory.state(of: $0) == .paused }
             throw CommandFailure(
                 operation, missed.map(\.name).joined(separator: ", "),
                 isPaused

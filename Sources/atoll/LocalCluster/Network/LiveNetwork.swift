@@ -99,11 +99,6 @@ struct LiveNetwork: Sendable {
     /// Ends the router, and with it devices and namespaces. False where it had to be killed.
     @discardableResult static func stop(_ directory: ClusterDirectory) async -> Bool {
         guard let network = running(directory) else { return true }
-        network.process.signal(SIGTERM)
-        network.process.signal(SIGCONT)
-        if await network.process.waitUntilGone(.seconds(5)) { return true }
-        network.process.signal(SIGKILL)
-        _ = await network.process.waitUntilGone(.seconds(5))
-        return false
+        return await network.process.terminate(grace: .seconds(5))
     }
 }

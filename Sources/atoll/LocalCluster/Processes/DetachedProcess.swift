@@ -5,7 +5,7 @@ enum DetachedProcess {
     /// `input` is opened without blocking: a pipe that nobody holds any more reads as ended. Output and errors go behind
     /// what `log` has. Throws with the words of errno.
     static func spawn(_ words: [String], input: String = "/dev/null", log: String) throws(SpawnFailure) -> pid_t {
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }

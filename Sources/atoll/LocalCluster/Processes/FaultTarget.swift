@@ -7,12 +7,12 @@ struct FaultTarget {
     let node: ClusterFile.Node
     let process: NodeProcess?
 
-    init(_ name: String, _ options: ClusterOptions, _ operation: String) throws {
-        directory = ClusterDirectory(options.dataDirectory)
+    init(_ name: String, _ directory: ClusterDirectory, _ operation: String) throws {
+        self.directory = directory
         file = try ClusterFile.require(directory, operation)
         guard let found = file.node(name) else { throw file.unknownNode(name, operation) }
         node = found
-        process = ReadyFile.read(directory.ready(found.name))?.process
+        process = directory.process(of: found)
     }
 
     func running(_ operation: String) throws -> NodeProcess {
@@ -20,5 +20,18 @@ struct FaultTarget {
             throw CommandFailure(operation, node.name, "it is not running", hint: "start it with `atoll fault restart \(node.name)`")
         }
         return process
+    }
+
+    /// Stops the node if it is running, starts it, and waits until it is ready.
+    func restart(_ operation: String) async throws {
+        let network = try LiveNetwork.require(file, directory, operation)
+        await process?.terminate(grace: .seconds(10))
+        // A node reads its keys and rules as it starts: nothing changes them meanwhile.
+        try await directory.locked(operation) {
+            var launcher = try NodeLauncher(directory: directory, leash: .join)
+            launcher.network = network
+            let child = try launcher.start(node)
+            try await launcher.wait(for: [child], bound: .seconds(60))
+        }
     }
 }

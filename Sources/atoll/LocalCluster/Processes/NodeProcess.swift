@@ -10,6 +10,12 @@ struct NodeProcess: Sendable, Hashable {
 
     enum State: Sendable { case running, paused, gone }
 
+    init(pid: pid_t, startTime: UInt64, boot: String) {
+        self.pid = pid
+        self.startTime = startTime
+        self.boot = boot
+    }
+
     static func current() -> NodeProcess {
         NodeProcess(pid: getpid(), startTime: stat(of: getpid())?.startTime ?? 0, boot: bootID)
     }
@@ -52,6 +58,16 @@ struct NodeProcess: Sendable, Hashable {
         }
         return true
     }
+
+    /// Sends SIGTERM, also to a paused process, and SIGKILL after `grace`. Returns false if it had to be killed.
+    @discardableResult func terminate(grace: Duration) async -> Bool {
+        signal(SIGTERM)
+        signal(SIGCONT)
+        if await waitUntilGone(grace) { return true }
+        signal(SIGKILL)
+        _ = await waitUntilGone(.seconds(5))
+        return false
+    }
 }
 
 /// `node.json`: what a node tells when it is ready. It counts in the directory only where it was written, which may
@@ -60,6 +76,12 @@ struct ReadyFile: Sendable {
     var process: NodeProcess
     var id: UInt64
     var endpoints: [Endpoint]
+
+    init(process: NodeProcess, id: UInt64, endpoints: [Endpoint]) {
+        self.process = process
+        self.id = id
+        self.endpoints = endpoints
+    }
 
     /// Device and number of the directory of a file.
     private static func place(_ path: String) -> String {

@@ -6,9 +6,11 @@ import Primitives
 import ReplicaStorage
 
 /// `atoll check namespace --repair`: groups whose snapshot is destroyed get another node's.
-extension CheckNamespace {
+enum SnapshotRepair {
+    private static let operation = NamespaceFindings.operation
+
     /// What was done for one node's directory, in sentences.
-    func fill(_ name: String, _ path: String) async throws -> [String] {
+    static func run(_ name: String, _ path: String, from cluster: any ClusterSelection, isConfirmed: Bool) async throws -> [String] {
         let repair: ReplicaRepair
         do {
             repair = try ReplicaRepair(path)
@@ -23,9 +25,9 @@ extension CheckNamespace {
         }
         let what = repair.damages.map(label).joined(separator: ", ")
         try Terminal.confirm(
-            "Restore \(what) on \(name) from another node? The corrupt data is kept under another name.", yes: confirm.yes,
+            "Restore \(what) on \(name) from another node? The corrupt data is kept under another name.", yes: isConfirmed,
             operation: Self.operation, object: name)
-        let sources = try await sources(path)
+        let sources = try await sources(path, cluster)
         var done: [String] = []
         for damage in repair.damages {
             let (from, kept) = try await fill(damage, label(damage), repair, sources)
@@ -36,7 +38,7 @@ extension CheckNamespace {
     }
 
     /// The nodes that can be asked: of the cluster that is named, or in whose directory these files lie.
-    private func sources(_ path: String) async throws -> ClusterNodes {
+    private static func sources(_ path: String, _ cluster: any ClusterSelection) async throws -> ClusterNodes {
         if cluster.endpoint == nil, cluster.dataDirectory == nil, let directory = ClusterDirectory(around: path) {
             return ClusterNodes(try ClusterFile.require(directory, Self.operation), directory)
         }
@@ -44,7 +46,7 @@ extension CheckNamespace {
     }
 
     /// The first node whose state can be taken up, and the name of what was set aside.
-    private func fill(_ damage: ReplicaDamage, _ label: String, _ repair: ReplicaRepair, _ sources: ClusterNodes) async throws -> (
+    private static func fill(_ damage: ReplicaDamage, _ label: String, _ repair: ReplicaRepair, _ sources: ClusterNodes) async throws -> (
         String, String?
     ) {
         var causes: [String] = []
