@@ -1,10 +1,6 @@
 import ArgumentParser
-import Comparison
 import Foundation
-import Primitives
 import Simulation
-import Synchronization
-import Workloads
 
 /// `atoll simulate`: a cluster under virtual time, with faults, clients and checkers.
 struct Simulate: AsyncParsableCommand {
@@ -69,30 +65,20 @@ struct Simulate: AsyncParsableCommand {
         for (option, isGiven) in [("--hashes", hashes != nil), ("--record", record)] where isGiven {
             throw CommandFailure.usage("simulate", option, "applies only to `atoll simulate hashes`", hint: "remove the option")
         }
-        let source: ScenarioSource
-        do {
-            source = try ScenarioSource(
-                scenario, map: map ?? Self.usualMap, storage: storage.flatMap { WorldOptions.StorageKind(rawValue: $0) },
-                gossip: gossip ?? .full)
-        } catch let error as SettingsError {
-            throw CommandFailure.usage("simulate", "", error.description)
-        } catch let error as UnknownSetting {
-            throw CommandFailure.usage("simulate", "", error.description)
-        }
-        try checkOptions(source)
-        if let mutant, !source.knownMutants.contains(mutant) {
-            throw CommandFailure.usage("simulate", "--mutant \(mutant)", Suggestion.sentence(for: mutant, among: source.knownMutants))
-        }
-        // Before hours of work, not after them.
-        if let report { try Compare.makeFolder(report, verb: "simulate") }
-        if mutants { return try await MutantTable(source: source, first: seed, count: seeds, jobs: jobs).run(self) }
-        let runner = SeedRunner(source: source, first: seed, count: seeds, jobs: jobs ?? ProcessInfo.processInfo.activeProcessorCount)
-        let end = try await runner.run(self)
-        if let signal = end.signal { throw StopRequest.exitCode(signal) }
-        if !end.failed.isEmpty { throw ExitCode(1) }
+        var job = SimulationJob(scenario: scenario, seed: seed, seeds: seeds, jobs: parallelRuns)
+        job.map = map
+        job.storage = storage.flatMap { WorldOptions.StorageKind(rawValue: $0) }
+        job.gossip = gossip
+        job.mutant = mutant
+        job.runsAllMutants = mutants
+        job.untilFailure = untilFailure
+        job.report = report
+        job.trace = trace
+        job.printsJSON = output.json
+        try await job.run()
     }
 
-    static let usualMap = "aws"
+    private var parallelRuns: Int { jobs ?? ProcessInfo.processInfo.activeProcessorCount }
 
     private func checkHashes() async throws {
         let others: [(String, Bool)] = [
@@ -103,55 +89,7 @@ struct Simulate: AsyncParsableCommand {
         for (option, isGiven) in others where isGiven {
             throw CommandFailure.usage("simulate", option, "the hash file specifies the runs", hint: "remove the option")
         }
-        let jobs = jobs ?? ProcessInfo.processInfo.activeProcessorCount
-        try await HashCheck(path: hashes ?? HashCheck.usualPath, records: record, jobs: jobs).run()
-    }
-
-    /// An option that would do nothing is a mistake.
-    private func checkOptions(_ source: ScenarioSource) throws {
-        func refuse(_ option: String, _ reason: String, _ hint: String) -> CommandFailure {
-            .usage("simulate", option, reason, hint: hint)
-        }
-        if let map, let own = source.ownMap {
-            throw refuse("--map \(map)", "\(scenario) names its own map, \(own)", "copy the scenario's file and change it there")
-        }
-        if let map, source.isStorage {
-            throw refuse("--map \(map)", "\(scenario) has no regions: it runs only the storage layer", "remove the option")
-        }
-        if let storage, source.isStorage {
-            throw refuse("--storage \(storage)", "\(scenario) always runs the real storage code", "remove the option")
-        }
-        if let storage, source.isGossip {
-            throw refuse("--storage \(storage)", "\(scenario) is a gossip-only scenario: it has no disks", "remove the option")
-        }
-        if let gossip, !source.isGossip {
-            throw refuse("--gossip \(gossip.rawValue)", "\(scenario) is not a gossip-only scenario", "remove the option")
-        }
-        if let mutant, source.isGossip {
-            throw refuse("--mutant \(mutant)", "\(scenario) is a gossip-only scenario: it has no mutants", "remove the option")
-        }
-        if let mutant, let storage, let needed = source.storageNeeded(mutant), needed.rawValue != storage {
-            throw refuse("--storage \(storage)", "\(mutant) requires --storage \(needed.rawValue)", "remove the option")
-        }
-        guard mutants else { return }
-        let others = [("--mutant", mutant), ("--storage", storage), ("--trace", trace), ("--report", report)]
-        for (option, value) in others where value != nil { throw refuse(option, "cannot be combined with --mutants", "remove the option") }
-    }
-
-    func traceHeader(_ source: ScenarioSource) -> TraceHeader {
-        TraceHeader(
-            scenario: scenario, map: map ?? source.ownMap ?? Self.usualMap, storage: storage, gossip: gossip?.rawValue, seed: seed,
-            mutant: mutant)
-    }
-
-    /// The command that repeats one seed.
-    func repeatLine(_ seed: UInt64) -> String {
-        var words = ["atoll", "simulate", scenario, "--seed", "\(seed)"]
-        if let map { words += ["--map", map] }
-        if let storage { words += ["--storage", storage] }
-        if let gossip, gossip != .full { words += ["--gossip", gossip.rawValue] }
-        if let name = mutant { words += ["--mutant", name] }
-        return words.joined(separator: " ")
+        try await HashCheck(path: hashes ?? HashCheck.usualPath, records: record, jobs: parallelRuns).run()
     }
 }
 

@@ -13,6 +13,12 @@ struct HashCheck {
     let records: Bool
     let jobs: Int
 
+    init(path: String, records: Bool, jobs: Int) {
+        self.path = path
+        self.records = records
+        self.jobs = jobs
+    }
+
     func run() async throws {
         var table = try read()
         let results = try await runAll(table.lines)
@@ -74,13 +80,11 @@ struct HashCheck {
     }
 
     private static func run(_ line: TraceHashes.Line) throws -> RunResult {
-        do {
-            let source = try ScenarioSource(line.scenario, map: Simulate.usualMap, storage: line.storage, seconds: line.seconds)
-            return source.run(line.seed, mutant: nil, keepsTimeline: false, sink: nil) { _ in true }
-        } catch let error as SettingsError {
-            throw CommandFailure.usage("simulate", "hashes", error.description)
-        } catch let error as UnknownSetting {
-            throw CommandFailure.usage("simulate", "hashes", error.description)
+        let source = try readingSettings {
+            try ScenarioSource(line.scenario, map: ScenarioSource.defaultMap, storage: line.storage, seconds: line.seconds)
+        } failure: {
+            .usage("simulate", "hashes", $0)
         }
+        return source.run(line.seed, mutant: nil, keepsTimeline: false, sink: nil) { _ in true }
     }
 }

@@ -1,4 +1,3 @@
-import Foundation
 import Simulation
 
 /// For each fault built in on purpose, how many seeds it takes until a checker sees it, and whether it is the one that must.
@@ -7,29 +6,26 @@ struct MutantTable {
     private static let places = ["vouch-ignored": "vouching", "lease-without-drift": "lease-drift"]
 
     let source: ScenarioSource
-    let first: UInt64
-    let count: Int
-    let jobs: Int?
+    let job: SimulationJob
 
-    func run(_ verb: Simulate) async throws {
+    func run() async throws {
+        let (first, count) = (job.seed, job.seeds)
         var missed: [String] = []
         var strays: [String] = []
         var rows = ["| mutant | seeds needed | expected violation | detected violations |", "|---|---|---|---|"]
         for mutant in source.mutants {
-            var one = verb
+            var one = job
             one.mutant = mutant
             one.untilFailure = true
-            let place = verb.scenario == "swarm" ? Self.places[mutant] : nil
+            let place = job.scenario == "swarm" ? Self.places[mutant] : nil
             if let place { one.scenario = place }
-            let source = try place.map { try ScenarioSource($0, map: Simulate.usualMap) } ?? source
+            let source = try place.map { try ScenarioSource($0, map: ScenarioSource.defaultMap) } ?? source
             let wanted = source.kind(of: mutant)
             // What a fault leads to may be seen before the fault itself is; then it goes on behind that seed.
             var (next, caught, seen) = (first, nil as RunRecord?, [] as [Violation.Kind])
             while !seen.contains(wanted), next < first + UInt64(count) {
-                let rest = Int(first + UInt64(count) - next)
-                let runner = SeedRunner(
-                    source: source, first: next, count: rest, jobs: jobs ?? ProcessInfo.processInfo.activeProcessorCount)
-                let state = try await runner.run(one)
+                (one.seed, one.seeds) = (next, Int(first + UInt64(count) - next))
+                let state = try await SeedRunner(source: source, job: one).run()
                 if let signal = state.signal {
                     for row in rows { Terminal.line(row) }
                     let ended = Int(next - first) + state.done

@@ -3,7 +3,7 @@ import Simulation
 
 /// Shows steps and asks where to go. Used by one thread.
 final class ReplayStepper: @unchecked Sendable {
-    private let verb: ReplayVerb
+    private let job: ReplayJob
     private var left: Int
     private var expected: ArraySlice<Substring>
     /// The log says otherwise.
@@ -11,16 +11,16 @@ final class ReplayStepper: @unchecked Sendable {
     private var hasShown = false
     private var nodes = 0
 
-    init(_ verb: ReplayVerb, log: String) {
-        self.verb = verb
-        left = verb.count ?? .max
+    init(_ job: ReplayJob, log: String) {
+        self.job = job
+        left = job.count ?? .max
         expected = log.split(separator: "\n", omittingEmptySubsequences: false)[...]
         expected = expected.drop { $0.hasPrefix("# ") }
     }
 
     func run(_ scenario: Scenario, seed: UInt64, mutant: Mutant?, storage: @escaping WorldStorageMaker) {
         nodes = scenario.options.nodeCount
-        let first: ReplayTarget = verb.from > 0 ? .time(verb.from * 1_000_000) : usual
+        let first: ReplayTarget = job.from > 0 ? .time(job.from * 1_000_000) : usual
         let replay = Replay(first) { [self] step, state in show(step, state) }
         let result = Simulation.replay(scenario, seed: seed, mutant: mutant, storage: storage, replay) { [self] line in compare(line) }
         if !replay.isStopped {
@@ -28,7 +28,7 @@ final class ReplayStepper: @unchecked Sendable {
         }
     }
 
-    private var usual: ReplayTarget { verb.changes ? .change(node: verb.node) : .event(node: verb.node) }
+    private var usual: ReplayTarget { job.changes ? .change(node: job.node) : .event(node: job.node) }
 
     private func compare(_ line: String) {
         guard !differs, let next = expected.popFirst(), next != line else { return }
@@ -39,14 +39,14 @@ final class ReplayStepper: @unchecked Sendable {
 
     private func show(_ step: ReplayStep, _ state: (Int) -> [String]) -> ReplayTarget? {
         // From a time on, the first event is anybody's.
-        let isAsked = (verb.node ?? step.node) == step.node && (!verb.changes || !step.changes.isEmpty)
+        let isAsked = (job.node ?? step.node) == step.node && (!job.changes || !step.changes.isEmpty)
         guard hasShown || isAsked else { return usual }
         hasShown = true
         let milliseconds = Show.figure(Double(step.time) / 1e6)
         Terminal.line("#\(step.number) at \(milliseconds) ms, node \(step.node): \(Terminal.escaped(step.event))")
         for change in step.changes { Terminal.line("    \(Terminal.escaped(change))") }
         for effect in step.effects { Terminal.line("    => \(Terminal.escaped(effect))") }
-        guard verb.count == nil else {
+        guard job.count == nil else {
             left -= 1
             return left > 0 ? usual : nil
         }

@@ -7,6 +7,8 @@ import Workloads
 
 /// Where a seed's scenario comes from: a file is the same for all seeds, a swarm is drawn for each.
 struct ScenarioSource: Sendable {
+    static let defaultMap = "aws"
+
     private let fixed: Scenario?
     private let map: RegionMap
     /// Of all worlds, whatever the scenario says; nil: as it says.

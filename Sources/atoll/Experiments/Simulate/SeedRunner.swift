@@ -23,23 +23,23 @@ final class SeedRunner: Sendable {
     }
 
     private let source: ScenarioSource
-    private let first: UInt64
-    private let count: Int
-    private let jobs: Int
+    private let job: SimulationJob
     private let began = ContinuousClock.now
     private let state: Mutex<State>
     /// Results that are kept for a report.
     private static let kept = 100_000
 
-    init(source: ScenarioSource, first: UInt64, count: Int, jobs: Int) {
+    init(source: ScenarioSource, job: SimulationJob) {
         self.source = source
-        self.first = first
-        self.count = count
-        self.jobs = max(1, min(jobs, count))
-        state = Mutex(State(next: first))
+        self.job = job
+        state = Mutex(State(next: job.seed))
     }
 
-    func run(_ verb: Simulate) async throws -> State {
+    private var first: UInt64 { job.seed }
+    private var count: Int { job.seeds }
+    private var lanes: Int { max(1, min(job.jobs, count)) }
+
+    func run() async throws -> State {
         CrashNotice.install()
         let stop = StopRequest()
         let waiting = Task {
@@ -47,12 +47,12 @@ final class SeedRunner: Sendable {
             guard !Task.isCancelled else { return }
             state.withLock { ($0.isStopped, $0.signal) = (true, cause) }
         }
-        let traceFile = try verb.trace.map { try TraceFile($0, header: verb.traceHeader(source)) }
-        await runThreads { [self] lane in work(verb, lane, traceFile) }
+        let traceFile = try job.trace.map { try TraceFile($0, header: job.traceHeader(source)) }
+        await runThreads { [self] lane in work(lane, traceFile) }
         try traceFile?.close()
         var end = state.withLock { $0 }
-        finish(end, verb)
-        if let folder = verb.report {
+        finish(end)
+        if let folder = job.report {
             var page = page(end)
             if end.signal == nil { page = await planned(page, stop) }
             end.signal = state.withLock { $0.signal }
@@ -64,7 +64,7 @@ final class SeedRunner: Sendable {
 
     /// Threads of their own: runs take long, and the cooperative ones must stay free for Ctrl-C.
     private func runThreads(_ body: @escaping @Sendable (Int) -> Void) async {
-        let left = Mutex(jobs)
+        let left = Mutex(lanes)
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             let leave: @Sendable () -> Void = {
                 let isLast = left.withLock { left in
@@ -73,7 +73,7 @@ final class SeedRunner: Sendable {
                 }
                 if isLast { continuation.resume() }
             }
-            for lane in 0..<jobs {
+            for lane in 0..<lanes {
                 let thread = Thread {
                     body(lane)
                     leave()
@@ -117,14 +117,14 @@ final class SeedRunner: Sendable {
     }
 
     /// One thread's share; a run never waits for anything.
-    private func work(_ verb: Simulate, _ lane: Int, _ traceFile: TraceFile?) {
+    private func work(_ lane: Int, _ traceFile: TraceFile?) {
         while let seed = take() {
-            CrashNotice.running("\(verb.repeatLine(seed))", lane: lane)
+            CrashNotice.running("\(job.repeatLine(seed))", lane: lane)
             let start = ContinuousClock.now
             let sink: ((String) -> Void)? = seed == first ? traceFile.map { file in { file.write($0) } } : nil
-            let result = source.run(seed, mutant: verb.mutant, keepsTimeline: verb.report != nil, sink: sink) { self.show(seed, $0) }
+            let result = source.run(seed, mutant: job.mutant, keepsTimeline: job.report != nil, sink: sink) { self.show(seed, $0) }
             CrashNotice.running("", lane: lane)
-            record(RunRecord(result, wall: ContinuousClock.now - start, repeatLine: verb.repeatLine(seed)), result.timeline, verb)
+            record(RunRecord(result, wall: ContinuousClock.now - start, repeatLine: job.repeatLine(seed)), result.timeline)
         }
     }
 
@@ -148,7 +148,7 @@ final class SeedRunner: Sendable {
         return goesOn
     }
 
-    private func record(_ record: RunRecord, _ timeline: RunTimeline?, _ verb: Simulate) {
+    private func record(_ record: RunRecord, _ timeline: RunTimeline?) {
         let isTold = state.withLock { state in
             state.running[record.seed] = nil
             state.events += record.events
@@ -157,7 +157,7 @@ final class SeedRunner: Sendable {
             if record.stop == nil { state.done += 1 }
             if !record.violations.isEmpty {
                 state.failed.append(record.seed)
-                if verb.untilFailure { state.isStopped = true }
+                if job.untilFailure { state.isStopped = true }
             }
             if state.results.count < Self.kept { state.results.append(record) }
             guard let timeline else { return true }
@@ -168,18 +168,18 @@ final class SeedRunner: Sendable {
             if state.shown.map({ rank(record) < rank($0.record) }) ?? true { state.shown = (record, timeline) }
             return true
         }
-        guard isTold, verb.output.json || !verb.mutants && (count <= 20 || !record.violations.isEmpty || record.undecided > 0) else {
+        guard isTold, job.printsJSON || !job.runsAllMutants && (count <= 20 || !record.violations.isEmpty || record.undecided > 0) else {
             return
         }
         Self.endProgress()
-        Terminal.line(verb.output.json ? record.json : record.text)
+        Terminal.line(job.printsJSON ? record.json : record.text)
     }
 
     private static func endProgress() { if Terminal.errorIsTerminal { Terminal.errorPart("\r\u{1b}[K") } }
 
-    private func finish(_ state: State, _ verb: Simulate) {
+    private func finish(_ state: State) {
         Self.endProgress()
-        guard count > 1 || state.isStopped, !verb.mutants else { return }
+        guard count > 1 || state.isStopped, !job.runsAllMutants else { return }
         let wall = (ContinuousClock.now - began).seconds
         let simulated = state.results.reduce(0.0) { $0 + $1.simulated }
         let within = state.results.count { $0.stop != nil }
@@ -188,8 +188,8 @@ final class SeedRunner: Sendable {
             "\(state.done) of \(count) seeds\(state.isStopped ? " (stopped)" : "")\(within > 0 ? ", \(within) interrupted" : ""), "
             + "\(state.failed.count) failed\(undecided > 0 ? ", \(undecided) with undecided checks" : ""); "
             + "\(Show.figure(wall)) s, \(Show.figure(simulated)) s simulated, \(Show.figure(Double(state.events) / max(wall, 0.001) / 1e6)) million events/s"
-        if verb.output.json { Terminal.error(words) } else { Terminal.line(words) }
-        if !verb.output.json {
+        if job.printsJSON { Terminal.error(words) } else { Terminal.line(words) }
+        if !job.printsJSON {
             for line in MeasureTable.lines(state.results) + MeasureTable.gossip(state.results) { Terminal.line(line) }
         }
     }

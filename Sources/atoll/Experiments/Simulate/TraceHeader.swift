@@ -46,7 +46,7 @@ struct TraceHeader {
         guard let scenario = fields["scenario"], let map = fields["map"], let number = fields["seed"] else {
             throw CommandFailure("replay", path, "not an event log", hint: "record one: atoll simulate SCENARIO --seed N --trace FILE")
         }
-        guard let seed = try? Seed.parse(number) else {
+        guard let seed = Seed.value(of: number) else {
             throw CommandFailure("replay", path, "invalid seed \(number)", hint: Seed.hint)
         }
         self.init(
