@@ -1,8 +1,5 @@
 import ArgumentParser
 import Comparison
-import FileTrace
-import Foundation
-import Primitives
 import Reports
 import Workloads
 
@@ -89,10 +86,9 @@ struct Compare: AsyncParsableCommand {
     @Argument(parsing: .postTerminator, help: "Command to run on real mounts, after --.")
     var command: [String] = []
 
-    var progress: CompareProgress { CompareProgress(verbose: verbose) }
-
-    /// False if only a command runs.
-    var runsWorkloads: Bool { command.isEmpty || !workload.isEmpty || trace != nil }
+    private var workloads: WorkloadSelection {
+        WorkloadSelection(names: workload, trace: trace, regionMoves: mapRegion, hasCommand: !command.isEmpty)
+    }
 
     func validate() throws {
         guard (10...86_400).contains(seconds) else { throw ValidationError("--seconds \(seconds): give 10 to 86400") }
@@ -126,127 +122,24 @@ struct Compare: AsyncParsableCommand {
             ("--both", both), ("--record", record != nil), ("--nfs", nfs != nil), ("--volume", volume != nil),
             ("--fault-seconds", faultSeconds != nil),
         ]
-        if !runsWorkloads, let option = workloadOptions.first(where: { $0.isSet }) {
+        if workloads.isEmpty, let option = workloadOptions.first(where: { $0.isSet }) {
             throw ValidationError("\(option.name) applies to workloads, not to a command; add --workload or remove it")
         }
         try planning.check()
     }
 
     func run() async throws {
-        defer { progress.clear() }
-        if simulated { try await runSimulated() } else { try await runLive() }
-    }
-
-    static func makeFolder(_ path: String, verb: String = "compare") throws {
-        try LocalFiles.naming(verb, "--report \(path)", hint: "choose a directory that exists or can be created") {
-            try LocalFiles.makeDirectory(path)
-        }
-    }
-
-    /// Ctrl-C cancels the work, which then ends by itself; with the signal's name.
-    static func interruptible<Value: Sendable>(_ note: String, _ body: @escaping @Sendable () async throws -> Value) async
-        -> (result: Result<Value, any Error>, signal: String?)
-    {
-        let work = Task { try await body() }
-        let stop = StopRequest()
-        let waiting = Task { () -> String? in
-            let cause = await stop.wait()
-            guard !Task.isCancelled else { return nil }
-            if Terminal.errorIsTerminal { Terminal.progress("") }
-            Terminal.error("stopping; \(note)")
-            work.cancel()
-            return cause
-        }
-        let result = await work.result
-        waiting.cancel()
-        return (result, await waiting.value)
-    }
-
-    static func unwrap<Value>(_ result: Result<Value, any Error>, _ signal: String? = nil) throws -> Value {
-        do {
-            return try result.get()
-        } catch let error as ComparisonError {
-            throw CommandFailure("compare", "", error.description)
-        } catch let error as InputFinder.NoInput {
-            throw CommandFailure.usage("compare", "", error.description)
-        } catch let error as UnknownRegion {
-            throw CommandFailure.usage("compare", "", error.description)
-        } catch is CancellationError {
-            throw CommandFailure(
-                "compare", "", "interrupted before there were results", exitCode: signal.map { StopRequest.exitCode($0).code } ?? 1)
-        }
-    }
-
-    func finish(_ comparison: ComparisonReport) throws {
-        progress.clear()
-        let paths: [String]
-        do {
-            paths = try ReportFolder(path: report).write(comparison)
-        } catch let error as ReportFolder.WriteError {
-            Terminal.line(TerminalReport(comparison).text())
-            throw CommandFailure("compare", "", error.description)
-        }
-        if output.json {
-            Terminal.write(try comparison.json())
-        } else if verbose {
-            Terminal.line(TerminalReport(comparison).text())
-        } else {
-            Terminal.line(TerminalReport(comparison).summary(reportPath: paths.first { $0.hasSuffix(".html") } ?? report))
-        }
-        if output.json || verbose { Terminal.error("wrote \(paths.joined(separator: ", "))") }
-        if let unmended = comparison.faults?.unmended {
-            throw CommandFailure(
-                "compare", "", unmended, hint: "run `atoll fault heal` and `atoll up` to restore the cluster")
-        }
-    }
-
-    var faultOptions: FaultOptions? { noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10)) }
-
-    /// The workloads and a map, or what is wrong with their names or files.
-    func settings(_ map: () async throws -> RegionMap) async throws -> ([Workload], RegionMap) {
-        do {
-            let names = workload.flatMap { $0 == "all" && !LocalFiles.exists($0) ? BuiltinFile.workloads.map(\.name) : [$0] }
-            var workloads = names.isEmpty && (trace != nil || !command.isEmpty) ? [] : try SettingsLibrary.workloads(names)
-            if let trace { workloads.append(Workload(replaying: try WorkloadTraceFile.read(trace), from: trace)) }
-            return (workloads, try await map())
-        } catch let error as SettingsError {
-            throw CommandFailure.usage("compare", "", error.description)
-        } catch let error as UnknownSetting {
-            throw CommandFailure.usage("compare", "", error.description)
-        } catch let error as UnknownRegion {
-            throw CommandFailure.usage("compare", "", error.description)
-        }
-    }
-
-    /// Puts the clients of a trace into these regions, and says where they are.
-    func placed(_ workloads: [Workload], in regions: [String], home: String) throws -> [Workload] {
-        let wished = try mapRegion.map { text in
-            let halves = text.split(separator: "=", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
-            guard halves.count == 2, !halves.contains("") else {
-                throw CommandFailure.usage(
-                    "compare", "--map-region \(text)", "is not REGION=REGION", hint: "put the trace's region first, as in north=us-east-1")
-            }
-            return Trace.Move(from: halves[0], to: RegionID(halves[1]))
-        }
-        return try workloads.map { workload in
-            guard let recorded = workload.trace, let trace else { return workload }
-            let moves: [Trace.Move]
-            do throws(Trace.MoveError) {
-                moves = try recorded.moves(to: ([home] + regions.filter { $0 != home }).map { RegionID($0) }, wished: wished)
-            } catch {
-                let object = error.object.isEmpty ? "--trace \(trace)" : "--map-region \(error.object)"
-                throw CommandFailure.usage("compare", object, error.description, hint: error.hint)
-            }
-            let elsewhere = moves.filter { $0.from != $0.to.name }
-            if !elsewhere.isEmpty { Terminal.error("\(trace): regions \(elsewhere.map(\.description).joined(separator: ", "))") }
-            return Workload(replaying: recorded, from: trace, moves: moves)
-        }
-    }
-
-    func describe(_ options: inout ComparisonOptions) {
-        options.created = Date.now.formatted(.iso8601)
-        options.command = (["atoll"] + CommandLine.arguments.dropFirst()).joined(separator: " ")
-        options.system = Machine.system
-        options.machine = Machine.description
+        let job = ComparisonJob(
+            workloads: workloads, output: ComparisonOutput(folder: report, printsJSON: output.json, verbose: verbose), input: input,
+            primary: primary, map: map, faults: noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10)))
+        if simulated { return try await planning.applied(to: job).run() }
+        var live = LiveComparisonJob(job, cluster: cluster, environment: scope.name, budget: .seconds(seconds))
+        live.command = command
+        live.predicts = both
+        live.record = record
+        live.nfs = nfs
+        live.volume = volume
+        live.keep = keep
+        try await live.run()
     }
 }

@@ -1,9 +1,4 @@
 import ArgumentParser
-import Comparison
-import Foundation
-import Primitives
-import Reports
-import Workloads
 
 /// What only a simulated comparison takes.
 struct PlanningOptions: ParsableArguments {
@@ -51,73 +46,14 @@ struct PlanningOptions: ParsableArguments {
         }
     }
 
-    /// The regions that are simulated, of a map.
-    func names(in map: RegionMap, default usual: [String]) throws -> [String] {
-        guard let regions else { return usual }
-        let names = regions.split(separator: ",", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
-        guard names.count <= 32 else { throw CommandFailure.usage("compare", "--regions", "at most 32 regions") }
-        guard Set(names).count == names.count else { throw CommandFailure.usage("compare", "--regions", "duplicate region") }
-        for name in names { try Self.require(name, in: map, "--regions") }
-        return names
-    }
-
-    @discardableResult
-    static func require(_ name: String, in map: RegionMap, _ option: String) throws -> RegionID {
-        do {
-            return try map.region(named: name)
-        } catch {
-            throw CommandFailure.usage("compare", option, error.description)
-        }
-    }
-
-    /// Who is where; all of them among the simulated regions.
-    func mix(in map: RegionMap, of whole: RegionMap) throws -> ClientMix {
-        let bytes = try writeBytes()
-        guard let clients else { return ClientMix(map.regions.map { .init(region: $0.id, count: 1) }, writeBytes: bytes) }
-        var entries: [ClientMix.Entry] = []
-        for word in clients.split(separator: ",", omittingEmptySubsequences: false) {
-            let halves = word.split(separator: "=", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
-            guard halves.count == 2, let count = Int(halves[1]), (1...1_000_000).contains(count) else {
-                throw CommandFailure.usage(
-                    "compare", "--clients \(word)", "expected REGION=COUNT", hint: "for example us-east-1=20,eu-west-1=5")
-            }
-            let region = try Self.require(halves[0], in: whole, "--clients")
-            guard map.contains(region) else {
-                throw CommandFailure.usage(
-                    "compare", "--clients \(word)",
-                    "is not among the simulated regions \(map.regions.map(\.id.name).joined(separator: ", "))",
-                    hint: "name it in --regions")
-            }
-            guard !entries.contains(where: { $0.region == region }) else {
-                throw CommandFailure.usage("compare", "--clients \(word)", "duplicate region")
-            }
-            entries.append(.init(region: region, count: count))
-        }
-        return ClientMix(entries, writeBytes: bytes)
-    }
-
-    private func writeBytes() throws -> UInt64 {
-        let text = writeSize ?? "4KiB"
-        do {
-            return try SettingsNode(.scalar(text), file: "--write-size", line: 1, path: "").bytes(in: ClientMix.writeBytesRange)
-        } catch {
-            throw CommandFailure.usage("compare", "--write-size \(text)", "give 1 to 16MiB, such as 4KiB or 1MiB")
-        }
-    }
-
-    func table() throws -> WorkloadCosts {
-        guard let path = costs else { return .standard }
-        let data: Data
-        do {
-            data = try Data(InputText.read(path, sizeMax: 256 << 20).utf8)
-        } catch {
-            throw CommandFailure.usage("compare", "--costs \(path)", error.reason, hint: error.hint)
-        }
-        guard let report = try? ComparisonReport(json: data), let costs = report.costs, costs.isSound, !costs.entries.isEmpty else {
-            throw CommandFailure.usage(
-                "compare", "--costs \(path)", "not a report with measured call costs",
-                hint: "give the report.json of `atoll compare --both`")
-        }
-        return costs
+    func applied(to job: ComparisonJob) -> SimulatedComparisonJob {
+        var simulation = SimulatedComparisonJob(job, seed: seed ?? 1, nodesPerRegion: nodesPerRegion ?? 1)
+        simulation.regions = regions
+        simulation.costs = costs
+        simulation.sweep = sweep
+        simulation.advise = advise
+        simulation.clients = clients
+        simulation.writeSize = writeSize
+        return simulation
     }
 }

@@ -5,27 +5,55 @@ import Primitives
 import Reports
 import Workloads
 
-// `atoll compare` on a running cluster.
-extension Compare {
-    func runLive() async throws {
+/// `atoll compare` on a running cluster: connects, checks the settings, measures, and writes the report.
+struct LiveComparisonJob: Sendable {
+    private let job: ComparisonJob
+    private let cluster: any ClusterSelection
+    private let environment: String
+    /// The time after which each workload's limits apply.
+    private let budget: Duration
+    /// The user's command, to run in real mounts.
+    var command: [String] = []
+    /// Whether to simulate the cluster as well.
+    var predicts = false
+    /// The file to record a trace to.
+    var record: String?
+    /// An existing network file system to use instead of a temporary one.
+    var nfs: String?
+    /// An existing volume to use instead of a temporary one.
+    var volume: String?
+    /// Whether to keep the temporary file systems.
+    var keep = false
+
+    init(_ job: ComparisonJob, cluster: any ClusterSelection, environment: String, budget: Duration) {
+        self.job = job
+        self.cluster = cluster
+        self.environment = environment
+        self.budget = budget
+    }
+
+    private var progress: CompareProgress { job.output.progress }
+
+    func run() async throws {
+        defer { progress.clear() }
         // ATOLL_ENDPOINT alone does not count: scripts that export it expect compare to use the local cluster.
         let remote = cluster.endpoint == nil ? nil : try RemoteEndpoint.named(by: cluster, "compare")
         let directory = ClusterDirectory(cluster.dataDirectory)
         let local: ClusterNodes.Local? =
             remote == nil ? ClusterNodes.Local(file: try ClusterFile.require(directory, "compare"), directory: directory) : nil
-        if let input, !LocalFiles.exists(input) { throw CommandFailure("compare", "--input \(input)", "no such directory") }
+        if let input = job.input, !LocalFiles.exists(input) { throw CommandFailure("compare", "--input \(input)", "no such directory") }
         if !command.isEmpty { try MountPoint.requireFUSE() }
         let live: LiveCluster
         if let remote {
-            live = try await LiveCluster.discover(remote, environment: scope.name)
+            live = try await LiveCluster.discover(remote, environment: environment)
         } else {
-            live = try LiveCluster.local(try ClusterFile.require(directory, "compare"), directory, environment: scope.name)
+            live = try LiveCluster.local(try ClusterFile.require(directory, "compare"), directory, environment: environment)
         }
         let options: ComparisonOptions
         do {
             try await telling("compare", to: remote, in: local?.directory) { try await live.check() }
             // Fail now rather than after the measurements.
-            try Self.makeFolder(report)
+            try makeReportDirectory(job.output.folder, for: "compare")
             options = try await self.options(live, local)
         } catch {
             await live.shutdown()
@@ -33,14 +61,15 @@ extension Compare {
         }
         for caveat in live.caveats { progress.show("warning: \(caveat)") }
         let comparison = LiveComparison(
-            cluster: live, local: local, options: options, predicts: both, command: command, folder: report, progress: progress)
-        let (result, signal) = await Self.interruptible("clearing faults and deleting the temporary file systems") {
+            cluster: live, local: local, options: options, predicts: predicts, command: command, folder: job.output.folder,
+            progress: progress)
+        let (result, signal) = await ComparisonJob.interruptible("clearing faults and deleting the temporary file systems") {
             try await comparison.run()
         }
         await live.shutdown()
         progress.clear()
-        let measured = try await telling("compare", to: remote, in: local?.directory) { try Self.unwrap(result, signal) }
-        try finish(measured)
+        let measured = try await telling("compare", to: remote, in: local?.directory) { try ComparisonJob.unwrap(result, signal) }
+        try job.output.write(measured)
         if let record, let recorder = options.recorder { try write(recorder, to: record) }
         if let signal { throw StopRequest.exitCode(signal) }
         try requireSuccess(measured.program?.runs ?? [])
@@ -51,7 +80,7 @@ extension Compare {
         guard let first = failed.first else { return }
         throw CommandFailure(
             "compare", command[0], "the command failed in \(failed.count) of \(runs.count) runs, first with exit code \(first.exitCode)",
-            hint: "see \(ProgramComparison.log(in: report, kind: first.kind, region: first.region))")
+            hint: "see \(ProgramComparison.log(in: job.output.folder, kind: first.kind, region: first.region))")
     }
 
     private func write(_ recorder: TraceRecorder, to path: String) throws {
@@ -63,7 +92,7 @@ extension Compare {
 
     private func options(_ live: LiveCluster, _ local: ClusterNodes.Local?) async throws -> ComparisonOptions {
         let regions = local?.file.regions ?? live.regions.map(\.name)
-        let home = try primary ?? defaultPrimary(among: regions)
+        let home = try job.primary ?? job.workloads.defaultPrimary(among: regions)
         guard regions.contains(home) else {
             throw local?.file.unknownRegion(home, "compare")
                 ?? CommandFailure.usage(
@@ -75,32 +104,32 @@ extension Compare {
             guard let name else { continue }
             existing[kind] = try await live.existingFilesystem(named: name, kind: kind, primary: RegionID(home))
         }
-        let (workloads, regionMap) = try await settings {
+        let (workloads, regionMap) = try await job.workloads.settings {
             let found = try await self.regionMap(local)
             for region in live.regions { _ = try found.region(named: region.name) }
             return found
         }
         var options = ComparisonOptions(
-            workloads: try placed(workloads, in: regions, home: home), map: regionMap, primary: RegionID(home),
+            workloads: try job.workloads.placed(workloads, in: regions, home: home), map: regionMap, primary: RegionID(home),
             nonce: UInt64.random(in: 1...UInt64.max))
         options.existing = existing
-        options.inputFolder = input
-        options.budget = .seconds(seconds)
+        options.inputFolder = job.input
+        options.budget = budget
         options.keep = keep
         if record != nil { options.recorder = TraceRecorder(name: "recorded") }
-        options.faults = runsWorkloads ? faultOptions : nil
+        options.faults = job.workloads.isEmpty ? nil : job.faults
         if options.faults != nil, let obstacle = LiveFaults.obstacle(local) {
             progress.show("warning: skipping fault injection: \(obstacle)")
             options.faults = nil
             options.faultsLeftOut = obstacle
         }
-        describe(&options)
+        ComparisonJob.describe(&options)
         return options
     }
 
     /// The map from --map, else the one that the local cluster was started with, else the nodes' own measurements without prices.
     private func regionMap(_ local: ClusterNodes.Local?) async throws -> RegionMap {
-        if let map { return try SettingsLibrary.map(map) }
+        if let map = job.map { return try SettingsLibrary.map(map) }
         if let local, LocalFiles.exists(local.directory.map) { return try SettingsLibrary.map(local.directory.map) }
         progress.show("warning: no region map: using measured round trips and no prices; pass --map for costs")
         let nodes = if let local { ClusterNodes(local.file, local.directory) } else { try await ClusterNodes.find(cluster, "compare") }
