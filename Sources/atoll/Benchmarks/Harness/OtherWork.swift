@@ -23,6 +23,8 @@ struct OtherWork: Sendable {
             + "wall-clock times are inflated; measure again on an idle machine."
     }
 
+    static func warn(_ cores: Double) { if let note = note(cores) { Terminal.error(note) } }
+
     /// Of all cores, since boot: the first line of `/proc/stat` without idle and the wait for disks.
     private static var busyNanoseconds: Int64 {
         let fields = ((try? LocalFiles.text("/proc/stat")) ?? "").prefix { $0 != "\n" }.split(separator: " ").dropFirst().map {

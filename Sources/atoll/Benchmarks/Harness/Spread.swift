@@ -51,5 +51,11 @@ struct Latencies: Sendable {
         return Double(sorted[min(max(rank, 1), sorted.count) - 1]) / 1e6
     }
 
+    /// Writes the median and the 99th percentile as fields of the current object.
+    func writePercentiles(to writer: inout JSONWriter, prefix: String = "") {
+        writer.field("\(prefix)p50_ms", milliseconds(0.5))
+        writer.field("\(prefix)p99_ms", milliseconds(0.99))
+    }
+
     static func text(_ milliseconds: Double?) -> String { milliseconds.map { String(format: "%.3f", $0) } ?? "-" }
 }

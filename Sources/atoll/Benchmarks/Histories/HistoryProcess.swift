@@ -1,4 +1,3 @@
-import ArgumentParser
 import Foundation
 import Simulation
 
@@ -20,12 +19,9 @@ struct HistoryReply: Codable {
     var whole: POSIXAnswer { content.map { .bytes(Array($0)) } ?? answer }
 }
 
-/// `atoll check mount-process`: one of the processes of `check mount`. A line of JSON for each call, and one for its answer.
-struct HistoryProcessVerb: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "mount-process", abstract: "Execute file system calls for `check mount`.", shouldDisplay: false)
-
-    func run() throws {
+/// The main loop of a worker process: reads one call per line of JSON and prints one line with its result.
+enum HistoryWorker {
+    static func serve() throws {
         umask(0o022)
         var calls = DirectoryCalls()
         let (encoder, decoder) = (JSONEncoder(), JSONDecoder())

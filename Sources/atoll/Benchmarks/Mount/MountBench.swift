@@ -7,11 +7,15 @@ import Workloads
 
 /// The parts of `atoll bench mount`, one after the other.
 struct MountBench: Sendable {
+    enum Part: String, CaseIterable, Sendable { case local, memory, far, tree, cold }
+
     /// Where the file systems of the parts with two regions live, and where they are mounted.
     static let (home, far) = ("us-east-1", "eu-west-1")
     private static let map = "aws"
+    /// The largest file that `cold` reads, in bytes.
+    private static let coldLimit = 1 << 30
 
-    let parts: Set<BenchMount.Part>
+    let parts: Set<Part>
     let bytes: Int
     let rounds: Int
     let seconds: Double
@@ -21,9 +25,37 @@ struct MountBench: Sendable {
     let rates: [Int]
     let ways: [Int]
 
-    func run(in directory: BenchDirectory, stop: StopFlag) async throws -> MountFigures {
+    init(parts: Set<Part>, bytes: Int, rounds: Int, seconds: Double, stream: Int, files: Int, rates: [Int], ways: [Int]) {
+        self.parts = parts
+        self.bytes = bytes
+        self.rounds = rounds
+        self.seconds = seconds
+        self.stream = stream
+        self.files = files
+        self.rates = rates
+        self.ways = ways
+    }
+
+    func run(scratch: String?, json: Bool) async throws {
+        try MountPoint.requireFUSE()
+        if !json { BenchHeader.show() }
+        let figures = try await BenchDirectory.run("bench mount", in: scratch, needs: spaceNeeded) { try await measure(in: $0, stop: $1) }
+        if Terminal.errorIsTerminal { Terminal.progress("") }
+        figures.show(asJSON: json)
+    }
+
+    private var spaceNeeded: UInt64 {
+        // What is written again and again stays in the nodes' packs until they are swept.
+        let written = UInt64(bytes) * UInt64(rounds + 1) * 6
+        let streamed = parts.contains(.memory) ? UInt64(stream) * 2 : 0
+        // Both kinds, in both regions.
+        let cold = parts.contains(.cold) ? UInt64(min(stream, Self.coldLimit) * 4 * rates.count * ways.count) : 0
+        return written + streamed + cold + UInt64(1 << 30)
+    }
+
+    private func measure(in directory: BenchDirectory, stop: StopFlag) async throws -> MountFigures {
         let others = OtherWork()
-        var figures = MountFigures(disk: directory.disk, note: directory.note, bytes: bytes, rounds: rounds, files: files)
+        var figures = MountFigures(disk: directory.disk, bytes: bytes, rounds: rounds, files: files)
         if !parts.isDisjoint(with: [.local, .memory]) {
             let layout = BenchCluster.Layout(nodesPerRegion: 1)
             try await BenchCluster.run(in: directory.path + "/near", layout) { cluster in
@@ -45,7 +77,7 @@ struct MountBench: Sendable {
             }
         }
         if parts.contains(.cold) {
-            let bench = ColdBench(rates: rates, ways: ways, bytes: min(stream, BenchMount.coldLimit), stop: stop)
+            let bench = ColdBench(rates: rates, ways: ways, bytes: min(stream, Self.coldLimit), stop: stop)
             figures.cold = try await bench.run(in: directory.path)
         }
         // The nodes' and the mounts' own work is in it too: it tells of a machine that was busy only where it is idle otherwise.

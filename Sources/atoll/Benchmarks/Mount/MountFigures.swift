@@ -2,7 +2,7 @@ import APISchema
 import Foundation
 
 /// What `bench mount` found.
-struct MountFigures: Sendable, JSONEncodable {
+struct MountFigures: BenchFigures {
     struct Memory: Sendable {
         var source: String
         var what: String
@@ -25,8 +25,7 @@ struct MountFigures: Sendable, JSONEncodable {
 
     static let farAim = 0.9
 
-    var disk: String
-    var note: String?
+    var disk: BenchDisk
     var bytes: Int
     var rounds: Int
     var files: Int
@@ -41,7 +40,7 @@ struct MountFigures: Sendable, JSONEncodable {
     var cores = 0.0
 
     func show() {
-        if let note { Terminal.error(note) }
+        disk.warn()
         if let obstacle { Terminal.error("Skipping the passthrough baseline: \(obstacle).") }
         if !rows.isEmpty { showComparison() }
         if let far {
@@ -57,8 +56,7 @@ struct MountFigures: Sendable, JSONEncodable {
 
     private func showComparison() {
         Terminal.line(
-            "One node; \(disk); a file of \(Show.bytes(UInt64(bytes))). Median of \(rounds) \(rounds == 1 ? "round" : "rounds") "
-                + "(lowest–highest); MB is 1,000,000 bytes.")
+            "One node; \(disk.name); a file of \(Show.bytes(UInt64(bytes))). \(BenchHeader.legend(rounds: rounds)); MB is 1,000,000 bytes.")
         var table = Table("What", ">", ">Network", ">Volume", ">Passthrough", ">Network ÷", ">Volume ÷", ">Aim")
         for row in rows {
             func share(_ figure: MountComparison.Figure) -> String { figure.share?.precise ?? "-" }
@@ -113,10 +111,7 @@ struct MountFigures: Sendable, JSONEncodable {
 
     func write(to writer: inout JSONWriter) {
         writer.object {
-            $0.field("build", Bench.build)
-            $0.field("machine", Machine.processor)
-            $0.field("disk", disk)
-            $0.field("note", note)
+            BenchHeader.write(to: &$0, disk: disk)
             $0.field("bytes", bytes)
             $0.field("rounds", rounds)
             $0.field("files", files)

@@ -2,9 +2,8 @@ import APISchema
 import Foundation
 
 /// What `bench nfs` found.
-struct NFSFigures: Sendable, JSONEncodable {
-    var disk: String
-    var note: String?
+struct NFSFigures: BenchFigures {
+    var disk: BenchDisk
     var rounds: Int
     var bytes: Int
     var files: Int
@@ -26,7 +25,7 @@ struct NFSFigures: Sendable, JSONEncodable {
         + "Disk cache flushes are counted if the disk has a write cache."
 
     func show() {
-        if let note { Terminal.error(note) }
+        disk.warn()
         if let obstacle { Terminal.error("Skipping the baseline server. \(obstacle)") }
         if !servers.isEmpty { showServers() }
         if let distances {
@@ -38,8 +37,8 @@ struct NFSFigures: Sendable, JSONEncodable {
 
     private func showServers() {
         Terminal.line(
-            "One node; \(disk); a file of \(Show.bytes(UInt64(bytes))), \(files) files. Median of \(rounds) "
-                + "\(rounds == 1 ? "round" : "rounds") (lowest–highest); times of single calls in ms, p50 and p99. \(Self.durability) "
+            "One node; \(disk.name); a file of \(Show.bytes(UInt64(bytes))), \(files) files. \(BenchHeader.legend(rounds: rounds)); "
+                + "times of single calls in ms, p50 and p99. \(Self.durability) "
                 + (polls ? "Between short requests Atoll busy-polls (nfs.poll_us), and Ganesha sleeps." : "Both sleep between requests."))
         var table = Table("What", "Server", ">", ">Speed", ">p50", ">p99", ">Flushes", ">Atoll ÷ Ganesha")
         for row in servers {
@@ -92,10 +91,7 @@ struct NFSFigures: Sendable, JSONEncodable {
 
     func write(to writer: inout JSONWriter) {
         writer.object {
-            $0.field("build", Bench.build)
-            $0.field("machine", Machine.processor)
-            $0.field("disk", disk)
-            $0.field("note", note)
+            BenchHeader.write(to: &$0, disk: disk)
             $0.field("rounds", rounds)
             $0.field("bytes", bytes)
             $0.field("files", files)

@@ -1,7 +1,5 @@
-import ArgumentParser
-
 /// What the benchmark has a client do in a directory of its mount.
-enum NFSMeasure: String, CaseIterable, Sendable, ExpressibleByArgument {
+enum NFSMeasure: String, CaseIterable, Sendable {
     case write
     case writeSynced = "write-synced"
     case read, random, create, stat, remove

@@ -19,6 +19,13 @@ struct NFSProbe: Sendable {
     static let filesPerDirectory = 10
     private static let callsInTurn = 100
 
+    /// Runs `measure` in the directories, in turns if there are several, and prints the laps as JSON for `ClientKernel`.
+    static func report(_ measure: NFSMeasure, in directories: [String], count: Int, bytes: Int, seed: UInt64) throws {
+        let probes = directories.map { NFSProbe(root: $0, count: count, bytes: bytes, seed: seed) }
+        let laps = probes.count == 1 ? [try probes[0].run(measure)] : try inTurns(measure, probes)
+        Show.json { $0.object { $0.field("laps", laps) } }
+    }
+
     private var large: String { root + "/large" }
     private func file(_ number: Int) -> String { "\(root)/files/\(number)" }
     private func planted(_ number: Int) -> String { "\(root)/tree/\(number / Self.filesPerDirectory)/\(number)" }

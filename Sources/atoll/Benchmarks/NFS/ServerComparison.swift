@@ -22,8 +22,7 @@ struct ServerComparison: Sendable {
             writer.object {
                 $0.field("server", server)
                 $0.field("speed", speed)
-                $0.field("p50_ms", latencies.milliseconds(0.5))
-                $0.field("p99_ms", latencies.milliseconds(0.99))
+                latencies.writePercentiles(to: &$0)
                 $0.field("flushes_per_call", flushes)
             }
         }

@@ -2,9 +2,8 @@ import APISchema
 import Foundation
 
 /// What `bench raft` found.
-struct RaftFigures: Sendable, JSONEncodable {
-    var disk: String
-    var note: String?
+struct RaftFigures: BenchFigures {
+    var disk: BenchDisk
     var seconds: Double
     /// Nothing else running, before the cluster starts.
     var syncAlone: SyncFloor
@@ -17,7 +16,7 @@ struct RaftFigures: Sendable, JSONEncodable {
     var skipped: [Int]
 
     func show() {
-        if let note { Terminal.error(note) }
+        disk.warn()
         Terminal.line("fdatasync of a 4 KiB overwrite, nothing else running: \(Self.text(syncAlone)).")
         Terminal.line("The same by three writers at once, as three nodes share this disk: \(Self.text(syncTogether)).")
         var table = Table(
@@ -92,17 +91,13 @@ struct RaftFigures: Sendable, JSONEncodable {
 
     func write(to writer: inout JSONWriter) {
         writer.object { writer in
-            writer.field("build", Bench.build)
-            writer.field("machine", Machine.processor)
-            writer.field("disk", disk)
-            writer.field("note", note)
+            BenchHeader.write(to: &writer, disk: disk)
             writer.field("seconds_per_loop", seconds)
             for (name, sync) in [("fdatasync_alone", syncAlone), ("fdatasync_three_writers", syncTogether)] {
                 writer.key(name)
                 writer.object {
                     Self.write(sync.whole, to: &$0)
-                    $0.field("disk_p50_ms", sync.disk.milliseconds(0.5))
-                    $0.field("disk_p99_ms", sync.disk.milliseconds(0.99))
+                    sync.disk.writePercentiles(to: &$0, prefix: "disk_")
                     $0.field("is_disturbed", sync.isDisturbed)
                 }
             }
@@ -116,8 +111,7 @@ struct RaftFigures: Sendable, JSONEncodable {
 
     fileprivate static func write(_ latencies: Latencies, to writer: inout JSONWriter) {
         writer.field("count", latencies.count)
-        writer.field("p50_ms", latencies.milliseconds(0.5))
-        writer.field("p99_ms", latencies.milliseconds(0.99))
+        latencies.writePercentiles(to: &writer)
     }
 }
 

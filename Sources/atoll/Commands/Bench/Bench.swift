@@ -7,15 +7,4 @@ struct Bench: AsyncParsableCommand {
         subcommands: [
             BenchChunks.self, BenchRaft.self, BenchNamespace.self, BenchMount.self, BenchNFS.self, BenchSimulator.self, NFSProbeVerb.self,
         ])
-
-    /// Said beside every figure of a program that was built without optimisation.
-    static let buildNote: String? = {
-        #if DEBUG
-            "This is a debug build: its results do not represent a release build."
-        #else
-            nil
-        #endif
-    }()
-
-    static let build = buildNote == nil ? "release" : "debug"
 }

@@ -1,6 +1,4 @@
-import APISchema
 import ArgumentParser
-import Foundation
 
 /// `atoll bench chunks`: what chunking, hashing, compressing and storing cost.
 struct BenchChunks: AsyncParsableCommand {
@@ -33,59 +31,5 @@ struct BenchChunks: AsyncParsableCommand {
         guard (1...100).contains(rounds) else { throw ValidationError("--rounds must be 1 to 100") }
     }
 
-    func run() async throws {
-        let sources: [@Sendable () throws -> BenchInput] = [
-            { [bytes] in .random(bytes) },
-            { [bytes, input] in try input.map { try .file($0, bytes) } ?? .machineCode(bytes) },
-        ]
-        // A wrong --input is told before anything is measured.
-        if let input { _ = try BenchInput.file(input, BenchInput.minimumBytes) }
-        let isJSON = output.json
-        if Terminal.errorIsTerminal { Terminal.error("Measuring two inputs in \(rounds + 1) rounds…") }
-        let (disk, note, figures, others) = try await Interruptible.run("bench chunks") { [scratch, bytes, rounds] stop in
-            try await BenchDirectory.run("bench chunks", in: scratch, needs: UInt64(bytes) * 2 + 128 << 20) { directory in
-                let others = OtherWork()
-                var all: [ChunkFigures] = []
-                for source in sources {
-                    let figures = try await Interruptible.thread {
-                        let input = try source()
-                        return ChunkFigures(
-                            input, try ChunkBench(input: input, rounds: rounds, directory: directory.path, stop: stop).run())
-                    }
-                    all.append(figures)
-                }
-                // Shown when the directory is gone: a reader that goes away ends the program at once.
-                return (directory.disk, directory.note, all, others.cores())
-            }
-        }
-        if !isJSON {
-            announce(disk, note)
-            for one in figures { one.show() }
-        }
-        if let note = OtherWork.note(others) { Terminal.error(note) }
-        guard isJSON else { return }
-        Show.json { writer in
-            writer.object {
-                $0.field("build", Bench.build)
-                $0.field("machine", Machine.processor)
-                $0.field("disk", disk)
-                $0.field("note", note)
-                $0.field("cores_used_by_others", others)
-                $0.field("inputs", figures)
-            }
-        }
-    }
-
-    private func announce(_ disk: String, _ note: String?) {
-        if let note = Bench.buildNote { Terminal.error(note) }
-        if let note { Terminal.error(note) }
-        Terminal.line(
-            "\(Machine.processor); \(disk). Median of \(rounds) \(rounds == 1 ? "round" : "rounds") (lowest–highest); MB is 1,000,000 bytes."
-        )
-    }
-}
-
-extension Machine {
-    /// `2 × Intel Xeon …, 7.8 GiB of memory`
-    static var processor: String { String(description.prefix { $0 != ";" }) }
+    func run() async throws { try await ChunkSuite.run(bytes: bytes, input: input, rounds: rounds, scratch: scratch, json: output.json) }
 }

@@ -1,6 +1,4 @@
-import APISchema
 import ArgumentParser
-import Foundation
 
 /// `atoll bench mount`: what mounts do beside a file system in C, from afar, with trees, and how much memory they take.
 struct BenchMount: AsyncParsableCommand {
@@ -18,10 +16,8 @@ struct BenchMount: AsyncParsableCommand {
             at several bandwidths and round-trip times.
             """)
 
-    enum Part: String, CaseIterable, ExpressibleByArgument, Sendable { case local, memory, far, tree, cold }
-
     @Option(parsing: .upToNextOption, help: "Parts to run: local, memory, far, tree, cold (default: all).")
-    var parts: [Part] = Part.allCases
+    var parts: [MountBench.Part] = MountBench.Part.allCases
     @Option(help: "Size in bytes of the file to read and write, 1 MiB to 1 GiB (default 32 MiB).")
     var bytes = 32 << 20
     @Option(help: "Number of rounds after one warm-up round, 1 to 100.")
@@ -43,8 +39,6 @@ struct BenchMount: AsyncParsableCommand {
     var scratch: String?
     @OptionGroup var output: OutputOptions
 
-    static let coldLimit = 1 << 30
-
     func validate() throws {
         guard (1 << 20...1 << 30).contains(bytes) else { throw ValidationError("--bytes must be 1048576 to 1073741824") }
         guard (1...100).contains(rounds) else { throw ValidationError("--rounds must be 1 to 100") }
@@ -60,26 +54,10 @@ struct BenchMount: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try MountPoint.requireFUSE()
-        let isJSON = output.json
-        if !isJSON {
-            if let note = Bench.buildNote { Terminal.error(note) }
-            Terminal.line("\(Machine.processor).")
-        }
-        let run = MountBench(
+        let bench = MountBench(
             parts: Set(parts), bytes: bytes, rounds: rounds, seconds: seconds, stream: stream, files: files, rates: rates, ways: ways)
-        // What is written again and again stays in the nodes' packs until they are swept.
-        let written = UInt64(bytes) * UInt64(rounds + 1) * 6
-        let streamed = parts.contains(.memory) ? UInt64(stream) * 2 : 0
-        // Both kinds, in both regions.
-        let cold = parts.contains(.cold) ? UInt64(min(stream, Self.coldLimit) * 4 * rates.count * ways.count) : 0
-        let room = written + streamed + cold + UInt64(1 << 30)
-        let figures = try await Interruptible.run("bench mount") { [scratch] stop in
-            try await BenchDirectory.run("bench mount", in: scratch, needs: room) { directory in
-                try await telling("bench mount") { try await run.run(in: directory, stop: stop) }
-            }
-        }
-        if Terminal.errorIsTerminal { Terminal.errorPart("\r\u{1b}[K") }
-        if isJSON { Show.json { figures.write(to: &$0) } } else { figures.show() }
+        try await bench.run(scratch: scratch, json: output.json)
     }
 }
+
+extension MountBench.Part: ExpressibleByArgument {}

@@ -1,6 +1,4 @@
 import ArgumentParser
-import Foundation
-import Primitives
 
 /// `atoll bench nfs`: the NFS server beside another one, and what it costs to be far away, with the kernel's own client.
 struct BenchNFS: AsyncParsableCommand {
@@ -19,10 +17,8 @@ struct BenchNFS: AsyncParsableCommand {
             "failover" measures how long a client with a lock and uncommitted writes waits when its server, or the leader, is killed.
             """)
 
-    enum Part: String, CaseIterable, ExpressibleByArgument, Sendable { case servers, distances, failover }
-
     @Option(parsing: .upToNextOption, help: "Parts to run: servers, distances, failover (default: all).")
-    var parts: [Part] = Part.allCases
+    var parts: [NFSBench.Part] = NFSBench.Part.allCases
     @Option(help: "Number of rounds per server after one warm-up round, 1 to 100.")
     var rounds = 5
     @Option(help: "Size in bytes of the file for sequential reads and writes, 1 MiB to 128 MiB (default 32 MiB).")
@@ -52,68 +48,10 @@ struct BenchNFS: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try ClientKernel.check()
-        try BenchNetwork.enter()
-        let isJSON = output.json
-        if !isJSON {
-            if let note = Bench.buildNote { Terminal.error(note) }
-            Terminal.line("\(Machine.processor).")
-        }
-        // What is written again stays in the node's packs until they are swept; the client's memory is a file in /dev/shm.
-        let room = UInt64(bytes) * UInt64(rounds + 8) * 4 + 1 << 30
-        let figures = try await Interruptible.run("bench nfs") { [self] _ in
-            try await BenchDirectory.run("bench nfs", in: scratch, needs: room) { directory in
-                try await telling("bench nfs") { try await measure(in: directory) }
-            }
-        }
-        if isJSON { Show.json { figures.write(to: &$0) } } else { figures.show() }
-    }
-
-    private func measure(in directory: BenchDirectory) async throws -> NFSFigures {
-        let others = OtherWork()
-        var figures = NFSFigures(
-            disk: directory.disk, note: directory.note, rounds: rounds, bytes: bytes, files: files, calls: calls, polls: !withoutPolling)
-        if parts.contains(.servers) {
-            figures.obstacle = try Ganesha.prepare(in: directory.path + "/ganesha")
-            figures.servers = try await compareServers(in: directory.path, hasGanesha: figures.obstacle == nil)
-        }
-        if parts.contains(.distances) {
-            figures.distances = try await DistanceBench(ways: ways.sorted(), count: calls, bytes: bytes).run(in: directory.path)
-        }
-        if parts.contains(.failover) { figures.outages = try await FailoverBench().run(in: directory.path) }
-        // The servers' and the client's own work is in it too.
-        figures.cores = others.cores()
-        return figures
-    }
-
-    private func compareServers(in folder: String, hasGanesha: Bool) async throws -> [ServerComparison.Row] {
-        try await BenchCluster.run(in: folder + "/near", BenchCluster.Layout(nodesPerRegion: 1, polls: !withoutPolling)) { cluster in
-            try await cluster.make(.nfs, "bench")
-            let own = cluster.file.nodes[0].nfs
-            guard hasGanesha else { return try await compare([("Atoll", own, 0, "bench")], folder) }
-            return try await Ganesha.run(in: folder + "/ganesha") { other in
-                try await compare(
-                    [("Atoll", own, 0, "bench"), ("Ganesha", other, 1, Ganesha.synced), ("Ganesha as it comes", other, 1, Ganesha.plain)],
-                    folder)
-            }
-        }
-    }
-
-    /// Each by its name, its server's address and place, and what it exports.
-    private func compare(_ exports: [(name: String, address: String, server: Int, export: String)], _ folder: String) async throws
-        -> [ServerComparison.Row]
-    {
-        let addresses = exports.prefix(2).map(\.address)
-        return try await ClientKernel.run(in: folder + "/near-client", servers: addresses, isNear: true) { kernel in
-            var servers: [ServerComparison.Server] = []
-            for (place, one) in exports.enumerated() {
-                let root = "/mnt/\(place)"
-                try await kernel.mount(one.export, of: one.server, at: root)
-                servers.append(ServerComparison.Server(name: one.name, root: root))
-            }
-            return try await ServerComparison(
-                servers: servers, rounds: rounds, bytes: bytes, count: files, flushes: DiskFlushes(of: folder)
-            ).run(kernel)
-        }
+        let bench = NFSBench(
+            parts: Set(parts), rounds: rounds, bytes: bytes, files: files, calls: calls, ways: ways, polls: !withoutPolling)
+        try await bench.run(scratch: scratch, json: output.json)
     }
 }
+
+extension NFSBench.Part: ExpressibleByArgument {}

@@ -1,7 +1,4 @@
 import ArgumentParser
-import Foundation
-import Primitives
-import Simulation
 
 /// `atoll check mount`: random operations in mounts, held against a model of POSIX.
 struct CheckMount: AsyncParsableCommand {
@@ -20,12 +17,6 @@ struct CheckMount: AsyncParsableCommand {
             --faults, that check follows the histories on the network file system.
             """)
 
-    enum Kind: String, CaseIterable, ExpressibleByArgument, Sendable {
-        case nfs, volume
-        /// A name of its own: both kinds share one catalog.
-        var name: String { "tried-\(rawValue)" }
-    }
-
     @Option(
         parsing: .unconditional, help: "Seed of the first history, 0 to 2^63-1. Later histories use consecutive seeds.",
         transform: Seed.parse)
@@ -37,7 +28,7 @@ struct CheckMount: AsyncParsableCommand {
     @Option(help: "Number of concurrent histories, each with its own directory and processes, 1 to 64.")
     var parallel = 8
     @Option(help: "Test only one file system kind: nfs or volume.")
-    var kind: Kind?
+    var kind: MountTrial.Kind?
     @Option(
         help: ArgumentHelp(
             "Inject and clear a fault at this interval: kill nodes, or cut the link to the file system's region.",
@@ -63,97 +54,20 @@ struct CheckMount: AsyncParsableCommand {
 
     func run() async throws {
         let trial = MountTrial(
-            seed: seed, operations: operations, processes: processes, parallel: parallel, kinds: kind.map { [$0] } ?? Kind.allCases,
+            seed: seed, operations: operations, processes: processes, parallel: parallel,
+            kinds: kind.map { [$0] } ?? MountTrial.Kind.allCases,
             faults: faults)
-        if let directory {
-            let place = LocalFiles.absolute(directory)
-            if let secondDirectory {
-                let second = LocalFiles.absolute(secondDirectory)
-                return try await Interruptible.run("check mount") { try await trial.run(between: place, and: second, stop: $0) }
-            }
-            return try await Interruptible.run("check mount") { try await trial.run(in: place, stop: $0) }
-        }
-        try MountPoint.requireFUSE()
-        try await Interruptible.run("check mount") { [scratch] stop in
-            try await BenchDirectory.run("check mount", in: scratch, needs: 4 << 30) { folder in
-                try await telling("check mount") { try await trial.run(inMountsBelow: folder.path, stop: stop) }
-            }
-        }
+        guard let directory else { return try await trial.runOnTemporaryCluster(scratch: scratch) }
+        try await trial.run(in: directory, and: secondDirectory)
     }
 }
 
-/// What `check mount` was asked for.
-struct MountTrial: Sendable {
-    let seed: UInt64
-    let operations: Int
-    let processes: Int
-    let parallel: Int
-    let kinds: [CheckMount.Kind]
-    /// Seconds between faults.
-    let faults: Double?
+extension MountTrial.Kind: ExpressibleByArgument {}
 
-    func run(in directory: String, stop: StopFlag) async throws {
-        try tell(directory, try await histories(directory, stop).run(), repeats: directory)
-    }
+/// `atoll check mount-process`: one of the worker processes of `check mount`.
+struct HistoryProcessVerb: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mount-process", abstract: "Execute file system calls for `check mount`.", shouldDisplay: false)
 
-    /// A round is a rewrite, a read and an append: about ten system calls.
-    func run(between first: String, and second: String, stop: StopFlag) async throws {
-        try await CloseToOpenCheck(first, second, seed: seed, rounds: max(1, operations / 10), stop: stop).run()
-    }
-
-    func run(inMountsBelow folder: String, stop: StopFlag) async throws {
-        let layout =
-            faults == nil
-            ? BenchCluster.Layout(nodesPerRegion: 1)
-            : BenchCluster.Layout(regions: [MountFaults.home, BenchCluster.region], nodesPerRegion: 2)
-        try await BenchCluster.run(in: folder + "/cluster", layout) { cluster in
-            for kind in kinds { try await run(kind, cluster, "\(folder)/\(kind.rawValue)", stop) }
-        }
-    }
-
-    private func histories(_ place: String, _ stop: StopFlag) -> HistoryRun {
-        HistoryRun(
-            in: place, seed: seed, operations: operations, processes: processes, parallel: parallel, shrinks: faults == nil, stop: stop)
-    }
-
-    private func run(_ kind: CheckMount.Kind, _ cluster: BenchCluster, _ place: String, _ stop: StopFlag) async throws {
-        try await cluster.make(kind == .nfs ? .nfs : .volume, kind.name)
-        let (outcome, broken) = try await BenchedMount.run(
-            "\(kind.rawValue)/\(kind.name)", of: cluster, region: BenchCluster.region, at: place
-        ) { mount in
-            let breaker = faults.map { seconds in
-                Task { try await MountFaults(cluster: cluster, mount: mount.point, seconds: seconds).run() }
-            }
-            let result: Result<HistoryRun.Outcome, any Error>
-            do { result = .success(try await histories(mount.path, stop).run()) } catch { result = .failure(error) }
-            breaker?.cancel()
-            let broken = try await breaker?.value ?? 0
-            return (try result.get(), broken)
-        }
-        try tell("a \(kind == .nfs ? "network file system" : "volume")", outcome, faults: broken, repeats: "--kind \(kind.rawValue)")
-        if kind == .nfs, faults == nil { try await runBetweenMounts(of: "nfs/\(kind.name)", cluster, place, stop) }
-    }
-
-    private func runBetweenMounts(of source: String, _ cluster: BenchCluster, _ place: String, _ stop: StopFlag) async throws {
-        try await BenchedMount.run(source, of: cluster, region: BenchCluster.region, at: place + "-a") { first in
-            try await BenchedMount.run(source, of: cluster, region: BenchCluster.region, at: place + "-b") { second in
-                try await run(between: first.path, and: second.path, stop: stop)
-            }
-        }
-    }
-
-    private func tell(_ place: String, _ outcome: HistoryRun.Outcome, faults: Int = 0, repeats: String) throws {
-        if Terminal.errorIsTerminal { Terminal.errorPart("\r\u{1b}[K") }
-        if let failure = outcome.failure {
-            Terminal.line("\(place): \(failure)")
-            throw CommandFailure(
-                "check mount", place, "it differs from the model",
-                hint:
-                    "reproduce: atoll check mount --seed \(failure.seed) --operations \(HistoryRun.length) --processes \(processes) --parallel 1 "
-                    + repeats)
-        }
-        let broken = faults > 0 ? ", with \(faults) \(faults == 1 ? "fault" : "faults") injected" : ""
-        Terminal.line(
-            "\(place): \(outcome.calls) operations in \(outcome.histories) histories, \(outcome.speed), all matching the model\(broken)")
-    }
+    func run() throws { try HistoryWorker.serve() }
 }

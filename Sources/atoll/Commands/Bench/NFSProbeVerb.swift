@@ -1,4 +1,3 @@
-import APISchema
 import ArgumentParser
 
 /// `atoll bench nfs-probe`: what `bench nfs` runs in its client's kernel.
@@ -12,9 +11,7 @@ struct NFSProbeVerb: ParsableCommand {
     @Option(help: "File size in bytes.") var bytes = 0
     @Option(help: "Random seed.") var seed: UInt64 = 1
 
-    func run() throws {
-        let probes = directories.map { NFSProbe(root: $0, count: count, bytes: bytes, seed: seed) }
-        let laps = probes.count == 1 ? [try probes[0].run(measure)] : try NFSProbe.inTurns(measure, probes)
-        Show.json { $0.object { $0.field("laps", laps) } }
-    }
+    func run() throws { try NFSProbe.report(measure, in: directories, count: count, bytes: bytes, seed: seed) }
 }
+
+extension NFSMeasure: ExpressibleByArgument {}

@@ -1,21 +1,9 @@
-import APISchema
-import ArgumentParser
-import Comparison
 import Foundation
 import Primitives
 import Simulation
-import Workloads
 
-/// `atoll bench simulator`: how fast clusters run under virtual time on this machine, beside what is aimed at.
-struct BenchSimulator: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "simulator",
-        abstract: "Benchmark the simulator on one core, with full clusters and with 1,000 gossip-only nodes.",
-        discussion: "The three default scenarios take minutes in a debug build.")
-    @Argument(help: "Scenarios to run.") var scenarios = ["idle-5x3", "steady-5", "gossip-1000"]
-    @Option(parsing: .unconditional, help: "Random seed, 0 to 2^63-1.", transform: Seed.parse) var seed: UInt64 = 1
-    @OptionGroup var output: OutputOptions
-
+/// `atoll bench simulator`: measures how fast scenarios run in virtual time, and compares that with the targets.
+enum SimulatorSuite {
     private struct Aim {
         var eventsPerSecond: Double?
         var timesRealTime: Double?
@@ -26,16 +14,13 @@ struct BenchSimulator: AsyncParsableCommand {
         "idle-5x3": Aim(eventsPerSecond: 700_000, timesRealTime: 1_000), "gossip-1000": Aim(timesRealTime: 10),
     ]
 
-    func run() async throws {
-        let (verb, scenarios, seed) = (Self.verb, scenarios, seed)
+    static func run(scenarios: [String], seed: UInt64, json: Bool) async throws {
         let others = OtherWork()
         let sources = try scenarios.map { name in
-            do {
-                return try ScenarioSource(name, map: "aws")
-            } catch let error as UnknownSetting {
-                throw CommandFailure.usage(verb, name, error.description)
-            } catch let error as SettingsError {
-                throw CommandFailure.usage(verb, name, error.description)
+            try readingSettings {
+                try ScenarioSource(name, map: ScenarioSource.defaultMap)
+            } failure: {
+                .usage(verb, name, $0)
             }
         }
         let records = try await Interruptible.run(verb) { stop in
@@ -49,10 +34,11 @@ struct BenchSimulator: AsyncParsableCommand {
             }
         }
         let busy = others.cores()
-        if let note = OtherWork.note(busy) { Terminal.error(note) }
-        if output.json {
+        OtherWork.warn(busy)
+        if json {
             Terminal.line(
-                "{\"build\":\"\(Bench.build)\",\"cores_used_by_others\":\(busy),\"runs\":[\(records.map(\.json).joined(separator: ","))]}")
+                "{\"build\":\"\(BenchHeader.build)\",\"cores_used_by_others\":\(busy),\"runs\":[\(records.map(\.json).joined(separator: ","))]}"
+            )
         } else {
             show(records)
         }
@@ -61,9 +47,8 @@ struct BenchSimulator: AsyncParsableCommand {
         throw CommandFailure(verb, "\(broken.scenario) seed \(seed)", broken.violations[0], hint: "`\(broken.repeatLine)` reproduces it")
     }
 
-    private func show(_ records: [RunRecord]) {
-        if let note = Bench.buildNote { Terminal.error(note) }
-        Terminal.line("\(Machine.processor). One run each, on one core.")
+    private static func show(_ records: [RunRecord]) {
+        BenchHeader.show(". One run each, on one core.")
         var table = Table("Scenario", ">Events", ">Events/s", ">Aim", ">Simulated s", ">Took s", ">Times real time", ">Aim")
         for record in records {
             let wall = max(record.wall, 1e-6)
