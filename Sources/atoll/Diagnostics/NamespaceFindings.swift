@@ -78,7 +78,7 @@ struct NamespaceFindings {
     private mutating func check(_ name: String, _ path: String) throws {
         let node = try reporting(path) { () throws(NodeStartError) in try StoppedNode(path) }
         defer { node.close() }
-        let progress = Progress("\(Self.operation) \(name)", total: nil)
+        let progress = ProgressLine("\(Self.operation) \(name)", total: nil)
         var last: UInt64 = 0
         let sound = try reporting(path) { () throws(NodeStartError) in
             try node.soundChunks { done, _ in

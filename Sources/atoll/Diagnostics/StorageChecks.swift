@@ -6,7 +6,7 @@ enum StorageChecks {
     /// Finds the chunk store at or below `path` and verifies every chunk.
     static func store(_ path: String, repair: Bool) throws -> (directory: String, result: StoreCheckResult) {
         let directory = try CheckedDirectory.find(path, part: "chunks", "check store") { LocalFiles.exists("\($0)/store.json") }
-        let progress = Progress("check store", total: nil)
+        let progress = ProgressLine("check store", total: nil)
         var last: UInt64 = 0
         let result: StoreCheckResult
         do {

@@ -61,7 +61,7 @@ struct GetVerb: Sendable {
         for item in items where !force && item.attributes.type != .directory && item.local.exists {
             throw CommandFailure.usage(operation, item.local.shown, "it exists", hint: "add --force to replace it")
         }
-        let progress = Progress(operation, total: items.reduce(0) { $0 + ($1.attributes.type == .file ? $1.attributes.size : 0) })
+        let progress = ProgressLine(operation, total: items.reduce(0) { $0 + ($1.attributes.type == .file ? $1.attributes.size : 0) })
         defer { progress.end() }
         let notes = Notes(operation)
         for item in items where item.attributes.type == .directory { try makeDirectory(item.local) }
@@ -173,7 +173,7 @@ struct GetVerb: Sendable {
     // MARK: Getting
 
     /// Into a file beside the target, which then takes its place: a get that breaks off leaves nothing.
-    private func fetch(_ item: Item, _ files: Files, _ progress: Progress, _ notes: Notes) async throws {
+    private func fetch(_ item: Item, _ files: Files, _ progress: ProgressLine, _ notes: Notes) async throws {
         guard let directory = DirectoryAlias(item.local.parent) else { throw failure(item.local) }
         defer { directory.release() }
         let destination = directory.entry(item.local.name)
@@ -291,7 +291,7 @@ struct GetVerb: Sendable {
             throw CommandFailure.usage(
                 operation, files.shown(item.remote), "it is a directory", hint: "name a local directory instead of -")
         }
-        let progress = Progress(operation, total: found.reduce(0) { $0 + $1.attributes.size })
+        let progress = ProgressLine(operation, total: found.reduce(0) { $0 + $1.attributes.size })
         defer { progress.end() }
         for item in found {
             try await files.names.run(item.remote) {

@@ -41,18 +41,18 @@ final class LocalReader: Sendable {
 
     struct Buffers: AsyncSequence, Sendable {
         let reader: LocalReader
-        let progress: Progress
+        let progress: ProgressLine
 
         struct AsyncIterator: AsyncIteratorProtocol {
             let reader: LocalReader
-            let progress: Progress
+            let progress: ProgressLine
             private var extent = 0
             /// Of the file; what lies before it has been given.
             private var offset: UInt64 = 0
             private var left: UInt64 = 0
             private var isOver = false
 
-            init(_ reader: LocalReader, _ progress: Progress) {
+            init(_ reader: LocalReader, _ progress: ProgressLine) {
                 self.reader = reader
                 self.progress = progress
             }
@@ -90,7 +90,7 @@ final class LocalReader: Sendable {
         func makeAsyncIterator() -> AsyncIterator { AsyncIterator(reader, progress) }
     }
 
-    func buffers(_ progress: Progress) -> Buffers { Buffers(reader: self, progress: progress) }
+    func buffers(_ progress: ProgressLine) -> Buffers { Buffers(reader: self, progress: progress) }
 
     private func read(_ limit: Int, at offset: UInt64?) async throws -> ByteBuffer? {
         try await withCheckedThrowingContinuation { continuation in

@@ -81,7 +81,7 @@ struct PutVerb: Sendable {
         }
         let items = try status.isDirectory ? tree(local, destination) : [Item(local: local, remote: destination, status: status)]
         if !force { try await refuseExisting(items, files, isNew: existing == nil && status.isDirectory) }
-        let progress = Progress(operation, total: items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) })
+        let progress = ProgressLine(operation, total: items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) })
         defer { progress.end() }
         for item in items where item.status.isDirectory {
             try await files.names.run(item.remote) {
@@ -136,7 +136,7 @@ struct PutVerb: Sendable {
         }
     }
 
-    private func put(_ item: Item, _ files: Files, _ progress: Progress) async throws {
+    private func put(_ item: Item, _ files: Files, _ progress: ProgressLine) async throws {
         if item.status.isLink {
             let target = try FileManager.default.destinationOfSymbolicLink(atPath: item.local)
             if force, try await files.stat(item.remote, followLinks: false) != nil {
@@ -165,7 +165,7 @@ struct PutVerb: Sendable {
     }
 
     private func storeInput(_ files: Files, _ destination: FilePath) async throws -> TransferTotals {
-        let progress = Progress(operation, total: nil)
+        let progress = ProgressLine(operation, total: nil)
         defer { progress.end() }
         let options = PutOptions(force: force, session: files.session)
         let input = LocalReader(input: STDIN_FILENO, operation)

@@ -87,7 +87,7 @@ struct ProgramLauncher {
     /// Where regions are network namespaces the program enters one by itself: this process stays where it is.
     private func words() throws -> [String] {
         guard cluster.endpoint == nil, try namespace(isNeeded: false) != nil else { return command }
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         var words = [program, "run"]
         if let region { words += ["--region", region] }
         return words + ["--data-dir", ClusterDirectory(cluster.dataDirectory).path, "--"] + command

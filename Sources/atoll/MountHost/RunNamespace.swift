@@ -17,7 +17,7 @@ enum RunNamespace {
         }
         try check(words)
         setenv(variable, "\(getpid())", 1)
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         var list: [UnsafeMutablePointer<CChar>?] = (words + ["--", program] + CommandLine.arguments.dropFirst()).map { strdup($0) } + [nil]
         execvp(words[0], &list)
         throw CommandFailure(

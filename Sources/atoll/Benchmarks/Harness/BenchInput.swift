@@ -27,7 +27,7 @@ struct BenchInput: Sendable {
 
     /// The program itself, then the libraries that it has loaded, as far as `count` goes.
     static func machineCode(_ count: Int) throws -> BenchInput {
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         var paths = [program]
         for line in try LocalFiles.text("/proc/self/maps").split(separator: "\n") {
             guard let start = line.firstIndex(of: "/") else { continue }

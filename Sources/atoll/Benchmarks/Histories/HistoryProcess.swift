@@ -47,7 +47,7 @@ final class HistoryProcess {
     private var rest = Data()
 
     init() throws {
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         process.executableURL = URL(fileURLWithPath: program)
         process.arguments = ["check", "mount-process"]
         process.standardInput = input

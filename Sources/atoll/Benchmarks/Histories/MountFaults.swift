@@ -50,7 +50,7 @@ struct MountFaults: Sendable {
     }
 
     private func fault(_ words: [String]) async throws -> Int32? {
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         let line = [program, "fault"] + words + ["--data-dir", cluster.directory.path]
         return try await Interruptible.thread { MountPoint.run(line) }
     }

@@ -10,7 +10,7 @@ enum BenchNetwork {
     static func enter() throws {
         guard ProcessInfo.processInfo.environment[variable] != "\(getpid())" else { return }
         setenv(variable, "\(getpid())", 1)
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         // Ganesha takes no address of IPv4 where there is none but 127.0.0.1 (AI_ADDRCONFIG, getaddrinfo(3)).
         let script = #"ip link set lo up && ip address add 127.0.0.2/8 dev lo && exec "$0" "$@""#
         let words = ["unshare", "--net", "sh", "-c", script, program] + CommandLine.arguments.dropFirst()

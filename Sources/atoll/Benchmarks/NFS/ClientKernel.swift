@@ -109,7 +109,7 @@ final class ClientKernel: Sendable {
     /// In several directories, in turns.
     func measure(_ measure: NFSMeasure, in roots: [String], count: Int, bytes: Int, seed: UInt64) async throws -> [NFSLap] {
         let places = roots.map { "'\($0)'" }.joined(separator: " ")
-        let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let program = Executable.path
         let words = "bench nfs-probe \(measure.rawValue) \(places) --count \(count) --bytes \(bytes) --seed \(seed)"
         return try NFSLap.parse(try await ask("'\(program)' \(words)"))
     }

@@ -92,7 +92,7 @@ struct ProgramMount: Sendable {
 
     /// The command line of one of this program's subcommands, connected to `place`.
     private func own(_ words: [String]) -> [String] {
-        [SupervisedProcess.ownProgram] + words + ["--endpoint", place.client.address, "-e", cluster.environment, "--workspace", "default"]
+        [Executable.path] + words + ["--endpoint", place.client.address, "-e", cluster.environment, "--workspace", "default"]
     }
 
     /// The token goes in the environment, where other users cannot read it.

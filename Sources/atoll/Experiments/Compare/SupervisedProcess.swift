@@ -15,10 +15,6 @@ final class SupervisedProcess: Sendable {
         var exit: Exit?
     }
 
-    static var ownProgram: String {
-        (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
-    }
-
     /// Starts a watcher that kills the process group at the end of the pipe, then becomes the command. The watcher is forked twice, so
     /// a command that waits for all its children does not wait for it.
     private static let wrapper = """

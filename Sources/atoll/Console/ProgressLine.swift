@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 
 /// Bytes, rate and remaining time of long work, on a terminal's standard error only.
-final class Progress: Sendable {
+final class ProgressLine: Sendable {
     private struct State {
         var done: UInt64 = 0
         var shown = ContinuousClock.now
