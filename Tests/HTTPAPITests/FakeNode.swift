@@ -1,6 +1,7 @@
 import APISchema
 import Catalog
 import FileAPI
+import FileService
 import NIOCore
 import NodeAPI
 import Primitives
@@ -75,7 +76,7 @@ final class FakeNode: NodeService {
 
     func failNext(_ count: Int) { state.withLock { $0.isUnavailable = count } }
 
-    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
         try state.withLock { state throws(FileFailure) in
             guard state.catalog.filesystems[filesystem]?.isActive ?? false else {
                 throw FileFailure(
@@ -93,7 +94,7 @@ final class FakeNode: NodeService {
         }
     }
 
-    func closeSession(_ session: SessionID) async { state.withLock { _ = $0.sessions.removeValue(forKey: session) } }
+    func closeSession(_ session: SessionID, within: Duration?) async { state.withLock { _ = $0.sessions.removeValue(forKey: session) } }
 
     func submit(
         _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,
@@ -108,13 +109,13 @@ final class FakeNode: NodeService {
         return { task.cancel() }
     }
 
-    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+        async throws(FileFailure) -> FileReply
     {
         try unavailable()
         if case .lock(_, _, _, wait: true) = operation {
             // Somebody has it, and keeps it.
-            do { try await Task.sleep(for: within) } catch { state.withLock { $0.givenUp += 1 } }
+            do { try await Task.sleep(for: within ?? APILimits.timeout) } catch { state.withLock { $0.givenUp += 1 } }
             throw FileFailure(.timedOut, operation: "lock", object: "handle", cause: "somebody else has it")
         }
         if case .read = operation { state.withLock { hold(&$0, 1) } }
@@ -211,5 +212,4 @@ final class FakeNode: NodeService {
         }
     }
 
-    func drain(within: Duration) async {}
 }

@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import FileService
 import NIOCore
 import NodeAPI
 import Primitives
@@ -59,13 +60,13 @@ final class HeldNode: NodeService {
         FileFailure(.notFound, operation: operation, object: "node", cause: "it has no file systems")
     }
 
-    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
         guard state.withLock({ $0.answeredAtOnce != nil }) else { throw refused("open session") }
         return SessionID(1)
     }
-    func closeSession(_ session: SessionID) async {}
-    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)
+    func closeSession(_ session: SessionID, within: Duration?) async {}
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+        async throws(FileFailure) -> FileReply
     { throw refused(operation.name) }
     func change(_ command: CatalogCommand, within: Duration) async throws(FileFailure) -> CatalogResult { throw refused("change") }
     func snapshot(of group: GroupID) async -> (metadata: [UInt8], content: [UInt8])? { nil }
@@ -73,5 +74,4 @@ final class HeldNode: NodeService {
     func waits() async -> [NodeStatus.Wait] { [] }
     func applyLinkRules(_ encoded: [UInt8]) async throws(FileFailure) { throw refused("apply link rules") }
     func gossipKeys(reloading: Bool) async throws(FileFailure) -> [UInt8] { throw refused("read gossip keys") }
-    func drain(within: Duration) async {}
 }

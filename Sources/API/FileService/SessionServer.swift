@@ -14,6 +14,15 @@ package protocol SessionServer: Sendable {
         async throws(FileFailure) -> FileReply
 }
 
+extension SessionServer {
+    /// Opens a session. `within` bounds the opening and each operation.
+    package func session(on filesystem: FilesystemID, options: SessionOptions = SessionOptions(), within: Duration? = nil)
+        async throws(FileFailure) -> ServerSession
+    {
+        ServerSession(self, id: try await openSession(filesystem, options: options, within: within), within: within)
+    }
+}
+
 /// One session on one server. It ends when the server loses it.
 package struct ServerSession: FileSession {
     package let server: any SessionServer
@@ -32,4 +41,16 @@ package struct ServerSession: FileSession {
     }
 
     package func close() async { await server.closeSession(id, within: within) }
+
+    /// Runs `body`, then closes the session, also if `body` throws.
+    package func closing<Value, Failure: Error>(after body: (ServerSession) async throws(Failure) -> Value) async throws(Failure) -> Value {
+        do throws(Failure) {
+            let value = try await body(self)
+            await close()
+            return value
+        } catch {
+            await close()
+            throw error
+        }
+    }
 }

@@ -1,11 +1,12 @@
 internal import APISchema
 internal import AsyncHTTPClient
 package import FileAPI
+package import FileService
 package import NIOCore
 internal import NIOHTTP1
 package import Primitives
 
-extension APIClient {
+extension APIClient: SessionServer {
     /// `within` bounds what the node may take, as in the other calls of sessions.
     package func openSession(_ filesystem: FilesystemID, options: SessionOptions = SessionOptions(), within: Duration? = nil)
         async throws(FileFailure) -> SessionID
@@ -14,6 +15,10 @@ extension APIClient {
         call.timeout = within
         call = call.with { options.write(to: &$0) }
         return SessionID(try await json(call).identifier("session"))
+    }
+
+    package func closeSession(_ session: SessionID, within: Duration?) async {
+        try? await closeSession(session, isPatient: true, within: within)
     }
 
     /// With `isPatient` it is repeated while the node is not to be reached; the node ends idle sessions by itself.
@@ -31,7 +36,7 @@ extension APIClient {
     /// buffer returned, those of a `read`. `within` bounds what the node may take.
     package func perform(
         _ operation: FileOperation, session: SessionID, payload: ByteBuffer? = nil, within: Duration? = nil
-    ) async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?) {
+    ) async throws(FileFailure) -> FileReply {
         if let answer = try await stream(operation, session: session, payload: payload, within: within) { return answer }
         let path = "/v1/sessions/\(session.rawValue)/operations"
         var call: Call
@@ -60,7 +65,7 @@ extension APIClient {
     /// `slack` longer than the node may take. `breakOff` ends it.
     package func stream(
         _ operation: FileOperation, session: SessionID, payload: ByteBuffer? = nil, within: Duration? = nil, slack: Duration = .seconds(5)
-    ) async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)? {
+    ) async throws(FileFailure) -> FileReply? {
         guard let operations else { return nil }
         // For words alone, which are seldom wanted.
         func call() -> Call {

@@ -1,5 +1,6 @@
 internal import Catalog
 internal import FileAPI
+internal import FileService
 internal import NodeAPI
 internal import Primitives
 
@@ -23,15 +24,15 @@ extension NodeService {
         try APIRoutes.find(.id(id), operation, in: await catalog { $0.filesystems[id] != nil })
     }
 
-    /// As `openSession`, and also finds a version that this node has yet to apply.
-    func openRecentSession(_ id: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+    /// As `session(on:)`, and also finds a version that this node has yet to apply.
+    func recentSession(on id: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> ServerSession {
         do throws(FileFailure) {
-            return try await openSession(id, options: options, within: within)
+            return try await session(on: id, options: options, within: within)
         } catch {
             guard error.code == .notFound, options.version != nil else { throw error }
         }
         // Only a session on the latest version asks the leader.
-        await closeSession(try await openSession(id, options: SessionOptions(readOnly: true), within: within))
-        return try await openSession(id, options: options, within: within)
+        try await session(on: id, options: SessionOptions(readOnly: true), within: within).close()
+        return try await session(on: id, options: options, within: within)
     }
 }

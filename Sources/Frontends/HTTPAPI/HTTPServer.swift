@@ -88,7 +88,4 @@ package final class HTTPServer: Sendable {
             tasks.cancelAll()
         }
     }
-
-    /// Waits until it ended, by `stop` or by an error.
-    package func wait() async throws { try await running.value }
 }

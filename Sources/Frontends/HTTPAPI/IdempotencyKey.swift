@@ -1,8 +1,8 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
-internal import NodeAPI
 internal import Primitives
 
 /// The header `Idempotency-Key`, by which any node recognises a repeated request.
@@ -34,12 +34,12 @@ struct IdempotencyKey: Sendable {
     private var marker: String { "(request \(hex.prefix(16)))" }
 
     /// The receipt of an earlier commit with this key, once it satisfies `wait`. Nil if there was none.
-    func earlierCommit(in session: FileSession, wait: CommitWait) async throws(FileFailure) -> CommitReceipt? {
+    func earlierCommit(in session: ServerSession, on volume: FilesystemID, wait: CommitWait) async throws(FileFailure) -> CommitReceipt? {
         guard case .history(let versions) = try await session.perform(.history(limit: Self.searchedVersions)).value,
             let found = versions.first(where: { [marker] in $0.message.hasSuffix(marker) })
         else { return nil }
         // An empty commit waits for the latest version, which includes that one.
-        let latest = try await session.inFreshSession { fresh throws(FileFailure) in
+        let latest = try await session.latest(of: volume).closing { fresh throws(FileFailure) in
             try await fresh.perform(.commit(CommitOptions(wait: wait))).value
         }
         guard case .receipt(let empty) = latest else { return nil }
@@ -52,7 +52,9 @@ struct IdempotencyKey: Sendable {
     /// Two attempts that write a file conflict under `ifUnchanged`, so only one succeeds, whichever nodes they run on. Simultaneous attempts
     /// that only remove, rename or make directories merge instead: the later one adds a version with the same content. A refusal that no
     /// other attempt explains is an ordinary conflict, and is handled as the caller asked.
-    func commit(_ options: CommitOptions, in session: FileSession) async throws(FileFailure) -> (outcome: FileOutcome, isReplay: Bool) {
+    func commit(_ options: CommitOptions, in session: ServerSession, on volume: FilesystemID) async throws(FileFailure) -> (
+        outcome: FileOutcome, isReplay: Bool
+    ) {
         let longest = APILimits.messageBytes - marker.utf8.count - 1
         guard options.message.utf8.count <= longest else {
             throw JSON.invalid("message", "must be at most \(longest) bytes with an idempotency key")
@@ -65,8 +67,8 @@ struct IdempotencyKey: Sendable {
             return (try await session.perform(.commit(guarded)), false)
         } catch {
             guard error.code == .conflict else { throw error }
-            let earlier = try await session.inFreshSession { fresh throws(FileFailure) in
-                try await earlierCommit(in: fresh, wait: options.wait)
+            let earlier = try await session.latest(of: volume).closing { fresh throws(FileFailure) in
+                try await earlierCommit(in: fresh, on: volume, wait: options.wait)
             }
             if let earlier { return (FileOutcome(value: .receipt(earlier), cost: OperationCost()), true) }
             guard !options.ifUnchanged else { throw error }
@@ -75,18 +77,10 @@ struct IdempotencyKey: Sendable {
     }
 }
 
-extension FileSession {
-    /// Runs `body` in a new session on the latest version of the same volume.
-    fileprivate func inFreshSession<Value>(_ body: (FileSession) async throws(FileFailure) -> Value) async throws(FileFailure) -> Value {
-        let fresh = try await service.openSession(filesystem, options: SessionOptions(), within: within)
-        do throws(FileFailure) {
-            let value = try await body(FileSession(service: service, id: fresh, filesystem: filesystem, within: within))
-            await service.closeSession(fresh)
-            return value
-        } catch {
-            await service.closeSession(fresh)
-            throw error
-        }
+extension ServerSession {
+    /// Opens another session on the same server, on the latest version of `volume`.
+    fileprivate func latest(of volume: FilesystemID) async throws(FileFailure) -> ServerSession {
+        try await server.session(on: volume, within: within)
     }
 }
 

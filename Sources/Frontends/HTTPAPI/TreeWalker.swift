@@ -1,5 +1,6 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import Primitives
 
 /// Where a page of a recursive listing ended. It holds all the state of the walk, so any node can continue it.
@@ -63,13 +64,13 @@ struct TreeWalker {
 
     private static let pageEntries: UInt32 = 1_000
 
-    private let session: FileSession
+    private let session: any FileSession
     private let depth: Int
     private var frames: [Frame] = []
     private(set) var cost = OperationCost()
 
     /// `depth` is 1 for the entries of `root` alone.
-    init(_ session: FileSession, root: FilePath, depth: Int, after cursor: TreeCursor) {
+    init(_ session: any FileSession, root: FilePath, depth: Int, after cursor: TreeCursor) {
         self.session = session
         self.depth = depth
         var directory = root

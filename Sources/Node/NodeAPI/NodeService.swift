@@ -1,26 +1,19 @@
 package import Catalog
 package import FileAPI
+package import FileService
 package import NIOCore
 package import Primitives
 
 /// How an operation ended. The buffer is the bytes of a `read`.
-package typealias FileAnswer = Result<(outcome: FileOutcome, data: ByteBuffer?), FileFailure>
+package typealias FileAnswer = Result<FileReply, FileFailure>
 
 /// What the front ends of a node (HTTP, S3, NFS, mounts) may ask of it. `NodeRuntime.Node` is the
 /// live one; tests of front ends bring their own. Every call is bounded by a deadline.
-package protocol NodeService: VolumeUsageService {
+package protocol NodeService: SessionServer, VolumeUsageService {
     /// Where front ends are to have their connections; nil for threads of their own.
     var eventLoop: (any EventLoop)? { get }
 
-    /// Opens a session on a file system that exists; a wrong kind, an unknown id or version fails.
-    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID
-    /// Ends it: handles are closed, staged changes dropped. Unknown ids are ignored.
-    func closeSession(_ session: SessionID) async
-
-    /// Carries out one operation. `payload` is the bytes of a `write`; the buffer returned, those of a `read`.
-    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)
-    /// The same for front ends that answer on an event loop of their own: a task for each operation costs more than most operations.
+    /// As `perform`, for front ends that answer on an event loop of their own: a task for each operation costs more than most operations.
     /// `then` is called once, on any thread, perhaps before this returns, and must not block. What is returned gives the operation up, which
     /// ends it as soon as it can.
     @discardableResult
@@ -61,8 +54,6 @@ package protocol NodeService: VolumeUsageService {
     /// The numbers of the keys of gossip, the one that seals first; with `reloading` after reading the file of keys again. A
     /// file that cannot be read fails, and leaves the keys as they were.
     func gossipKeys(reloading: Bool) async throws(FileFailure) -> [UInt8]
-    /// Stops taking requests, hands leadership away, leaves the gossip and flushes.
-    func drain(within: Duration) async
 }
 
 extension NodeService {

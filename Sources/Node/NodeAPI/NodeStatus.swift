@@ -1,3 +1,4 @@
+package import APISchema
 package import Catalog
 package import FileAPI
 package import Primitives
@@ -30,39 +31,6 @@ package struct NodeStatus: Sendable {
             self.incarnation = incarnation
             self.roundTrip = roundTrip
             self.endpoints = endpoints
-        }
-    }
-
-    package struct Group: Sendable {
-        package var id: GroupID
-        package var filesystem: FilesystemID?
-        package var role: String
-        package var term: UInt64
-        package var leader: NodeID?
-        package var commitIndex: UInt64
-        package var appliedIndex: UInt64
-        package var digest: Digest?
-        package var voters: [NodeID]
-        package var learners: [NodeID]
-        /// The newest version of a volume; 0 otherwise.
-        package var version: VersionID
-        /// Why the replica has halted and what to do; nil while it runs.
-        package var halted: String?
-        package init(
-            id: GroupID, filesystem: FilesystemID?, role: String, term: UInt64, leader: NodeID?, commitIndex: UInt64, appliedIndex: UInt64,
-            digest: Digest?, voters: [NodeID], learners: [NodeID], version: VersionID
-        ) {
-            self.id = id
-            self.filesystem = filesystem
-            self.role = role
-            self.term = term
-            self.leader = leader
-            self.commitIndex = commitIndex
-            self.appliedIndex = appliedIndex
-            self.digest = digest
-            self.voters = voters
-            self.learners = learners
-            self.version = version
         }
     }
 
@@ -142,7 +110,7 @@ package struct NodeStatus: Sendable {
     package var dataDirectory: String
     package var endpoints: [(name: String, address: String)]
     package var members: [Member]
-    package var groups: [Group]
+    package var groups: [GroupReport]
     package var regions: [RegionPair]
     package var metrics: [Metric]
     /// The cluster's feature level, and the highest that this node supports.
@@ -150,7 +118,7 @@ package struct NodeStatus: Sendable {
     package var supportedFeatureLevel = FeatureLevel.newest
     package init(
         node: NodeID, region: RegionID, clusterName: String, version: String, state: String, uptime: Duration, dataDirectory: String,
-        endpoints: [(name: String, address: String)], members: [Member], groups: [Group], regions: [RegionPair], metrics: [Metric]
+        endpoints: [(name: String, address: String)], members: [Member], groups: [GroupReport], regions: [RegionPair], metrics: [Metric]
     ) {
         self.node = node
         self.region = region

@@ -1,5 +1,7 @@
+import APISchema
 package import Catalog
 package import FileAPI
+package import FileService
 import Foundation
 import Logging
 import Membership
@@ -18,13 +20,16 @@ extension LiveNode: NodeService {
     /// Beyond the core's own deadline a reply is not waited for.
     private static let longest: Duration = .seconds(3_600)
 
-    private func deadline(_ within: Duration) -> Instant { clock.now + min(max(within, .milliseconds(1)), Self.longest) }
+    private func deadline(_ within: Duration?) -> Instant {
+        clock.now + min(max(within ?? APILimits.timeout, .milliseconds(1)), Self.longest)
+    }
 
     private func ask(_ make: (RequestID) -> Event) async -> Reply {
         await waiters.ask({ [loop] in loop.post($0) }, make)
     }
 
-    package func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+    package func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID
+    {
         let end = deadline(within)
         switch await ask({ .openSession($0, filesystem, options, deadline: end) }) {
         case .session(let id): return id
@@ -33,10 +38,10 @@ extension LiveNode: NodeService {
         }
     }
 
-    package func closeSession(_ session: SessionID) async { loop.post(.closeSession(session)) }
+    package func closeSession(_ session: SessionID, within: Duration?) async { loop.post(.closeSession(session)) }
 
-    package func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)
+    package func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+        async throws(FileFailure) -> FileReply
     {
         if operation.isChange { try await refuseOnFullDisk(operation.name, operation.object) { $0.needsOwnDisk(session) } }
         let end = deadline(within)
@@ -166,6 +171,7 @@ extension LiveNode: NodeService {
         return gossip.keys.keys.map(\.id)
     }
 
+    /// Stops taking requests, hands leadership away, leaves the gossip and flushes.
     package func drain(within: Duration) async {
         life.withLock { $0.state = "draining" }
         // A handover takes a round trip and a vote; whoever cannot be handed over to must not hold up the end.
@@ -232,9 +238,9 @@ extension LiveNode: NodeService {
             diskBytes: facts.capacityBytes > 0 ? facts.capacityBytes : nil, freeBytes: facts.capacityBytes > 0 ? facts.freeBytes : nil)
     }
 
-    private static func group(_ group: NodeView.Group, withDigest: Bool) -> NodeStatus.Group {
+    private static func group(_ group: NodeView.Group, withDigest: Bool) -> GroupReport {
         let digest: Digest? = withDigest ? group.digest : nil
-        var status = NodeStatus.Group(
+        var status = GroupReport(
             id: group.id, filesystem: group.filesystem, role: group.role, term: group.term, leader: group.leader,
             commitIndex: group.commitIndex, appliedIndex: group.appliedIndex, digest: digest, voters: group.voters,
             learners: group.learners, version: group.version)

@@ -138,19 +138,9 @@ extension NodeReport {
         self.init(
             node: status.node, region: status.region, cluster: status.clusterName, version: status.version, state: status.state,
             process: process, uptimeSeconds: status.uptime.inMilliseconds / 1_000, dataDirectory: status.dataDirectory,
-            endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups.map(GroupReport.init))
+            endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups)
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
-    }
-}
-
-extension GroupReport {
-    init(_ group: NodeStatus.Group) {
-        self.init(
-            id: group.id, filesystem: group.filesystem, role: group.role, term: group.term, leader: group.leader,
-            commitIndex: group.commitIndex,
-            appliedIndex: group.appliedIndex, digest: group.digest, voters: group.voters, learners: group.learners, version: group.version)
-        halted = group.halted
     }
 }
 

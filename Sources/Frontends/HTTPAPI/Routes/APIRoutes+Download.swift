@@ -1,9 +1,9 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
-internal import NodeAPI
 internal import Primitives
 
 /// `GET` of a file: windows read ahead of the client, a few in flight, so that the memory of a stream
@@ -11,7 +11,7 @@ internal import Primitives
 extension APIRoutes {
     func getFile(_ request: APIRequest) async throws -> Response {
         let path = try request.filePath()
-        let (session, isOwn) = try await fileSession(request, readOnly: true)
+        let (session, _, isOwn) = try await fileSession(request, readOnly: true)
         do {
             let response: (response: Response, isDone: Bool)
             do {
@@ -20,15 +20,15 @@ extension APIRoutes {
             } catch let failure as FileFailure where failure.code == .isDirectory {
                 response = (try await listing(request, session, path), true)
             }
-            if isOwn, response.isDone { await service.closeSession(session.id) }
+            if isOwn, response.isDone { await session.close() }
             return response.response
         } catch {
-            if isOwn { await service.closeSession(session.id) }
+            if isOwn { await session.close() }
             throw error
         }
     }
 
-    private func listing(_ request: APIRequest, _ session: FileSession, _ path: FilePath) async throws -> Response {
+    private func listing(_ request: APIRequest, _ session: ServerSession, _ path: FilePath) async throws -> Response {
         let limit = try request.pageLimit() ?? 1_000
         let outcome = try await session.perform(.list(path: path, cookie: try request.number("cookie") ?? 0, limit: UInt32(limit)))
         return Preconditions(request).refusal(of: request, path, .directory) ?? Response.json(outcome)
@@ -36,8 +36,7 @@ extension APIRoutes {
 
     /// `isDone` is false where the body is still to be read from the session.
     private func fileResponse(
-        _ request: APIRequest, _ session: FileSession, _ path: FilePath,
-        _ file: (handle: HandleID, attributes: FileAttributes, cost: OperationCost), closing: Bool
+        _ request: APIRequest, _ session: ServerSession, _ path: FilePath, _ file: OpenedFile, closing: Bool
     ) async throws -> (Response, isDone: Bool) {
         let conditions = Preconditions(request)
         let state = ResourceState(file: file.attributes)
@@ -95,7 +94,7 @@ extension APIRoutes {
         return (Response(status: status, headers: headers, body: body), false)
     }
 
-    private func whole(_ session: FileSession, _ handle: HandleID, _ range: Range<UInt64>) async throws -> (ByteBuffer, OperationCost) {
+    private func whole(_ session: ServerSession, _ handle: HandleID, _ range: Range<UInt64>) async throws -> (ByteBuffer, OperationCost) {
         guard !range.isEmpty else { return (ByteBuffer(), OperationCost()) }
         let (data, cost) = try await session.read(handle, offset: range.lowerBound, length: range.count)
         guard data.readableBytes == range.count else { throw Self.shrunk(handle) }
@@ -106,16 +105,16 @@ extension APIRoutes {
         FileFailure(.ioError, operation: "read", object: "file", cause: "it was truncated during the read", hint: "read it again")
     }
 
-    private func finish(_ session: FileSession, _ handle: HandleID, closing: Bool) async {
+    private func finish(_ session: ServerSession, _ handle: HandleID, closing: Bool) async {
         if closing {
-            await service.closeSession(session.id)
+            await session.close()
         } else {
             _ = try? await session.perform(.close(handle: handle, abandon: false))
         }
     }
 
     private func stream(
-        _ session: FileSession, _ handle: HandleID, _ range: Range<UInt64>, to writer: inout any ResponseBodyWriter
+        _ session: ServerSession, _ handle: HandleID, _ range: Range<UInt64>, to writer: inout any ResponseBodyWriter
     ) async throws {
         let window = UInt64(configuration.windowBytes)
         let count = (range.count + configuration.windowBytes - 1) / configuration.windowBytes

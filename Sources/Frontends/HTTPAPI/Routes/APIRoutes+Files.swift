@@ -1,9 +1,9 @@
 internal import APISchema
 internal import Catalog
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
-internal import NIOCore
 internal import NodeAPI
 internal import Primitives
 
@@ -73,35 +73,28 @@ extension APIRoutes {
     /// Runs `body` in the session of the request, or in one of its own that ends with it.
     func inSession<Result: Sendable>(
         _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil,
-        _ body: (FileSession, _ isOwn: Bool) async throws -> Result
+        _ body: (ServerSession, FilesystemID, _ isOwn: Bool) async throws -> Result
     ) async throws -> Result {
-        let session = try await fileSession(request, readOnly: readOnly, version: version, expecting: file)
-        do {
-            let result = try await body(session.session, session.isOwn)
-            if session.isOwn { await service.closeSession(session.session.id) }
-            return result
-        } catch {
-            if session.isOwn { await service.closeSession(session.session.id) }
-            throw error
-        }
+        let (session, filesystem, isOwn) = try await fileSession(request, readOnly: readOnly, version: version, expecting: file)
+        guard isOwn else { return try await body(session, filesystem, false) }
+        return try await session.closing { try await body($0, filesystem, true) }
     }
 
     func fileSession(
         _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil
-    ) async throws -> (session: FileSession, isOwn: Bool) {
+    ) async throws -> (session: ServerSession, filesystem: FilesystemID, isOwn: Bool) {
         let record = try await record(request, write: !readOnly)
         if let text = try request.argument("session") {
             guard let number = UInt64(text) else { throw JSON.invalid("session", "must be a session id") }
             try request.principal.requireOwnership(of: SessionID(number))
-            return (FileSession(service: service, id: SessionID(number), filesystem: record.id, within: request.within), false)
+            return (ServerSession(service, id: SessionID(number), within: request.within), record.id, false)
         }
         let asked = try request.number("version").map(VersionID.init)
         var options = SessionOptions(
             readOnly: readOnly, version: version ?? asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
             idleLimit: .seconds(120), attributeCache: .zero)
         options.expectedFile = file
-        let id = try await service.openRecentSession(record.id, options: options, within: request.within)
-        return (FileSession(service: service, id: id, filesystem: record.id, within: request.within), true)
+        return (try await service.recentSession(on: record.id, options: options, within: request.within), record.id, true)
     }
 
     private func deleteFile(_ request: APIRequest) async throws -> Response {
@@ -123,33 +116,5 @@ extension CommitOptions {
         }
         self.init(
             ifUnchanged: try request.flag("if_unchanged"), message: message, wait: try CommitWait(text: try request.argument("wait") ?? ""))
-    }
-}
-
-/// Operations on one session.
-struct FileSession: Sendable {
-    let service: any NodeService
-    let id: SessionID
-    let filesystem: FilesystemID
-    let within: Duration
-
-    func perform(_ operation: FileOperation, payload: ByteBuffer? = nil) async throws(FileFailure) -> FileOutcome {
-        try await service.perform(operation, session: id, payload: payload, within: within).outcome
-    }
-
-    func open(_ path: FilePath, _ mode: OpenMode) async throws(FileFailure) -> (
-        handle: HandleID, attributes: FileAttributes, cost: OperationCost
-    ) {
-        let outcome = try await perform(.open(path: path, mode: mode))
-        guard case .opened(let handle, let attributes) = outcome.value else {
-            throw FileFailure(.ioError, operation: "open", object: path.description, cause: "unexpected response from the node")
-        }
-        return (handle, attributes, outcome.cost)
-    }
-
-    func read(_ handle: HandleID, offset: UInt64, length: Int) async throws(FileFailure) -> (data: ByteBuffer, cost: OperationCost) {
-        let (outcome, data) = try await service.perform(
-            .read(handle: handle, offset: offset, length: UInt32(length)), session: id, payload: nil, within: within)
-        return (data ?? ByteBuffer(), outcome.cost)
     }
 }

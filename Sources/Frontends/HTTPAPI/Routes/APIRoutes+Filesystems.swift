@@ -1,6 +1,7 @@
 internal import APISchema
 internal import Catalog
 internal import FileAPI
+internal import FileService
 internal import Hummingbird
 internal import NodeAPI
 internal import Primitives
@@ -93,25 +94,21 @@ extension APIRoutes {
         _ = try json.string("name")
         guard json["mode"] == nil else { throw JSON.invalid("mode", "not allowed: a clone is always a new file system") }
         // What cannot be cloned is told before anything is made.
-        let session = try await service.openSession(
-            source.id, options: SessionOptions(readOnly: true, version: version), within: request.within)
-        do {
+        var session = try await service.session(
+            on: source.id, options: SessionOptions(readOnly: true, version: version), within: request.within)
+        session.within = max(request.within, .seconds(600))
+        return try await session.closing { session async throws -> Response in
             let (made, _) = try await makeFilesystem(kind, json, origin: source.id, request)
             do {
-                _ = try await service.perform(
-                    .clone(into: made.id, version: version), session: session, payload: nil, within: max(request.within, .seconds(600)))
+                try await session.perform(.clone(into: made.id, version: version))
                 try await setAgeLimit(json, of: made.id, request)
             } catch {
                 _ = try? await change(.deleteFilesystem(.id(made.id), allowMissing: true), request)
                 throw error
             }
-            await service.closeSession(session)
             var report = FilesystemReport(made)
             report.wasCreated = true
             return .json(status: .created, report)
-        } catch {
-            await service.closeSession(session)
-            throw error
         }
     }
 

@@ -1,5 +1,6 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import Hummingbird
 internal import NodeAPI
 internal import Primitives
@@ -14,7 +15,7 @@ extension APIRoutes {
                     "NFS clients with open files or locks in a network file system, all its locks (including those of mounts and sessions), and its delegations.",
                 givesSchema: "NFSState"
             ) { request in
-                let (clients, locks, delegations, paths) = try await inSession(request, readOnly: true) { session, _ in
+                let (clients, locks, delegations, paths) = try await inSession(request, readOnly: true) { session, _, _ in
                     let (value, more) = (
                         try await session.perform(.client(.list)).value, try await session.perform(.client(.delegations)).value
                     )
@@ -43,7 +44,7 @@ extension APIRoutes {
 
 extension FileSession {
     /// More files are told by their numbers alone.
-    private static let pathLimit = 256
+    private static var pathLimit: Int { 256 }
 
     /// Where they are, as far as that is known: asked for at the same time, so that a far region waits once.
     fileprivate func paths(of inodes: [InodeID]) async -> [InodeID: [UInt8]] {

@@ -1,6 +1,7 @@
 internal import APISchema
 internal import Catalog
 internal import FileAPI
+internal import FileService
 internal import Hummingbird
 internal import NodeAPI
 internal import Primitives
@@ -48,27 +49,15 @@ extension APIRoutes {
         let rule = try PruneRule(json: json)
         let isDryRun = try json.bool("dry_run")
         // Opening the session brings the local replica up to date for the estimate.
-        let session = try await service.openSession(volume.id, options: SessionOptions(), within: request.within)
-        do {
+        return try await service.session(on: volume.id, within: request.within).closing { session async throws -> Response in
             guard let removed = await service.estimate(rule, of: volume.id, at: WallTime.now()) else { throw Self.noReplica(of: volume) }
-            if !isDryRun { _ = try await service.perform(.prune(rule), session: session, payload: nil, within: request.within) }
-            await service.closeSession(session)
+            if !isDryRun { try await session.perform(.prune(rule)) }
             return .json(PruneReport(removed: removed, isDryRun: isDryRun))
-        } catch {
-            await service.closeSession(session)
-            throw error
         }
     }
 
     func setRetention(_ wanted: RetentionChange, of volume: FilesystemID, _ request: APIRequest) async throws {
-        let session = try await service.openSession(volume, options: SessionOptions(), within: request.within)
-        do {
-            _ = try await service.perform(.configureRetention(wanted), session: session, payload: nil, within: request.within)
-        } catch {
-            await service.closeSession(session)
-            throw error
-        }
-        await service.closeSession(session)
+        _ = try await service.session(on: volume, within: request.within).closing { try await $0.perform(.configureRetention(wanted)) }
     }
 
     /// The volume of `{id}`. Dropping history destroys data, so `manage` requires the same rights as deleting the volume.

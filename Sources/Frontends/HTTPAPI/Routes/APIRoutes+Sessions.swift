@@ -1,6 +1,7 @@
 internal import APISchema
 internal import Catalog
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
@@ -23,7 +24,7 @@ extension APIRoutes {
             ) { request in
                 let session = try request.sessionID()
                 try request.principal.requireOwnership(of: session)
-                await service.closeSession(session)
+                await service.closeSession(session, within: request.within)
                 return Response(status: .noContent)
             },
             APIRoute(
@@ -68,7 +69,7 @@ extension APIRoutes {
         if let predecessor = options.succeeds {
             options.succeeds = try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
         }
-        let session = try await service.openRecentSession(record.id, options: options, within: request.within)
+        let session = try await service.recentSession(on: record.id, options: options, within: request.within).id
         let status = await service.status()
         let distance = DistanceReport(record, status)
         return .json(status: .created) { writer in
@@ -106,15 +107,14 @@ extension APIRoutes {
     }
 
     private func commit(_ options: CommitOptions, _ key: IdempotencyKey, _ id: SessionID, _ request: APIRequest) async throws -> Response {
-        guard
-            case .session(let status) = try await service.perform(.sessionStatus, session: id, payload: nil, within: request.within).outcome
-                .value
-        else { throw FileFailure(.ioError, operation: "commit", object: "session", cause: "the node returned no session status") }
-        let session = FileSession(service: service, id: id, filesystem: status.filesystem, within: request.within)
-        if let receipt = try await key.earlierCommit(in: session, wait: options.wait) {
+        let session = ServerSession(service, id: id, within: request.within)
+        guard case .session(let status) = try await session.perform(.sessionStatus).value else {
+            throw FileFailure(.ioError, operation: "commit", object: "session", cause: "the node returned no session status")
+        }
+        if let receipt = try await key.earlierCommit(in: session, on: status.filesystem, wait: options.wait) {
             return Response.json(FileOutcome(value: .receipt(receipt), cost: OperationCost())).replayed(true)
         }
-        let (outcome, isReplay) = try await key.commit(options, in: session)
+        let (outcome, isReplay) = try await key.commit(options, in: session, on: status.filesystem)
         return Response.json(outcome).replayed(isReplay)
     }
 

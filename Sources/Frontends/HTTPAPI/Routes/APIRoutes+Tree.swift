@@ -1,5 +1,6 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import Primitives
@@ -26,9 +27,9 @@ extension APIRoutes {
         // Each directory of a remote network file system costs a round trip, so a page ends early rather than time out.
         let deadline = ContinuousClock.now + min(request.within / 2, .seconds(2))
         return try await inSession(request, readOnly: true, version: cursor.version > 0 ? VersionID(cursor.version) : nil) {
-            session, isOwn in
+            session, filesystem, isOwn in
             var version: UInt64?
-            if isOwn, session.filesystem.kind == .volume, case .session(let status) = try await session.perform(.sessionStatus).value {
+            if isOwn, filesystem.kind == .volume, case .session(let status) = try await session.perform(.sessionStatus).value {
                 version = status.version.rawValue
             }
             if cursor.trail.isEmpty {

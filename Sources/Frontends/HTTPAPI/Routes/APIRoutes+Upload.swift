@@ -1,5 +1,6 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
@@ -42,7 +43,7 @@ extension APIRoutes {
         }
     }
 
-    private func receive(_ request: APIRequest, _ session: FileSession, _ handle: HandleID) async throws -> (UInt64, OperationCost) {
+    private func receive(_ request: APIRequest, _ session: ServerSession, _ handle: HandleID) async throws -> (UInt64, OperationCost) {
         let declared = request.declaredLength
         var windows = UploadWindows(window: configuration.windowBytes, isSparse: try request.flag("sparse"))
         return try await withThrowingTaskGroup(of: OperationCost.self) { group in
@@ -54,7 +55,7 @@ extension APIRoutes {
                     total = total + cost
                     inFlight -= 1
                 }
-                group.addTask { try await session.perform(.write(handle: handle, offset: start), payload: data).cost }
+                group.addTask { try await session.perform(.write(handle: handle, offset: start), payload: data).outcome.cost }
                 inFlight += 1
             }
 

@@ -1,5 +1,6 @@
 internal import APISchema
 internal import FileAPI
+internal import FileService
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
@@ -7,7 +8,8 @@ internal import Primitives
 
 /// A `PUT` or `DELETE` whose preconditions hold.
 struct FileChange: Sendable {
-    let session: FileSession
+    let session: ServerSession
+    let filesystem: FilesystemID
     /// The session belongs to this request, which commits it.
     let isOwn: Bool
     /// The state in which the preconditions held. Nil for an unconditional request.
@@ -26,11 +28,13 @@ struct FileChange: Sendable {
     /// Commits the request's own volume session and reports the change. The commit of a conditional request fails if another commit
     /// changed the file.
     func finish(_ options: CommitOptions, bytes: UInt64, cost: OperationCost) async throws(FileFailure) -> Response {
-        guard isOwn, session.filesystem.kind == .volume else { return .json(StoredReport(bytes: bytes, receipt: nil, cost: cost)) }
+        guard isOwn, filesystem.kind == .volume else { return .json(StoredReport(bytes: bytes, receipt: nil, cost: cost)) }
         var options = options
         if checked != nil { options.ifUnchanged = true }
         let (outcome, isReplay) =
-            if let key { try await key.commit(options, in: session) } else { (try await session.perform(.commit(options)), false) }
+            if let key { try await key.commit(options, in: session, on: filesystem) } else {
+                (try await session.perform(.commit(options)), false)
+            }
         var report = StoredReport(bytes: bytes, receipt: nil, cost: cost + outcome.cost)
         if case .receipt(let receipt) = outcome.value { report.receipt = receipt }
         return Response.json(report).replayed(isReplay)
@@ -40,7 +44,7 @@ struct FileChange: Sendable {
 extension FileSession {
     /// The state that a `GET` would see. Unlike `stat`, an open never answers from the attribute cache.
     func state(of path: FilePath) async throws(FileFailure) -> ResourceState {
-        let file: (handle: HandleID, attributes: FileAttributes, cost: OperationCost)
+        let file: OpenedFile
         do throws(FileFailure) {
             file = try await self.open(path, .read)
         } catch {
@@ -58,16 +62,17 @@ extension APIRoutes {
     func changeFile(_ request: APIRequest, _ path: FilePath, _ body: (FileChange) async throws -> Response) async throws -> Response {
         let conditions = Preconditions(request)
         let key = try IdempotencyKey(request, scope: Array("\(request.request.method.rawValue) ".utf8) + path.bytes)
-        return try await inSession(request, readOnly: false) { (session: FileSession, isOwn: Bool) async throws -> Response in
-            if isOwn, session.filesystem.kind == .volume,
-                let receipt = try await key?.earlierCommit(in: session, wait: CommitOptions(request).wait)
+        return try await inSession(request, readOnly: false) {
+            (session: ServerSession, filesystem: FilesystemID, isOwn: Bool) async throws -> Response in
+            if isOwn, filesystem.kind == .volume,
+                let receipt = try await key?.earlierCommit(in: session, on: filesystem, wait: CommitOptions(request).wait)
             {
                 var bytes: UInt64 = 0
                 for try await piece in request.request.body { bytes += UInt64(piece.readableBytes) }
                 return Response.json(StoredReport(bytes: bytes, receipt: receipt, cost: OperationCost())).replayed(true)
             }
             if conditions.ifMatch == nil, conditions.ifNoneMatch == nil {
-                return try await body(FileChange(session: session, isOwn: isOwn, checked: nil, key: key))
+                return try await body(FileChange(session: session, filesystem: filesystem, isOwn: isOwn, checked: nil, key: key))
             }
             let state = try await session.state(of: path)
             if state == .missing, request.request.method == .delete {
@@ -76,12 +81,12 @@ extension APIRoutes {
             }
             if let refusal = conditions.refusal(of: request, path, state) { return refusal }
             do {
-                guard isOwn, session.filesystem.kind == .nfs, case .file(let version, _) = state else {
-                    return try await body(FileChange(session: session, isOwn: isOwn, checked: state, key: key))
+                guard isOwn, filesystem.kind == .nfs, case .file(let version, _) = state else {
+                    return try await body(FileChange(session: session, filesystem: filesystem, isOwn: isOwn, checked: state, key: key))
                 }
                 return try await inSession(request, readOnly: false, expecting: version) {
-                    (guarded: FileSession, _: Bool) async throws -> Response in
-                    try await body(FileChange(session: guarded, isOwn: true, checked: state, key: key))
+                    (guarded: ServerSession, _: FilesystemID, _: Bool) async throws -> Response in
+                    try await body(FileChange(session: guarded, filesystem: filesystem, isOwn: true, checked: state, key: key))
                 }
             } catch let failure as FileFailure {
                 let wasCreated = failure.code == .exists && state == .missing
