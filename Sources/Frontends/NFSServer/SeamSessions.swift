@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import FileService
 import NFSProtocol
 import NIOCore
 import NodeAPI
@@ -14,14 +15,14 @@ final class SeamSessions: Sendable {
     private let service: any NodeService
     private let node: NodeID
     private let copies: WorkingCopies
-    private let sessions = Mutex<[SeamUser: Session]>([:])
+    private let sessions = Mutex<[SeamUser: Entry]>([:])
     /// When the sessions of volumes were last asked to go on to the newest version.
     private let followed = Mutex<[SeamUser: ContinuousClock.Instant]>([:])
 
-    private struct Session {
-        let opening: Task<SessionID, any Error>
-        /// Once it is open.
-        var id: SessionID?
+    private struct Entry {
+        let session: ReconnectingSession
+        /// Callers between `retainSession` and `releaseSession`.
+        var callers = 0
     }
 
     init(service: any NodeService, node: NodeID, copies: WorkingCopies) {
@@ -33,7 +34,7 @@ final class SeamSessions: Sendable {
     /// `then` is called once, on any thread. What has a session already goes to the node as it is; the rest is done by a task.
     func carryOut(_ call: SeamCall, then: @escaping @Sendable (SeamAnswer) -> Void) {
         guard case .file(let user, let operation, let payload) = call, !user.filesystem.isWorkingCopy,
-            !user.filesystem.follows || operation.usesHandle, let session = sessions.withLock({ $0[user]?.id })
+            !user.filesystem.follows || operation.usesHandle, let session = sessions.withLock({ $0[user]?.session.id })
         else {
             Task { then(await carryOut(call)) }
             return
@@ -41,12 +42,9 @@ final class SeamSessions: Sendable {
         let answered: @Sendable (FileAnswer) -> Void = { [self] result in
             switch result {
             case .success(let answer): then(SeamAnswer(answer))
-            // The node has ended the session; what names no open file of it may go through a new one.
-            case .failure(let failure) where failure.code == .badHandle && !operation.usesHandle:
-                Task {
-                    await forget(user, session)
-                    then(await carryOut(call))
-                }
+            case .failure(let failure) where failure.isSessionLoss(during: operation):
+                sessions.withLock { $0[user]?.session }?.invalidate(session)
+                Task { then(await carryOut(call)) }
             case .failure(let failure): then(.failed(failure))
             }
         }
@@ -55,10 +53,6 @@ final class SeamSessions: Sendable {
         } else {
             service.submit(operation, session: session, payload: nil, within: SeamCall.limit(operation), then: answered)
         }
-    }
-
-    private static func buffer(_ operation: FileOperation, _ payload: ArraySlice<UInt8>) -> ByteBuffer? {
-        if case .write = operation { ByteBuffer(bytes: payload) } else { nil }
     }
 
     private func carryOut(_ call: SeamCall) async -> SeamAnswer {
@@ -94,48 +88,39 @@ final class SeamSessions: Sendable {
     private func perform(_ operation: FileOperation, _ payload: ArraySlice<UInt8>, for user: SeamUser) async throws(FileFailure)
         -> SeamAnswer
     {
-        do throws(FileFailure) {
-            return try await once(operation, payload, for: user)
-        } catch {
-            // The node has ended the session; what names no open file of it may go through a new one.
-            guard error.code == .badHandle, !operation.usesHandle else { throw error }
-            return try await once(operation, payload, for: user)
+        let buffer: ByteBuffer? = if case .write = operation { ByteBuffer(bytes: payload) } else { nil }
+        let session = retainSession(of: user)
+        defer { releaseSession(of: user) }
+        if user.filesystem.follows, !operation.usesHandle { await follow(user, try await session.connectedID()) }
+        return SeamAnswer(try await session.perform(operation, payload: buffer))
+    }
+
+    /// Returns the user's session, which stays in the table at least until `releaseSession`.
+    private func retainSession(of user: SeamUser) -> ReconnectingSession {
+        sessions.withLock { sessions in
+            var entry = sessions[user] ?? Entry(session: makeSession(for: user))
+            entry.callers += 1
+            sessions[user] = entry
+            return entry.session
         }
     }
 
-    private func once(_ operation: FileOperation, _ payload: ArraySlice<UInt8>, for user: SeamUser) async throws(FileFailure) -> SeamAnswer
-    {
-        let session = try await session(for: user)
-        if user.filesystem.follows, !operation.usesHandle { await follow(user, session) }
-        do throws(FileFailure) {
-            return SeamAnswer(
-                try await service.perform(
-                    operation, session: session, payload: Self.buffer(operation, payload), within: SeamCall.limit(operation)))
-        } catch {
-            if error.code == .badHandle, !operation.usesHandle { await forget(user, session) }
-            throw error
+    /// Drops an entry that is neither open nor in use, so that handles of unknown file systems cannot grow the table.
+    private func releaseSession(of user: SeamUser) {
+        sessions.withLock { sessions in
+            guard var entry = sessions[user] else { return }
+            entry.callers -= 1
+            sessions[user] = entry.callers == 0 && entry.session.id == nil ? nil : entry
         }
     }
 
-    private func session(for user: SeamUser) async throws(FileFailure) -> SessionID {
-        let opening = sessions.withLock { sessions in
-            if let open = sessions[user] { return open.opening }
-            let opening = Task { [service] () throws -> SessionID in
-                try await service.openSession(user.filesystem.id, options: user.sessionOptions, within: SeamCall.askLimit)
+    private func makeSession(for user: SeamUser) -> ReconnectingSession {
+        ReconnectingSession(service, within: { SeamCall.limit($0) }) { [service] () async throws(FileFailure) -> SessionID in
+            do throws(FileFailure) {
+                return try await service.openSession(user.filesystem.id, options: user.sessionOptions, within: SeamCall.askLimit)
+            } catch {
+                throw error.code == .notFound ? error.withoutSession : error
             }
-            sessions[user] = Session(opening: opening)
-            return opening
-        }
-        do {
-            let id = try await opening.value
-            sessions.withLock { if $0[user]?.opening == opening { $0[user]!.id = id } }
-            return id
-        } catch {
-            sessions.withLock { if $0[user]?.opening == opening { $0[user] = nil } }
-            guard let failure = error as? FileFailure else {
-                throw FileFailure(.ioError, operation: "open session", object: "\(user.filesystem.id)", cause: "\(error)")
-            }
-            throw failure.code == .notFound ? failure.withoutSession : failure
         }
     }
 
@@ -151,15 +136,10 @@ final class SeamSessions: Sendable {
         _ = try? await service.perform(.reload(.local, discard: false), session: session, payload: nil, within: SeamCall.askLimit)
     }
 
-    private func forget(_ user: SeamUser, _ session: SessionID) async {
-        guard let open = sessions.withLock({ $0[user]?.opening }), (try? await open.value) == session else { return }
-        sessions.withLock { if $0[user]?.opening == open { $0[user] = nil } }
-    }
-
     func end(_ user: SeamUser) async {
         followed.withLock { $0[user] = nil }
-        guard let open = sessions.withLock({ $0.removeValue(forKey: user) }), let session = try? await open.opening.value else { return }
-        await service.closeSession(session)
+        await retainSession(of: user).close()
+        releaseSession(of: user)
     }
 
     func endAll() async {
@@ -170,7 +150,7 @@ final class SeamSessions: Sendable {
 }
 
 extension SeamAnswer {
-    fileprivate init(_ answer: (outcome: FileOutcome, data: ByteBuffer?)) {
+    fileprivate init(_ answer: FileReply) {
         self = .value(answer.outcome.value, data: ReadBuffer(bytes: answer.data))
     }
 }

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Logging
 import NFSProtocol
 import NIOCore
@@ -23,8 +24,9 @@ actor WorkingCopy {
     private let commitEvery: Duration
     private let logger: Logger
 
-    private var opening: Task<SessionID, any Error>?
-    private var open: SessionID?
+    private lazy var session = ReconnectingSession(service) { [unowned self] () async throws(FileFailure) -> SessionID in
+        try await self.begin()
+    }
     private var tending: Task<Void, Never>?
     private var isOver = false
     /// There is no such volume: this one never serves again.
@@ -47,13 +49,7 @@ actor WorkingCopy {
     }
 
     func perform(_ operation: FileAPI.FileOperation, _ payload: [UInt8]) async throws(FileFailure) -> SeamAnswer {
-        let session = try await session()
-        do throws(FileFailure) { return try await perform(operation, payload, session) } catch {
-            // The node has ended the session; what names no open file of it may go through the one that takes its place.
-            guard error.code == .badHandle, !operation.usesHandle else { throw error }
-            if open == session { open = nil }
-            return try await perform(operation, payload, try await self.session())
-        }
+        try await session.retrying(operation) { id throws(FileFailure) in try await perform(operation, payload, id) }
     }
 
     private func perform(_ operation: FileAPI.FileOperation, _ payload: [UInt8], _ session: SessionID) async throws(FileFailure)
@@ -69,28 +65,16 @@ actor WorkingCopy {
 
     // MARK: The session
 
-    private func session() async throws(FileFailure) -> SessionID {
-        if let open { return open }
-        guard !isOver else { throw ended }
-        guard !isGone else {
-            throw FileFailure(.stale, operation: "change", object: "\(volume)", cause: "the volume no longer exists").withoutSession
-        }
-        let task = opening ?? Task { try await self.begin() }
-        opening = task
-        do {
-            return try await task.value
-        } catch {
-            if opening == task { opening = nil }
-            throw error as? FileFailure ?? FileFailure(.ioError, operation: "open session", object: "\(volume)", cause: "\(error)")
-        }
-    }
-
     private var ended: FileFailure {
         FileFailure(.unavailable, operation: "change", object: "\(volume)", cause: "the server is shutting down", hint: "try again")
     }
 
     /// Goes on with what is in the journal.
     private func begin() async throws(FileFailure) -> SessionID {
+        guard !isOver else { throw ended }
+        guard !isGone else {
+            throw FileFailure(.stale, operation: "change", object: "\(volume)", cause: "the volume no longer exists").withoutSession
+        }
         // What was under way for the last session writes no more after this.
         _ = await waiting?.value
         _ = await writing?.value
@@ -112,15 +96,14 @@ actor WorkingCopy {
         }
         place = nil
         if let failure = await write(session) {
-            await service.closeSession(session)
+            await service.closeSession(session, within: nil)
             throw failure
         }
         guard !isOver else {
-            await service.closeSession(session)
+            await service.closeSession(session, within: nil)
             throw ended
         }
         trouble = nil
-        (open, opening) = (session, nil)
         if tending == nil { tending = Task { await self.tend() } }
         return session
     }
@@ -190,11 +173,19 @@ actor WorkingCopy {
     private func tend() async {
         while !Task.isCancelled {
             do { try await Task.sleep(for: .seconds(1)) } catch { return }
-            do throws(FileFailure) { try await look(try await session()) } catch {
-                if error.code == .badHandle { open = nil }
+            var id: SessionID?
+            do throws(FileFailure) {
+                let open = try await session.connectedID()
+                id = open
+                try await look(open)
+            } catch {
+                if let id, error.code == .badHandle { session.invalidate(id) }
                 guard error.code == .stale else { continue }
-                if let open { await service.closeSession(open) }
-                (open, tending) = (nil, nil)
+                if let open = session.id {
+                    await service.closeSession(open, within: nil)
+                    session.invalidate(open)
+                }
+                tending = nil
                 _ = await deleted(error)
                 return
             }
@@ -249,12 +240,15 @@ actor WorkingCopy {
     func end() async {
         isOver = true
         tending?.cancel()
-        guard let session = open else { return }
-        if case .session(let status)? = try? await ask(.sessionStatus, session, Self.lastCommitLimit), status.staged > 0 {
-            await commit(session, within: Self.lastCommitLimit)
+        guard let id = session.id else {
+            // Do not wait for a pending opening, but close the session that it may still return.
+            Task { [self] in await session.close() }
+            return
         }
-        open = nil
-        await service.closeSession(session)
+        if case .session(let status)? = try? await ask(.sessionStatus, id, Self.lastCommitLimit), status.staged > 0 {
+            await commit(id, within: Self.lastCommitLimit)
+        }
+        await session.close()
     }
 }
 
