@@ -1,6 +1,8 @@
 import Comparison
 import FileAPI
+import FileService
 import Foundation
+import NIOCore
 import Primitives
 import Synchronization
 import Workloads
@@ -86,37 +88,45 @@ final class ModelCluster: WorkloadClient, RunClock {
         }
     }
 
-    func openSession(_ filesystem: FilesystemID, in region: RegionID, options: SessionOptions, within: Duration?)
-        async throws(FileFailure) -> SessionID
-    {
-        state.withLock { state in
-            state.next += 1
-            let id = SessionID(state.next)
-            state.sessions[id] = Session(filesystem: filesystem, region: region, files: state.filesystems[filesystem] ?? [:])
-            return id
-        }
-    }
-
-    func closeSession(_ session: SessionID, in region: RegionID, within: Duration?) async {
-        state.withLock { $0.sessions[session] = nil }
-    }
-
     func linkBytes() async throws -> [LinkBytes] {
         state.withLock { state in
             map.links.map { LinkBytes(from: $0.from, to: $0.to, bytes: state.links["\($0.from) \($0.to)"] ?? 0) }
         }
     }
 
-    func perform(_ operation: FileOperation, session: SessionID, in region: RegionID, payload: [UInt8]?, within: Duration?)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: [UInt8])
+    func server(in region: RegionID) -> any SessionServer { ModelServer(cluster: self, region: region) }
+}
+
+/// The model's node in one region.
+private struct ModelServer: SessionServer {
+    let cluster: ModelCluster
+    let region: RegionID
+
+    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?)
+        async throws(FileFailure) -> SessionID
     {
-        let result: Result<(FileOutcome, [UInt8]), FileFailure> = state.withLock { state in
+        cluster.state.withLock { state in
+            state.next += 1
+            let id = SessionID(state.next)
+            state.sessions[id] = ModelCluster.Session(filesystem: filesystem, region: region, files: state.filesystems[filesystem] ?? [:])
+            return id
+        }
+    }
+
+    func closeSession(_ session: SessionID, within: Duration?) async {
+        cluster.state.withLock { $0.sessions[session] = nil }
+    }
+
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+        async throws(FileFailure) -> FileReply
+    {
+        let result: Result<FileReply, FileFailure> = cluster.state.withLock { state in
             do throws(FileFailure) {
                 let name = "\(operation)".prefix { $0.isLetter }
                 state.operations.append(String(name))
                 state.counts[String(name), default: 0] += 1
-                if let failure = fails(String(name), state.counts[String(name)] ?? 0) { throw failure }
-                return .success(try ModelOperation(cluster: self, region: region, session: session).run(operation, payload, &state))
+                if let failure = cluster.fails(String(name), state.counts[String(name)] ?? 0) { throw failure }
+                return .success(try ModelOperation(cluster: cluster, region: region, session: session).run(operation, payload, &state))
             } catch {
                 return .failure(error)
             }

@@ -1,5 +1,7 @@
 import Comparison
 import FileAPI
+import FileService
+import NIOCore
 import Primitives
 import Workloads
 
@@ -10,7 +12,7 @@ struct ModelOperation {
     let session: SessionID
     typealias State = ModelCluster.State
 
-    func run(_ operation: FileOperation, _ payload: [UInt8]?, _ state: inout State) throws(FileFailure) -> (FileOutcome, [UInt8]) {
+    func run(_ operation: FileOperation, _ payload: ByteBuffer?, _ state: inout State) throws(FileFailure) -> FileReply {
         guard let opened = state.sessions[session] else { throw failure(.badHandle, "session") }
         let isVolume = opened.filesystem.kind == .volume
         var trips: UInt32 = 0
@@ -24,7 +26,7 @@ struct ModelOperation {
             moved.back += back * UInt64(count)
         }
         var value = FileValue.done
-        var data: [UInt8] = []
+        var data: ByteBuffer?
         func file(_ path: FilePath) throws(FileFailure) -> ModelCluster.File {
             let files = isVolume ? opened.files : state.filesystems[opened.filesystem] ?? [:]
             guard let file = files[path.description] else { throw failure(.notFound, path.description) }
@@ -70,8 +72,8 @@ struct ModelOperation {
             guard let handle = state.handles[id] else { throw failure(.badHandle, "\(id.rawValue)") }
             let count = UInt32(min(UInt64(length), handle.size - min(offset, handle.size)))
             guard count > 0 || handle.size == 0 else { throw failure(.outOfRange, "\(offset)") }
-            data = [UInt8](repeating: 0, count: Int(max(count, 1)))
-            value = .data(length: UInt32(data.count), endOfFile: offset + UInt64(count) >= handle.size)
+            data = ByteBuffer(repeating: 0, count: Int(max(count, 1)))
+            value = .data(length: UInt32(max(count, 1)), endOfFile: offset + UInt64(count) >= handle.size)
             let page = "\(handle.path) \(offset / 4_096)"
             if !opened.cached.contains(page) {
                 state.sessions[session]?.cached.insert(page)
@@ -86,10 +88,10 @@ struct ModelOperation {
             extra += .nanoseconds(Int64(count) / 4)
         case .write(let id, _):
             guard let payload else { throw failure(.invalid, "no payload") }
-            state.handles[id]?.buffered += UInt64(payload.count)
-            state.handles[id]?.size += UInt64(payload.count)
-            value = .written(length: UInt32(payload.count))
-            extra = .nanoseconds(Int64(payload.count) / 2)
+            state.handles[id]?.buffered += UInt64(payload.readableBytes)
+            state.handles[id]?.size += UInt64(payload.readableBytes)
+            value = .written(length: UInt32(payload.readableBytes))
+            extra = .nanoseconds(Int64(payload.readableBytes) / 2)
         case .sync(let id), .close(let id, _):
             guard let handle = state.handles[id] else { throw failure(.badHandle, "\(id.rawValue)") }
             if handle.buffered > 0 {
@@ -149,10 +151,10 @@ struct ModelOperation {
     }
 
     private func finish(
-        _ value: FileValue, _ data: [UInt8], trips: UInt32, waits: UInt32, extra: Duration, moved: (to: UInt64, back: UInt64),
+        _ value: FileValue, _ data: ByteBuffer?, trips: UInt32, waits: UInt32, extra: Duration, moved: (to: UInt64, back: UInt64),
         isVolume: Bool,
         _ state: inout State
-    ) -> (FileOutcome, [UInt8]) {
+    ) -> FileReply {
         let noise = 0.97 + state.generator.unit() * 0.08
         let local = Duration.nanoseconds(Int64((isVolume ? 220_000 : 780_000) * noise))
         state.now = state.now + local + trip(waits) + extra

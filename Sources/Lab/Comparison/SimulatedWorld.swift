@@ -1,4 +1,6 @@
-package import FileAPI
+import FileAPI
+package import FileService
+internal import NIOCore
 package import Primitives
 internal import Reports
 internal import Simulation
@@ -153,21 +155,35 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
 
     package nonisolated var holdsBytes: Bool { false }
 
-    package func openSession(_ filesystem: FilesystemID, in region: RegionID, options: SessionOptions, within: Duration?)
-        async throws(FileFailure) -> SessionID
-    {
+    package nonisolated func server(in region: RegionID) -> any SessionServer { RegionServer(world: self, region: region) }
+
+    /// Runs one call under virtual time, then publishes the clock.
+    private func call<Value: Sendable>(_ body: @Sendable (inout WorkloadRun) throws(FileFailure) -> Value) throws(FileFailure) -> Value {
         defer { tell() }
-        return try run.openSession(filesystem, in: region, options)
+        return try body(&run)
     }
 
-    package func closeSession(_ session: SessionID, in region: RegionID, within: Duration?) async { run.closeSession(session, in: region) }
+    private func close(_ session: SessionID, in region: RegionID) { run.closeSession(session, in: region) }
 
-    /// The bytes of a read are told by their number.
-    package func perform(_ operation: FileOperation, session: SessionID, in region: RegionID, payload: [UInt8]?, within: Duration?)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: [UInt8])
-    {
-        defer { tell() }
-        let (outcome, bytes) = try run.perform(operation, session: session, in: region, payload: payload.map { UInt64($0.count) })
-        return (outcome, [UInt8](repeating: 0, count: Int(bytes)))
+    /// The first node of a region. It ignores `within`. Only the length of a payload enters the simulation, and reads return zeros.
+    private struct RegionServer: SessionServer {
+        let world: SimulatedWorld
+        let region: RegionID
+
+        func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
+            try await world.call { run throws(FileFailure) in try run.openSession(filesystem, in: region, options) }
+        }
+
+        func closeSession(_ session: SessionID, within: Duration?) async { await world.close(session, in: region) }
+
+        func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+            async throws(FileFailure) -> FileReply
+        {
+            let length = payload.map { UInt64($0.readableBytes) }
+            let (outcome, bytes) = try await world.call { run throws(FileFailure) in
+                try run.perform(operation, session: session, in: region, payload: length)
+            }
+            return (outcome, bytes > 0 ? ByteBuffer(repeating: 0, count: Int(bytes)) : nil)
+        }
     }
 }

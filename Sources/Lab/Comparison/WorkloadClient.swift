@@ -1,4 +1,5 @@
 package import FileAPI
+package import FileService
 package import Primitives
 
 /// What a comparison needs of a cluster: clients in its regions, and its own account of itself.
@@ -9,15 +10,8 @@ package protocol WorkloadClient: Sendable {
     func createFilesystem(named name: String, kind: FilesystemKind, primary: RegionID) async throws -> FilesystemID
     func deleteFilesystem(_ filesystem: FilesystemID) async throws
 
-    /// A session of a client in `region`, on a node of that region. `within` bounds each of these calls;
-    /// nil: the client's own bounds.
-    func openSession(_ filesystem: FilesystemID, in region: RegionID, options: SessionOptions, within: Duration?) async throws(FileFailure)
-        -> SessionID
-    func closeSession(_ session: SessionID, in region: RegionID, within: Duration?) async
-
-    /// One operation. The caller measures the time around it; bytes are those of a read.
-    func perform(_ operation: FileOperation, session: SessionID, in region: RegionID, payload: [UInt8]?, within: Duration?)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: [UInt8])
+    /// The node that clients in `region` use. The caller measures the time around each call.
+    func server(in region: RegionID) throws(FileFailure) -> any SessionServer
 
     /// The same cluster by nodes that measured clients do not use, where a region has several: whoever prepares the
     /// inputs speaks to these, so that a cold read finds no node of any region with more than placement gave it.
@@ -33,16 +27,6 @@ package protocol WorkloadClient: Sendable {
 extension WorkloadClient {
     package var holdsBytes: Bool { true }
     package var preparing: any WorkloadClient { self }
-
-    package func openSession(_ filesystem: FilesystemID, in region: RegionID, options: SessionOptions) async throws(FileFailure)
-        -> SessionID
-    {
-        try await openSession(filesystem, in: region, options: options, within: nil)
-    }
-    package func closeSession(_ session: SessionID, in region: RegionID) async { await closeSession(session, in: region, within: nil) }
-    package func perform(_ operation: FileOperation, session: SessionID, in region: RegionID, payload: [UInt8]?) async throws(FileFailure)
-        -> (outcome: FileOutcome, data: [UInt8])
-    { try await perform(operation, session: session, in: region, payload: payload, within: nil) }
 }
 
 package struct LinkBytes: Hashable, Sendable {

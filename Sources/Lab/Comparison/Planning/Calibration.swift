@@ -1,4 +1,6 @@
 internal import FileAPI
+internal import FileService
+internal import NIOCore
 package import Primitives
 internal import Reports
 package import Workloads
@@ -64,7 +66,7 @@ package struct Calibration: Sendable {
             do {
                 var caller = try await Caller(self, kind, filesystem)
                 try await measure(&caller, into: &times)
-                await client.closeSession(caller.session, in: primary)
+                await caller.session.close()
             } catch {
                 try? await client.deleteFilesystem(filesystem)
                 throw error
@@ -151,7 +153,7 @@ extension Calibration {
     private struct Caller {
         let calibration: Calibration
         let kind: FilesystemKind
-        let session: SessionID
+        let session: ServerSession
         var meter = CallMeter()
         var counts = false
         var serial: UInt64 = 0
@@ -164,7 +166,7 @@ extension Calibration {
             var last: FileFailure?
             for _ in 0..<CellDriver.openTries {
                 do throws(FileFailure) {
-                    session = try await calibration.client.openSession(filesystem, in: calibration.primary, options: .measured)
+                    session = try await calibration.client.server(in: calibration.primary).session(on: filesystem, options: .measured)
                     return
                 } catch {
                     last = error
@@ -176,13 +178,16 @@ extension Calibration {
 
         @discardableResult
         mutating func call(_ operation: FileOperation, payload: Int? = nil) async throws -> FileValue {
-            var bytes: [UInt8]?
+            var bytes: ByteBuffer?
             if let payload {
                 serial += 1
-                bytes = Revision.freshBytes(seed: calibration.nonce &+ serial, length: UInt64(payload))
+                bytes =
+                    calibration.client.holdsBytes
+                    ? ByteBuffer(bytes: Revision.freshBytes(seed: calibration.nonce &+ serial, length: UInt64(payload)))
+                    : ByteBuffer(repeating: 0, count: payload)
             }
             let started = calibration.clock.now()
-            let (outcome, _) = try await calibration.client.perform(operation, session: session, in: calibration.primary, payload: bytes)
+            let (outcome, _) = try await session.perform(operation, payload: bytes)
             let took = calibration.clock.now() - started
             let (call, units) = meter.note(operation, payload: UInt64(payload ?? 0), outcome.value)
             if counts { samples.append((Times.Key(kind: kind, call: call, units: units), took)) }

@@ -1,4 +1,6 @@
 internal import FileAPI
+internal import FileService
+internal import NIOCore
 internal import Primitives
 internal import Workloads
 
@@ -21,7 +23,7 @@ struct CellDriver: Sendable {
         var cursor = start
         let region = cursor.task.region
         let client = cursor.isPreparation ? client.preparing : client
-        var session: SessionID?
+        var session: ServerSession?
         var samples: [Sample] = []
         var noted = clock.now()
         while !Task.isCancelled {
@@ -34,7 +36,7 @@ struct CellDriver: Sendable {
                 session = opened
                 cursor.complete(result, took: .zero, now: clock.now())
             case .closeSession:
-                if let session { await client.closeSession(session, in: region, within: cursor.callLimit) }
+                await session?.close()
                 session = nil
                 cursor.complete(.sessionClosed, took: .zero, now: clock.now())
             case .pause(let span):
@@ -43,7 +45,7 @@ struct CellDriver: Sendable {
             case .perform(let operation, let payload):
                 guard let session else { preconditionFailure("an operation without a session") }
                 let began = clock.now()
-                let (result, took) = await perform(operation, payload, session, region, cursor.callLimit, by: client)
+                let (result, took) = await perform(operation, payload, in: session)
                 if let recorder, cursor is WorkloadCursor, case .done(let outcome) = result {
                     recorder.note(cursor.task, operation, payload: UInt64(payload?.length ?? 0), outcome.value, at: began)
                 }
@@ -55,19 +57,19 @@ struct CellDriver: Sendable {
                 note(cursor.put)
             }
         }
-        if let session { await client.closeSession(session, in: region, within: cursor.callLimit) }
+        await session?.close()
         let cancelled = FileFailure(.timedOut, operation: "compare", object: cursor.title, cause: "interrupted")
         return CellResult(samples: samples, cursor: cursor, stopped: cancelled)
     }
 
     /// A client with a bound for its calls is told of the first failure.
     private func open(_ region: RegionID, _ options: SessionOptions, _ limit: Duration?, by client: any WorkloadClient) async -> (
-        StepResult, SessionID?
+        StepResult, ServerSession?
     ) {
         var last = FileFailure(.unavailable, operation: "open session", object: "\(filesystem)", cause: "not tried")
         for _ in 0..<Self.openTries where !Task.isCancelled {
             do throws(FileFailure) {
-                return (.sessionOpened, try await client.openSession(filesystem, in: region, options: options, within: limit))
+                return (.sessionOpened, try await client.server(in: region).session(on: filesystem, options: options, within: limit))
             } catch {
                 last = error
                 guard limit == nil else { break }
@@ -79,18 +81,15 @@ struct CellDriver: Sendable {
         return (.failed(last), nil)
     }
 
-    private func perform(
-        _ operation: FileOperation, _ payload: Payload?, _ session: SessionID, _ region: RegionID, _ limit: Duration?,
-        by client: any WorkloadClient
-    ) async -> (StepResult, Duration) {
+    private func perform(_ operation: FileOperation, _ payload: Payload?, in session: ServerSession) async -> (StepResult, Duration) {
         var started = clock.now()
         do throws(FileFailure) {
-            var bytes: [UInt8]?
-            if let payload { bytes = try inputs.bytes(payload, stamp: stamp) }
+            var bytes: ByteBuffer?
+            if let payload { bytes = ByteBuffer(bytes: try inputs.bytes(payload, stamp: stamp)) }
             var written = bytes
             if case .read = operation { written = nil }
             started = clock.now()
-            let (outcome, data) = try await client.perform(operation, session: session, in: region, payload: written, within: limit)
+            let (outcome, data) = try await session.perform(operation, payload: written)
             let took = clock.now() - started
             try check(operation, outcome, data, bytes)
             return (.done(outcome), took)
@@ -100,12 +99,14 @@ struct CellDriver: Sendable {
     }
 
     /// A read must bring the bytes that it says it brings, and some; those that were written, where they are known.
-    private func check(_ operation: FileOperation, _ outcome: FileOutcome, _ data: [UInt8], _ expected: [UInt8]?) throws(FileFailure) {
+    private func check(_ operation: FileOperation, _ outcome: FileOutcome, _ data: ByteBuffer?, _ expected: ByteBuffer?) throws(FileFailure)
+    {
         guard case .read(_, let offset, let length) = operation else { return }
-        guard case .data(let count, _) = outcome.value, Int(count) == data.count, count > 0, count <= length else {
+        let received = data?.readableBytes ?? 0
+        guard case .data(let count, _) = outcome.value, Int(count) == received, count > 0, count <= length else {
             throw FileFailure(
                 .corrupt, operation: "read", object: "\(length) bytes at \(offset)",
-                cause: "received \(data.count) bytes with \(outcome.value)"
+                cause: "received \(received) bytes with \(outcome.value)"
             )
         }
         guard let expected, client.holdsBytes, data != expected else { return }

@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import Comparison
 import FileAPI
+import FileService
 import Foundation
 import NIOCore
 import Primitives
@@ -122,10 +123,10 @@ final class LiveCluster: WorkloadClient {
             throw CommandFailure(
                 "compare", name, "its primary region is \(report.region), not \(primary)", hint: "pass --primary \(report.region)")
         }
-        let session = try await openSession(report.id, in: primary, options: SessionOptions(readOnly: true))
-        let list = try await perform(.list(path: .root, cookie: 0, limit: 10), session: session, in: primary, payload: nil)
-        await closeSession(session, in: primary)
-        guard case .entries(let entries, _) = list.outcome.value, entries.isEmpty else {
+        let session = try await server(in: primary).session(on: report.id, options: SessionOptions(readOnly: true))
+        let list = try await session.perform(.list(path: .root, cookie: 0, limit: 10))
+        await session.close()
+        guard case .entries(let entries, _) = list.value, entries.isEmpty else {
             throw CommandFailure("compare", name, "it is not empty", hint: "choose an empty one, or omit --\(kind.word)")
         }
         durability.withLock { $0[kind] = report.durability }
@@ -146,21 +147,22 @@ final class LiveCluster: WorkloadClient {
         try await places[0].client.delete(filesystem)
     }
 
-    func openSession(_ filesystem: FilesystemID, in region: RegionID, options: SessionOptions, within: Duration?) async throws(FileFailure)
-        -> SessionID
-    { try await client(region).openSession(filesystem, options: options, within: within) }
+    func server(in region: RegionID) throws(FileFailure) -> any SessionServer { MeasuredServer(client: try client(region)) }
+}
 
-    func closeSession(_ session: SessionID, in region: RegionID, within: Duration?) async {
-        try? await client(region).closeSession(session, within: within)
+/// A node whose operations default to `LiveCluster.operationBound`. Opening and closing keep the client's shorter timeout.
+private struct MeasuredServer: SessionServer {
+    let client: any SessionServer
+
+    func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
+        try await client.openSession(filesystem, options: options, within: within)
     }
 
-    func perform(_ operation: FileOperation, session: SessionID, in region: RegionID, payload: [UInt8]?, within: Duration?)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: [UInt8])
-    {
-        let (outcome, data) = try await client(region).perform(
-            operation, session: session, payload: payload.map { ByteBuffer(bytes: $0) }, within: within ?? Self.operationBound)
-        return (outcome, data.map { Array($0.readableBytesView) } ?? [])
-    }
+    func closeSession(_ session: SessionID, within: Duration?) async { await client.closeSession(session, within: within) }
+
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
+        async throws(FileFailure) -> FileReply
+    { try await client.perform(operation, session: session, payload: payload, within: within ?? LiveCluster.operationBound) }
 }
 
 // What the cluster tells of itself.
