@@ -12,7 +12,7 @@ extension MemoryFiles {
 }
 
 extension MemoryFiles.Share {
-    private func isSilent(_ number: UInt64, _ now: Instant) -> Bool { heard[number].map { $0 + NFSClientTable.lease <= now } ?? true }
+    private func isSilent(_ number: UInt64, _ now: Instant) -> Bool { heard[number].map { $0 + NFSClientLimits.lease <= now } ?? true }
 
     mutating func perform(_ request: NFSClientRequest, of node: NodeID, now: Instant) throws(FileFailure) -> FileValue {
         func refused(_ code: FileFailure.Code) -> FileFailure {

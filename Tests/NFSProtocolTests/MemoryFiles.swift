@@ -219,7 +219,7 @@ struct MemoryFiles {
             return .value(.entries(page.entries, nextCookie: page.next))
         case .readLink(let path):
             return .value(.link(try tree().linkTarget(of: try tree().walk(path, followLast: false).inode)))
-        case .getXattr(let path, FileRequest.hold):
+        case .getXattr(let path, ReservedXattr.hold):
             _ = files[user.filesystem]!.namespace.apply(.openReference(inode: path.base, owner: 1), context: context(user))
             return .value(.bytes([]))
         case .getXattr(let path, let name):

@@ -54,7 +54,7 @@ package struct HeldDelegation: Hashable, Sendable, XDRCodable {
 /// one for writing.
 package struct DelegationTable: Hashable, Sendable {
     /// Delegations of one file system.
-    package static let capacity = 16_384
+    package static let capacity = NFSClientLimits.delegations
 
     /// By file, then client.
     private var held: [HeldDelegation] = []

@@ -66,20 +66,6 @@ package enum FileRequest: Hashable, Sendable {
     case endSession
 }
 
-extension FileRequest {
-    /// The name of an extended attribute that every directory seems to have behind a change of names in the same compound: which
-    /// directories that has changed, and their change ids before and after it (array of `ChangeInfo`). A leader of an older version says
-    /// that there is no such attribute, which is why it is asked for as one.
-    package static let changeInfo = Array("atoll.change_info".utf8)
-
-    /// As well every object of a network file system seems to have one that says where it is: a path from the root, the first of several.
-    package static let place = Array("atoll.path".utf8)
-
-    /// Whoever asks for this attribute of a file has it open, and it lives on for ten minutes at least though its last name goes. A leader of an
-    /// older version says that there is no such attribute.
-    package static let hold = Array("atoll.hold".utf8)
-}
-
 /// A server's stage of one open file of one client session: writes that are not yet committed.
 package struct StageKey: Hashable, Comparable, Sendable {
     package let session: SessionID

@@ -126,7 +126,7 @@ extension NFSLockName: XDRCodable {
 
 extension NFSClientRequest: XDRCodable {
     /// Registrations told as alive at once.
-    private static var renewLimit: Int { NFSClientTable.capacity }
+    private static var renewLimit: Int { NFSClientLimits.clients }
 
     package func encode(to writer: inout XDRWriter) {
         switch self {
@@ -252,10 +252,10 @@ extension NFSClientReply: XDRCodable {
     package init(from reader: inout XDRReader) throws(XDRError) {
         switch try reader.uint32() {
         case 1: self = .registered(try reader.value())
-        case 2: self = .unknown(try reader.numbers(limit: NFSClientTable.capacity))
+        case 2: self = .unknown(try reader.numbers(limit: NFSClientLimits.clients))
         case 3:
             var clients: [NFSClientStatus] = []
-            for _ in 0..<(try reader.count(limit: NFSClientTable.capacity)) {
+            for _ in 0..<(try reader.count(limit: NFSClientLimits.clients)) {
                 clients.append(NFSClientStatus(entry: try reader.value(), leaseLeft: .nanoseconds(try reader.int64())))
             }
             var locks: [NFSLockStatus] = []
@@ -265,13 +265,13 @@ extension NFSClientReply: XDRCodable {
             self = .list(clients, locks)
         case 4:
             var wanted: [NFSRecalls.Wanted] = []
-            for _ in 0..<(try reader.count(limit: DelegationTable.capacity, minimumSize: 24)) {
+            for _ in 0..<(try reader.count(limit: NFSClientLimits.delegations, minimumSize: 24)) {
                 wanted.append(NFSRecalls.Wanted(inode: try reader.value(), name: try reader.value()))
             }
             self = .recalls(NFSRecalls(wanted: wanted, last: try reader.uint64()))
         case 5:
             var delegations: [NFSDelegationStatus] = []
-            for _ in 0..<(try reader.count(limit: DelegationTable.capacity, minimumSize: 44)) {
+            for _ in 0..<(try reader.count(limit: NFSClientLimits.delegations, minimumSize: 44)) {
                 var held: HeldDelegation = try reader.value()
                 let flags = try reader.uint32()
                 guard flags <= 3 else { throw .badValue(what: "flags of a delegation", value: UInt64(flags)) }
@@ -283,10 +283,10 @@ extension NFSClientReply: XDRCodable {
             let reply: NFSClientReply
             switch try reader.uint32() {
             case 1: reply = .registered(try reader.value())
-            case 2: reply = .unknown(try reader.numbers(limit: NFSClientTable.capacity))
+            case 2: reply = .unknown(try reader.numbers(limit: NFSClientLimits.clients))
             case let other: throw .badValue(what: "reply among clients that deny", value: UInt64(other))
             }
-            self = .amongDeniers(reply, untold: try reader.numbers(limit: NFSClientTable.capacity))
+            self = .amongDeniers(reply, untold: try reader.numbers(limit: NFSClientLimits.clients))
         case let other: throw .badValue(what: "reply to an NFS client", value: UInt64(other))
         }
     }

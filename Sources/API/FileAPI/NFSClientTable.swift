@@ -68,24 +68,12 @@ package struct NFSRegistration: Hashable, Sendable {
 /// has started again, or another one, knows who may reclaim what (RFC 8881 §8.4.2.1). Ordered by number.
 package struct NFSClientTable: Hashable, Sendable {
     /// Clients of one file system.
-    package static let capacity = 4_096
-    /// How long the leader keeps what a silent client has from whoever asks for it: the lease of the protocol (90 s), and ten more, for its
-    /// server may have answered it as long after it told of it, and for clocks that do not run alike.
-    package static let lease = Duration.seconds(100)
-    /// The same of a client with delegations, which are used without its server: where it has no locks beside them, a server that is cut off
-    /// from the leader goes on to renew the client's lease for 98 s, and the client relies on them until that lease is over.
-    package static let delegationLease = Duration.seconds(190)
-    /// And how long where nobody asks.
-    package static let courtesy = Duration.seconds(86_400)
-    private static let first: UInt64 = 1 << 63
+    package static let capacity = NFSClientLimits.clients
 
     package private(set) var entries: [NFSClientEntry] = []
-    private var next = first
+    private var next = NFSClientLimits.firstNumber
 
     package init() {}
-
-    /// Whether a holder of locks is a registered client, and not a session of a node.
-    package static func isClient(_ session: SessionID) -> Bool { session.rawValue >= first }
 
     private func place(_ number: UInt64) -> Int? {
         var (low, high) = (0, entries.count)
@@ -243,8 +231,8 @@ extension NFSClientTable: XDRCodable {
 
     package init(from reader: inout XDRReader) throws(XDRError) {
         next = try reader.uint64()
-        guard next >= Self.first else { throw .badValue(what: "next number of an NFS client", value: next) }
-        var last = Self.first - 1
+        guard next >= NFSClientLimits.firstNumber else { throw .badValue(what: "next number of an NFS client", value: next) }
+        var last = NFSClientLimits.firstNumber - 1
         for entry in try reader.array(NFSClientEntry.self, limit: Self.capacity) {
             guard entry.number > last, entry.number < next else { throw .badValue(what: "number of an NFS client", value: entry.number) }
             last = entry.number

@@ -57,7 +57,7 @@ package enum ShareRequest: Hashable, Sendable {
 /// of one node are not held against each other here: their server knows sooner which have ended.
 package struct ShareTable: Hashable, Sendable {
     /// Reservations of one file system.
-    package static let capacity = 65_536
+    package static let capacity = NFSClientLimits.reservations
 
     private struct Held: Hashable {
         let client: UInt64
@@ -225,11 +225,11 @@ extension ShareRequest: XDRCodable {
 
     package init(from reader: inout XDRReader) throws(XDRError) {
         switch try reader.uint32() {
-        case 1: self = .tell(client: try reader.uint64(), try reader.array(limit: ShareTable.capacity))
+        case 1: self = .tell(client: try reader.uint64(), try reader.array(limit: NFSClientLimits.reservations))
         case 2: self = .stopTelling(client: try reader.uint64())
         case 3: self = .requireTold
         case 4: self = .reserve(client: try reader.uint64(), try reader.value(), reclaim: try reader.bool())
-        case 5: self = .release(client: try reader.uint64(), try reader.value(), numbers: try reader.numbers(limit: ShareTable.capacity))
+        case 5: self = .release(client: try reader.uint64(), try reader.value(), numbers: try reader.numbers(limit: NFSClientLimits.reservations))
         case 6: self = .test(try reader.value())
         case let other: throw .badValue(what: "request about share reservations", value: UInt64(other))
         }

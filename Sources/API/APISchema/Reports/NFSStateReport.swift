@@ -83,7 +83,7 @@ package struct NFSLockReport: Sendable, Hashable, JSONEncodable {
         let holder = status.lock.owner
         node = holder.node
         self.region = region
-        client = NFSClientTable.isClient(holder.session) ? holder.session.rawValue : nil
+        client = holder.session.isNFSClient ? holder.session.rawValue : nil
         owner = client == nil ? holder.owner : holder.owner >> 32
     }
 

@@ -168,7 +168,7 @@ extension NFSState {
         clients[client]!.registrations[filesystem]!.reserves = true
         clients[client]!.registrations[filesystem]!.listed = nextState - 1
         let all = reservations.held.filter { $1.client == client && $1.filesystem == filesystem }
-        return all.keys.sorted().prefix(ShareTable.capacity).map { all[$0]!.reservation }
+        return all.keys.sorted().prefix(NFSClientLimits.reservations).map { all[$0]!.reservation }
     }
 
     /// Whether the reservations of an open have that much.

@@ -38,7 +38,7 @@ extension NFSState {
         else { return }
         let key = ObjectKey(filesystem: filesystem, inode: file.inode)
         guard isOpen(key, except: client),
-            case .success = try attempt(&run, step + 1, own(filesystem), .getXattr(path: key.path, name: FileRequest.hold))
+            case .success = try attempt(&run, step + 1, own(filesystem), .getXattr(path: key.path, name: ReservedXattr.hold))
         else { return }
         unlinked.held[key] = now
     }
@@ -58,7 +58,7 @@ extension NFSState {
             }
             guard unlinked.held[key]! + UnlinkedFiles.askAgain <= now else { continue }
             unlinked.held[key] = now
-            post(.file(own(key.filesystem), .getXattr(path: key.path, name: FileRequest.hold), payload: []))
+            post(.file(own(key.filesystem), .getXattr(path: key.path, name: ReservedXattr.hold), payload: []))
         }
     }
 }

@@ -198,7 +198,7 @@ extension NFSState {
             guard let client = clients[id] else { continue }
             let silent = now - client.renewed
             guard silent > limit else { continue }
-            if !client.isConfirmed || silent > NFSClientTable.courtesy { end(id) } else { closeWorkingCopies(of: client) }
+            if !client.isConfirmed || silent > NFSClientLimits.courtesy { end(id) } else { closeWorkingCopies(of: client) }
         }
         forgetIdleOwners()
         renewRegistrations()

@@ -13,7 +13,7 @@ struct Registration: Sendable {
     /// The client may have delegations for writing there, of this start of the server or of an earlier one: what is done for it is done in
     /// its name, so that they are not in its own way.
     var isNamed: Bool
-    /// Asked for at this time it was known there: from then on nobody else gets what it holds for `NFSClientTable.lease`.
+    /// Asked for at this time it was known there: from then on nobody else gets what it holds for `NFSClientLimits.lease`.
     var confirmed: Instant
     /// Its opens are reserved at the leader before they are granted; and the last reservation that was told in a list of all.
     var reserves = false
@@ -60,7 +60,7 @@ extension NFSState {
     /// With an answer a client's lease begins anew (RFC 8881 §8.3, RFC 7530 §9.5), and it counts on what it holds until that is over. Others
     /// get it not before `kept` after the leader heard of the client, which is to be as lately as this, then. Two seconds are left for clocks
     /// that do not run alike.
-    private func confirmationAge(_ kept: Duration = NFSClientTable.lease) -> Duration { kept - lease - .seconds(2) }
+    private func confirmationAge(_ kept: Duration = NFSClientLimits.lease) -> Duration { kept - lease - .seconds(2) }
 
     /// Whether clients of an earlier start of this server may still come back.
     var isGrace: Bool { now < begun + lease }
@@ -228,7 +228,7 @@ extension NFSState {
             return (used, known.told.number)
         }
         guard registrations.values.contains(where: { $0.confirmed + age < now }) else { return nil }
-        let (all, ageOfDelegations) = (clients[client]!.held, confirmationAge(NFSClientTable.delegationLease))
+        let (all, ageOfDelegations) = (clients[client]!.held, confirmationAge(NFSClientLimits.delegationLease))
         let old = registrations.filter { filesystem, registration in
             if registration.denies { return registration.confirmed + age < now }
             guard let held = all[filesystem] else { return false }
