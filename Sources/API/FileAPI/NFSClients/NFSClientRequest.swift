@@ -293,14 +293,14 @@ extension NFSClientReply: XDRCodable {
 }
 
 extension XDRWriter {
-    mutating func write(numbers: [UInt64]) {
+    package mutating func write(numbers: [UInt64]) {
         write(UInt32(numbers.count))
         for number in numbers { write(number) }
     }
 }
 
 extension XDRReader {
-    mutating func numbers(limit: Int) throws(XDRError) -> [UInt64] {
+    package mutating func numbers(limit: Int) throws(XDRError) -> [UInt64] {
         var numbers: [UInt64] = []
         for _ in 0..<(try count(limit: limit, minimumSize: 8)) { numbers.append(try uint64()) }
         return numbers

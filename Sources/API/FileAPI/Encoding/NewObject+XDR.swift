@@ -34,7 +34,7 @@ extension NewObject: XDRCodable {
 }
 
 extension XDRReader {
-    mutating func xattrRule() throws(XDRError) -> XattrRule {
+    package mutating func xattrRule() throws(XDRError) -> XattrRule {
         let raw = try uint32()
         guard let rule = XattrRule(rawValue: raw) else { throw .badValue(what: "rule of an extended attribute", value: UInt64(raw)) }
         return rule

@@ -187,7 +187,7 @@ extension FileResult {
 }
 
 extension XDRReader {
-    mutating func fileType() throws(XDRError) -> FileType {
+    package mutating func fileType() throws(XDRError) -> FileType {
         let raw = try uint32()
         guard let type = FileType(rawValue: raw) else { throw .badValue(what: "file type", value: UInt64(raw)) }
         return type
