@@ -6,57 +6,7 @@ internal import Primitives
 /// field of the same name with `_b64` behind it.
 extension FileOperation: JSONEncodable {
     /// The value of `op`.
-    package var word: String {
-        switch self {
-        case .stat: "stat"
-        case .lookup: "lookup"
-        case .list: "list"
-        case .open: "open"
-        case .read: "read"
-        case .write: "write"
-        case .sync: "sync"
-        case .flush: "flush"
-        case .close: "close"
-        case .makeDirectory: "make_directory"
-        case .remove: "remove"
-        case .rename: "rename"
-        case .exchange: "exchange"
-        case .makeNode: "make_node"
-        case .zeroRange: "zero_range"
-        case .allocate: "allocate"
-        case .make: "make"
-        case .seek: "seek"
-        case .extents: "extents"
-        case .link: "link"
-        case .symlink: "symlink"
-        case .readLink: "read_link"
-        case .setAttributes: "set_attributes"
-        case .copy: "copy"
-        case .copyRange: "copy_range"
-        case .getXattr: "get_xattr"
-        case .setXattr: "set_xattr"
-        case .removeXattr: "remove_xattr"
-        case .listXattrs: "list_xattrs"
-        case .statistics: "statistics"
-        case .lock: "lock"
-        case .unlock: "unlock"
-        case .testLock: "test_lock"
-        case .client: "nfs_client"
-        case .checked(let change, _, _): change.word
-        case .asClient(let operation, _): operation.word
-        case .commit: "commit"
-        case .reload: "reload"
-        case .sessionStatus: "session_status"
-        case .history: "history"
-        case .diff: "diff"
-        case .rollback: "rollback"
-        case .conflicts: "conflicts"
-        case .resolveConflict: "resolve_conflict"
-        case .configureRetention: "configure_retention"
-        case .prune: "prune"
-        case .clone: "clone"
-        }
-    }
+    package var word: String { name }
 
     /// Every word, in the order of the document.
     package static let words = [

@@ -1,59 +1,6 @@
 import Primitives
 
 extension FileOperation {
-    /// The operation's name in errors, metrics and the API.
-    package var name: String {
-        switch self {
-        case .stat: "stat"
-        case .lookup: "lookup"
-        case .list: "list"
-        case .open: "open"
-        case .read: "read"
-        case .write: "write"
-        case .sync: "sync"
-        case .flush: "flush"
-        case .close: "close"
-        case .makeDirectory: "make_directory"
-        case .remove: "remove"
-        case .rename: "rename"
-        case .exchange: "exchange"
-        case .makeNode: "make_node"
-        case .zeroRange: "zero_range"
-        case .allocate: "allocate"
-        case .make: "make"
-        case .seek: "seek"
-        case .extents: "extents"
-        case .link: "link"
-        case .symlink: "symlink"
-        case .readLink: "read_link"
-        case .setAttributes: "set_attributes"
-        case .copy: "copy"
-        case .copyRange: "copy_range"
-        case .getXattr: "get_xattr"
-        case .setXattr: "set_xattr"
-        case .removeXattr: "remove_xattr"
-        case .listXattrs: "list_xattrs"
-        case .statistics: "statistics"
-        case .lock: "lock"
-        case .unlock: "unlock"
-        case .testLock: "test_lock"
-        case .client: "nfs_client"
-        case .checked(let change, _, _): change.name
-        case .asClient(let operation, _): operation.name
-        case .commit: "commit"
-        case .reload: "reload"
-        case .sessionStatus: "session_status"
-        case .history: "history"
-        case .diff: "diff"
-        case .rollback: "rollback"
-        case .conflicts: "conflicts"
-        case .resolveConflict: "resolve_conflict"
-        case .configureRetention: "configure_retention"
-        case .prune: "prune"
-        case .clone: "clone"
-        }
-    }
-
     /// What it is about, for errors: a path, an open file, or the session.
     package var object: String {
         switch self {
@@ -78,29 +25,6 @@ extension FileOperation {
             .client(.delegate(let inode, _, _)), .client(.giveBack(let inode, _)):
             "\(inode)"
         case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client, .configureRetention, .prune: "session"
-        }
-    }
-
-    /// Only volumes have these.
-    package var isForVolumes: Bool {
-        switch self {
-        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .configureRetention, .prune: true
-        default: false
-        }
-    }
-
-    /// Whether it changes files: refused in a read-only session.
-    package var isChange: Bool {
-        switch self {
-        case .write, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange, .copy, .copyRange,
-            .setXattr, .removeXattr, .rollback, .resolveConflict, .commit, .make, .allocate, .configureRetention, .prune:
-            true
-        case .open(_, let mode): mode != .read
-        case .lookup(_, let opening): opening.writes || opening.makes
-        case .client(let request): request.isChange
-        case .checked(let change, _, _): change.isChange
-        case .asClient(let operation, _): operation.isChange
-        default: false
         }
     }
 
@@ -165,26 +89,6 @@ extension FileOperation {
         case .checked(let change, _, let telling): change.paths + telling
         case .asClient(let operation, _): operation.paths
         default: []
-        }
-    }
-}
-
-extension FileOperation {
-    /// Asks only: carried out or not, it leaves files, locks and versions as they are.
-    package var changesNothing: Bool {
-        switch self {
-        case .stat, .list, .read, .readLink, .getXattr, .listXattrs, .statistics, .reload, .sessionStatus, .history, .diff, .conflicts,
-            .testLock, .seek, .extents:
-            true
-        case .open(_, let mode): mode == .read || mode == .write
-        case .lookup(_, let opening): !opening.makes
-        case .client(let request): !request.isChange
-        case .checked(let change, _, _): change.changesNothing
-        case .asClient(let operation, _): operation.changesNothing
-        case .write, .sync, .flush, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes,
-            .zeroRange, .allocate, .make, .copy, .copyRange, .setXattr, .removeXattr, .lock, .unlock, .commit, .rollback, .resolveConflict,
-            .clone, .configureRetention, .prune:
-            false
         }
     }
 }
