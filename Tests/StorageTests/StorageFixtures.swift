@@ -36,12 +36,12 @@ final class Scratch: Sendable {
 
 /// Faults that a test switches on and off.
 final class Saboteur: Sendable {
-    private let rule = Mutex<(@Sendable (FileOperation) -> FileVerdict)?>(nil)
+    private let rule = Mutex<(@Sendable (FileSystemCall) -> FileVerdict)?>(nil)
 
     var system: FileFaults {
         FileFaults { operation in self.rule.withLock { $0 }?(operation) ?? .proceed }
     }
-    func set(_ new: (@Sendable (FileOperation) -> FileVerdict)?) { rule.withLock { $0 = new } }
+    func set(_ new: (@Sendable (FileSystemCall) -> FileVerdict)?) { rule.withLock { $0 = new } }
 
     /// Writes to files whose names end like this fail; the first `after` bytes of each go through.
     func fillDisk(_ suffix: String = "", after: Int? = nil) {

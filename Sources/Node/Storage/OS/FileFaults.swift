@@ -1,5 +1,5 @@
 /// A call that is about to be made on the file system.
-package enum FileOperation: Hashable, Sendable {
+package enum FileSystemCall: Hashable, Sendable {
     case open(path: String)
     case read(path: String, offset: UInt64, count: Int)
     case write(path: String, offset: UInt64, count: Int)
@@ -22,12 +22,12 @@ package enum FileVerdict: Hashable, Sendable {
 /// The machine's file system with faults before it, through which tests make disks full, failing or torn: each call
 /// on files and names asks first.
 package struct FileFaults: FileSystem {
-    typealias Decide = @Sendable (FileOperation) -> FileVerdict
+    typealias Decide = @Sendable (FileSystemCall) -> FileVerdict
     private let decide: Decide
     private let system: any FileSystem
 
     /// `decide` is called from any thread, before each call.
-    package init(_ system: any FileSystem = .posix, _ decide: @escaping @Sendable (FileOperation) -> FileVerdict) {
+    package init(_ system: any FileSystem = .posix, _ decide: @escaping @Sendable (FileSystemCall) -> FileVerdict) {
         self.system = system
         self.decide = decide
     }
@@ -35,7 +35,7 @@ package struct FileFaults: FileSystem {
     package var databaseSystem: String? { system.databaseSystem }
 
     /// Throws where the operation is made to fail.
-    private func check(_ name: String, _ path: String, _ operation: FileOperation) throws(StorageError) {
+    private func check(_ name: String, _ path: String, _ operation: FileSystemCall) throws(StorageError) {
         switch decide(operation) {
         case .proceed: return
         case .fail(let errno), .tear(_, let errno): throw SystemCall.error(name, path, errno)
@@ -77,7 +77,7 @@ private final class FaultyFile: OpenFile {
         self.decide = decide
     }
 
-    private func check(_ name: String, _ operation: FileOperation) throws(StorageError) {
+    private func check(_ name: String, _ operation: FileSystemCall) throws(StorageError) {
         switch decide(operation) {
         case .proceed: return
         case .fail(let errno), .tear(_, let errno): throw SystemCall.error(name, path, errno)
