@@ -1,4 +1,5 @@
 import FileAPI
+import Primitives
 import Synchronization
 
 /// Of what chunks the files are made that are read here, as nodes have told. Each list is of one change of its file
@@ -24,13 +25,11 @@ final class ExtentLists: Sendable {
         var asking: Flight?
         /// A change of which there is no list to be had, or none that is of use.
         var lacking: UInt64?
-        var used: UInt64 = 0
     }
     fileprivate struct State {
-        var entries: [UInt64: Entry] = [:]
+        var entries = LRUTable<UInt64, Entry>()
         /// Extents and files that there are at most.
         var count = 0
-        var clock: UInt64 = 0
         var restsUntil: ContinuousClock.Instant?
     }
     fileprivate enum Next {
@@ -112,7 +111,9 @@ extension ExtentLists.State {
 
     mutating func begin(_ node: UInt64) -> Flight {
         let flight = Flight()
-        entries[node, default: ExtentLists.Entry()].asking = flight
+        var entry = entries[node] ?? ExtentLists.Entry()
+        entry.asking = flight
+        entries[node] = entry
         return flight
     }
 
@@ -120,16 +121,13 @@ extension ExtentLists.State {
         guard let entry = entries[node], entry.change == change else { return nil }
         let found = entry.parts.first { $0.from <= range.lowerBound && min(range.upperBound, $0.list.size) <= $0.list.end }
         guard let found else { return nil }
-        clock += 1
-        entries[node]?.used = clock
+        entries.use(node)
         return found.list
     }
 
     mutating func learn(_ list: FileExtents, of node: UInt64, from offset: UInt64, for wanted: UInt64?) {
-        clock += 1
         var entry = entries[node] ?? ExtentLists.Entry()
         if entry.change != list.change { (entry.change, entry.parts) = (list.change, []) }
-        entry.used = clock
         // The file has changed since it was opened.
         if let wanted, wanted != list.change { entry.lacking = wanted }
         let found = list.extents.count
@@ -139,7 +137,7 @@ extension ExtentLists.State {
             entry.parts.removeAll { $0.from == offset }
             entry.parts.append((offset, list))
         }
-        entries[node] = entry
+        entries.insert(node, entry)
         count += found + 1
         if count > ExtentLists.limit { shrink() }
     }
@@ -147,9 +145,9 @@ extension ExtentLists.State {
     /// Counts anew, and a quarter goes where there is too much.
     private mutating func shrink() {
         func size(_ entry: ExtentLists.Entry) -> Int { entry.parts.reduce(1) { $0 + $1.list.extents.count } }
-        count = entries.values.reduce(0) { $0 + size($1) }
+        count = entries.reduce(0) { $0 + size($1.value) }
         guard count > ExtentLists.limit / 4 * 3 else { return }
-        for (node, entry) in entries.sorted(by: { $0.value.used < $1.value.used }) where entry.asking == nil {
+        for (node, entry) in entries where entry.asking == nil {
             guard count > ExtentLists.limit / 4 * 3 else { return }
             entries[node] = nil
             count -= size(entry)

@@ -5,21 +5,9 @@ import Primitives
 /// What was just written may be *lent*: it stays in the requests that brought it until it is read or `adopt` is called. To copy it takes new
 /// memory, whose pages the system has to clear first, and the writer shall not wait for that. A quarter of the capacity may be lent, on top of it.
 final class ChunkCache: @unchecked Sendable {
-    private struct Slot {
-        var id: ChunkID
-        var bytes: [UInt8]
-        var newer: Int
-        var older: Int
-    }
-    private static let none = -1
-
     private let monitor = Monitor()
     private let capacity: Int
-    private var places: [ChunkID: Int] = [:]
-    private var slots: [Slot] = []
-    private var free: [Int] = []
-    private var newest = ChunkCache.none
-    private var oldest = ChunkCache.none
+    private var chunks = LRUTable<ChunkID, [UInt8]>()
     private var used = 0
     private var lent: [ChunkID: [SharedBytes]] = [:]
     private var lentBytes = 0
@@ -47,7 +35,7 @@ final class ChunkCache: @unchecked Sendable {
         let count = parts.byteCount
         guard takes(count) else { return }
         let isTaken = monitor.withLock {
-            guard places[id] == nil, lent[id] == nil else { return true }
+            guard !chunks.contains(id), lent[id] == nil else { return true }
             guard lentBytes + count <= capacity / 4 else { return false }
             lent[id] = parts
             lentBytes += count
@@ -82,11 +70,9 @@ final class ChunkCache: @unchecked Sendable {
     }
 
     private func find(_ id: ChunkID) -> [UInt8]? {
-        guard let place = places[id] else { return nil }
+        guard let bytes = chunks.use(id) else { return nil }
         hits += 1
-        unlink(place)
-        link(place)
-        return slots[place].bytes
+        return bytes
     }
 
     /// One chunk must not drive out everything else.
@@ -100,56 +86,20 @@ final class ChunkCache: @unchecked Sendable {
     }
 
     private func insert(_ id: ChunkID, _ bytes: [UInt8]) {
-        guard places[id] == nil else { return }
-        while used + bytes.count > capacity, oldest != Self.none { evict(oldest) }
-        let slot = Slot(id: id, bytes: bytes, newer: Self.none, older: Self.none)
-        let place: Int
-        if let reused = free.popLast() {
-            place = reused
-            slots[place] = slot
-        } else {
-            place = slots.count
-            slots.append(slot)
-        }
-        places[id] = place
+        guard !chunks.contains(id) else { return }
+        while used + bytes.count > capacity, let oldest = chunks.oldest?.key { evict(oldest) }
+        chunks.insert(id, bytes)
         used += bytes.count
-        link(place)
     }
+
+    private func evict(_ id: ChunkID) { if let bytes = chunks.remove(id) { used -= bytes.count } }
 
     func remove(_ id: ChunkID) {
         monitor.lock()
         defer { monitor.unlock() }
         endLoan(id)
-        if let place = places[id] { evict(place) }
-    }
-
-    func removeAll() {
-        monitor.lock()
-        defer { monitor.unlock() }
-        (lent, lentBytes) = ([:], 0)
-        while oldest != Self.none { evict(oldest) }
+        evict(id)
     }
 
     var counters: (bytes: Int, hits: UInt64, misses: UInt64) { monitor.withLock { (used + lentBytes, hits, misses) } }
-
-    private func evict(_ place: Int) {
-        unlink(place)
-        places[slots[place].id] = nil
-        used -= slots[place].bytes.count
-        slots[place].bytes = []
-        free.append(place)
-    }
-
-    private func unlink(_ place: Int) {
-        let slot = slots[place]
-        if slot.newer == Self.none { newest = slot.older } else { slots[slot.newer].older = slot.older }
-        if slot.older == Self.none { oldest = slot.newer } else { slots[slot.older].newer = slot.newer }
-    }
-
-    private func link(_ place: Int) {
-        slots[place].newer = Self.none
-        slots[place].older = newest
-        if newest == Self.none { oldest = place } else { slots[newest].newer = place }
-        newest = place
-    }
 }
