@@ -1,26 +1,11 @@
 package import Primitives
 
-/// Permission bits as POSIX reads them.
-package enum Access: UInt32, Sendable, Hashable {
-    case read = 4
-    case write = 2
-    case execute = 1
-}
-
 extension NamespaceTree {
-    /// Whether the mode, and the access control list where there is one, let them. Root may do everything, but execute a file only
-    /// where somebody may.
-    ///
-    /// The list is looked at last: the inode says whether there is one, the owner's rights are the mode's, and what neither the
-    /// group bits, which are the list's mask, nor those of others grant, no entry does.
+    /// Whether the mode, and the access control list if there is one, grant the access.
     package func allows(_ access: Access, on id: InodeID, _ inode: Inode, _ credentials: Credentials) -> Bool {
-        if credentials.isRoot { return access != .execute || inode.isDirectory || inode.mode & 0o111 != 0 }
-        if credentials.user == inode.owner { return inode.mode >> 6 & access.rawValue != 0 }
-        guard (inode.mode | inode.mode >> 3) & access.rawValue != 0 else { return false }
-        if let list = accessList(of: id, inode) {
-            return list.grants(access.rawValue, to: credentials.user, owning: inode.group) { credentials.isMember(of: $0) }
-        }
-        return inode.mode >> (credentials.isMember(of: inode.group) ? 3 : 0) & access.rawValue != 0
+        access.isGranted(
+            to: credentials.user, mode: inode.mode, owner: inode.owner, group: inode.group, isDirectory: inode.isDirectory,
+            isMember: { credentials.isMember(of: $0) }, list: { accessList(of: id, inode) })
     }
 
     /// Refuses what `allows` does not; `object` where it is to be told by another name than its number.

@@ -39,16 +39,16 @@ extension NFSState {
 
     /// What the caller may do, by the mode and by the list where there is one that could say something else.
     mutating func rights(to handle: FileHandle, _ attributes: FileAttributes, _ run: inout CompoundRun, _ step: Int) throws(Stop)
-        -> [Caller.Right]
+        -> [Access]
     {
-        let all: [Caller.Right] = [.read, .write, .execute]
+        let all: [Access] = [.read, .write, .execute]
         let caller = run.caller
         guard !caller.isRoot, caller.user != attributes.owner, attributes.mode & 0o077 != 0,
             case .object(let filesystem, let inode) = handle,
             let list = try accessList(of: ObjectKey(filesystem: filesystem, inode: inode), attributes, &run, step)
         else { return all.filter { caller.may($0, attributes) } }
         return all.filter { right in
-            list.grants(right.rawValue, to: caller.user, owning: attributes.group) { caller.group == $0 || caller.groups.contains($0) }
+            list.grants(right.rawValue, to: caller.user, owning: attributes.group) { caller.isMember(of: $0) }
         }
     }
 

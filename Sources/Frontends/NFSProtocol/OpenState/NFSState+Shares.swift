@@ -24,7 +24,7 @@ extension NFSState {
     /// Authorizes I/O. A stateid must allow the access, and so must its user. With a special stateid the file's permissions decide, and
     /// every share reservation counts (§9.1.2).
     mutating func requireAccess(
-        _ share: UInt32, _ right: Caller.Right, _ given: StateID, _ key: ObjectKey, _ run: inout CompoundRun, _ step: Int
+        _ share: UInt32, _ right: Access, _ given: StateID, _ key: ObjectKey, _ run: inout CompoundRun, _ step: Int
     ) throws(Stop) {
         if let state = try state(given, key, &run) {
             guard access(of: state) & share != 0 else { throw .status(.openmode) }
@@ -43,7 +43,7 @@ extension NFSState {
 
     /// Requires that the caller opened the file for one of the `share` bits through this state, or has `right` to the file now.
     mutating func requireUser(
-        of state: NFSStateRecord, _ share: UInt32, _ right: Caller.Right, _ run: inout CompoundRun, _ step: Int
+        of state: NFSStateRecord, _ share: UInt32, _ right: Access, _ run: inout CompoundRun, _ step: Int
     ) throws(Stop) {
         var number = state.number
         if case .lock(let open) = state.kind { number = open }

@@ -32,19 +32,15 @@ struct Caller: Hashable, Sendable {
     var acting: ActingUser { ActingUser(user: user, group: group, groups: groups) }
 
     /// Objects of one's own are given to groups that one is in (POSIX chown).
-    func mayGive(to wanted: UInt32?) -> Bool { isRoot || wanted.map { $0 == group || groups.contains($0) } ?? true }
+    func mayGive(to wanted: UInt32?) -> Bool { isRoot || wanted.map(isMember) ?? true }
 
-    enum Right: UInt32 {
-        case read = 4
-        case write = 2
-        case execute = 1
-    }
+    func isMember(of id: UInt32) -> Bool { id == group || groups.contains(id) }
 
-    /// POSIX's bits, with root's override: it may do everything, but execute a file only where somebody may.
-    func may(_ right: Right, _ attributes: FileAttributes) -> Bool {
-        if isRoot { return right != .execute || attributes.type == .directory || attributes.mode & 0o111 != 0 }
-        let shift: UInt32 = user == attributes.owner ? 6 : group == attributes.group || groups.contains(attributes.group) ? 3 : 0
-        return attributes.mode >> shift & right.rawValue != 0
+    /// Checks the mode only, not an access control list.
+    func may(_ access: Access, _ attributes: FileAttributes) -> Bool {
+        access.isGranted(
+            to: user, mode: attributes.mode, owner: attributes.owner, group: attributes.group, isDirectory: attributes.type == .directory,
+            isMember: { isMember(of: $0) })
     }
 }
 

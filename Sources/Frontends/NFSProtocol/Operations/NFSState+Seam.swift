@@ -162,7 +162,7 @@ extension NFSState {
     }
 
     /// Refuses what the mode, or the access control list, does not let the caller do.
-    mutating func require(_ right: Caller.Right, on handle: FileHandle, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
+    mutating func require(_ right: Access, on handle: FileHandle, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
         // Root's word needs no look, but where a file's execution is asked for, which no caller of this does.
         if run.caller.isRoot { return }
         let attributes = try attributes(&run, step, of: handle)
