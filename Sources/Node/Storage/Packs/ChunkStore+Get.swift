@@ -8,6 +8,23 @@ extension ChunkStore {
         return try index.lookup(id)
     }
 
+    /// A part of a chunk, copied into `out`. The range must lie within the chunk.
+    package func read(_ id: ChunkID, at offset: Int, into out: UnsafeMutableRawBufferPointer) throws(StorageError) {
+        try copy(id, try get(id), from: offset, into: out)
+    }
+
+    func copy(_ id: ChunkID, _ bytes: [UInt8], from offset: Int, into out: UnsafeMutableRawBufferPointer) throws(StorageError) {
+        guard offset >= 0, offset <= bytes.count, out.count <= bytes.count - offset else {
+            throw .invalid(
+                operation: "read of chunk \(id.hex)",
+                what: "bytes \(offset)..<\(offset + out.count) requested, but its size is \(bytes.count)")
+        }
+        bytes.withUnsafeBytes { source in
+            out.copyMemory(from: UnsafeRawBufferPointer(rebasing: source[offset..<offset + out.count]))
+        }
+    }
+
+    /// The raw bytes, verified against their hash if they come from the disk. Throws `.missingChunk` or `.corruptChunk`.
     package func get(_ id: ChunkID) throws(StorageError) -> [UInt8] {
         if let cached = cache.get(id) { return cached }
         let bytes = try load(id)
@@ -110,8 +127,10 @@ extension ChunkStore {
         return zip(waiting, found).map { $0 || $1 != nil }
     }
 
+    /// The chunk's raw length in bytes; nil if it is not stored.
     package func length(_ id: ChunkID) throws(StorageError) -> UInt32? { try locate(id)?.rawLength }
 
+    /// Up to `limit` readable chunks after `after`, ordered by id.
     package func list(after: ChunkID?, limit: Int) throws(StorageError) -> [ChunkReference] {
         try flush()
         return try index.rows(after: after, limit: limit).map { ChunkReference(id: $0.id, length: $0.location.rawLength) }
@@ -120,6 +139,7 @@ extension ChunkStore {
     /// Chunks that were found decayed and wait for a good copy, at most `limit`.
     package func quarantined(limit: Int = 1_000) throws(StorageError) -> [ChunkID] { try index.quarantinedChunks(limit: limit) }
 
+    /// Returns how many of the chunks were stored. The caller must ensure that nothing references them.
     @discardableResult package func delete(_ ids: [ChunkID]) throws(StorageError) -> Int {
         try flush()
         let removed = try index.delete(ids)

@@ -21,6 +21,26 @@ extension ChunkStore {
         }
     }
 
+    /// Puts one chunk in; durable on return.
+    @discardableResult package func put(_ bytes: [UInt8]) throws(StorageError) -> ChunkReference {
+        try put([bytes])[0]
+    }
+
+    /// Puts a batch in with one sync; durable on return. Where it throws, some of them may have been stored.
+    @discardableResult package func put(_ batch: [[UInt8]]) throws(StorageError) -> [ChunkReference] {
+        var references: [ChunkReference] = []
+        references.reserveCapacity(batch.count)
+        var last = StageTicket.durable
+        for bytes in batch {
+            let staged = try bytes.withBytes { buffer throws(StorageError) in try stage(buffer) }
+            last = try last.merged(with: staged.ticket)
+            references.append(staged.reference)
+        }
+        try sync(through: last)
+        return references
+    }
+
+    /// Stores the bytes without waiting for the disk; `sync(through:)` makes them durable. Bytes that are stored already cost a look-up.
     package func stage(_ bytes: UnsafeRawBufferPointer) throws(StorageError) -> StagedChunk {
         guard bytes.count <= ChunkPolicy.largestChunk else {
             throw .tooLarge(what: "a chunk", size: bytes.count, limit: ChunkPolicy.largestChunk)

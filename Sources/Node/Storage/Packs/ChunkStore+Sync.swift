@@ -2,6 +2,7 @@ import Chunks
 import Primitives
 
 extension ChunkStore {
+    /// Returns when the ticket's chunk and all staged before it are durable. Throws `.lostBeforeSync` if they must be staged again.
     package func sync(through ticket: StageTicket) throws(StorageError) { try sync(through: ticket, indexes: true) }
 
     /// Without `indexes` the rows of what is durable then are left to whoever syncs next, or to `settleIndex`.

@@ -1,7 +1,8 @@
 import Chunks
 import Primitives
 
-/// The chunk store on a disk.
+/// The chunk store on a disk. A chunk's id is the SHA-256 of its bytes. Any thread may call it, but calls block: never use the
+/// cooperative pool.
 ///
 /// A directory holds `store.json` (format version and id of the store), `lock`, `packs/` with the
 /// append-only packs (`PackHeader`, `ChunkFrame`, `PackFooter`) and `index.sqlite`. The packs are the truth.
@@ -27,7 +28,7 @@ import Primitives
 ///
 /// Locks, in the order in which they are taken: `compactor`, `writer` (the active pack's tail), `touchGuard`,
 /// `state` (everything else here), then the locks inside the index, the cache and the file table.
-package final class ChunkStore: ChunkBackend, @unchecked Sendable {
+package final class ChunkStore: @unchecked Sendable {
     package static let format: UInt64 = 1
     /// Rows that may wait for a failing index before puts are refused.
     static let unindexedLimit = 65_536

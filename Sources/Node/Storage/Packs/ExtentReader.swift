@@ -1,6 +1,6 @@
 package import Primitives
 
-extension ChunkBackend {
+extension ChunkStore {
     /// Assembles `out.count` bytes of a file from `offset` on. `extents` must be sorted by offset and must not
     /// overlap; where none covers a byte the file has a hole and the byte is zero. Returns the chunks
     /// that are missing or decayed, each once, in file order; their bytes in `out` are zero. Fetch them and

@@ -2,21 +2,17 @@ import Primitives
 import Storage
 import Testing
 
-/// The contract of `ChunkBackend`, kept by every implementation.
-@Suite struct ChunkBackendTests {
-    enum Kind: CaseIterable { case memory, disk, diskWithCache }
+/// The basic operations of `ChunkStore`, with and without its cache.
+@Suite struct ChunkStoreContractTests {
+    enum Kind: CaseIterable { case disk, diskWithCache }
 
-    private func with(_ kind: Kind, _ body: (any ChunkBackend) throws -> Void) throws {
-        switch kind {
-        case .memory: try body(MemoryChunkStore())
-        case .disk, .diskWithCache:
-            let scratch = try Scratch()
-            var options = Sample.smallStore
-            if kind == .diskWithCache { options.cacheBytes = 32 << 10 }
-            let store = try ChunkStore(scratch.path, options: options)
-            try body(store)
-            try store.close()
-        }
+    private func with(_ kind: Kind, _ body: (ChunkStore) throws -> Void) throws {
+        let scratch = try Scratch()
+        var options = Sample.smallStore
+        if kind == .diskWithCache { options.cacheBytes = 32 << 10 }
+        let store = try ChunkStore(scratch.path, options: options)
+        try body(store)
+        try store.close()
     }
 
     @Test(arguments: Kind.allCases) func whatIsPutComesBack(_ kind: Kind) throws {
@@ -129,12 +125,5 @@ import Testing
                 #expect(missing == (count > 0 && start < 250 && start + count > 200 ? [lost] : []))
             }
         }
-    }
-
-    @Test func memoryFillsUp() throws {
-        let store = MemoryChunkStore(capacity: 1_000)
-        try store.put(Sample.random(1, 900))
-        #expect(storageError { try store.put(Sample.random(2, 200)) } == .noSpace(operation: "put", path: "memory"))
-        try store.put(Sample.random(3, 100))
     }
 }
