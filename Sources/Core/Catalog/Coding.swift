@@ -19,12 +19,6 @@ extension XDRReader {
 
     mutating func optionalString(limit: Int) throws(XDRError) -> String? { try bool() ? try string(limit: limit) : nil }
 
-    mutating func strings(count limit: Int, length: Int) throws(XDRError) -> [String] {
-        var texts: [String] = []
-        for _ in 0..<(try count(limit: limit)) { texts.append(try string(limit: length)) }
-        return texts
-    }
-
     /// A span of whole nanoseconds, never negative.
     mutating func duration() throws(XDRError) -> Duration {
         let value = try uint64()
@@ -53,11 +47,6 @@ extension XDRWriter {
         if let text { write(text) }
     }
 
-    mutating func write(texts: [String]) {
-        write(UInt32(texts.count))
-        for text in texts { write(text) }
-    }
-
     mutating func write(_ duration: Duration) { write(UInt64(max(0, duration.inNanoseconds))) }
 }
 
@@ -83,10 +72,5 @@ extension WallTime {
     static func + (time: WallTime, span: Duration) -> WallTime {
         let (sum, overflow) = time.nanoseconds.addingReportingOverflow(span.inNanoseconds)
         return WallTime(nanoseconds: overflow ? (span < .zero ? .min : .max) : sum)
-    }
-
-    static func - (time: WallTime, span: Duration) -> WallTime {
-        let (difference, overflow) = time.nanoseconds.subtractingReportingOverflow(span.inNanoseconds)
-        return WallTime(nanoseconds: overflow ? (span < .zero ? .max : .min) : difference)
     }
 }

@@ -97,9 +97,6 @@ package struct FetchFailure: Hashable, Sendable, CustomStringConvertible {
     package let chunk: ChunkID?
     package let tried: [Attempt]
 
-    /// Whether the same request may well succeed later.
-    package var isRetryable: Bool { cause != .noSource }
-
     package var description: String {
         let list = tried.map { "\($0.node): \($0.reason)" }.joined(separator: ", ")
         let what = chunk.map { "chunk \($0)" } ?? "fetch"

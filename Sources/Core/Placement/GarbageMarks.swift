@@ -59,7 +59,6 @@ package struct GarbageMarks: Sendable {
     package init(settings: GarbageSettings = GarbageSettings()) { self.settings = settings }
 
     package var isMarking: Bool { pass != nil }
-    package var ranges: ClosedRange<ChunkRange>? { pass?.ranges }
 
     /// Begins a pass over some ranges. `groups` are all groups whose file systems may have chunks
     /// here, deleted ones left out. Everything that had been committed by `now` must be in the states

@@ -36,8 +36,6 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
     private var run: WorkloadRun
     private var hasStarted = false
     private nonisolated let clock = Mutex(Instant.zero)
-    /// Why a run of cells came to no end.
-    private var broken: WorkloadRun.Failure?
 
     package init(_ options: Options) {
         self.options = options
@@ -61,9 +59,6 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
         let now = run.now
         clock.withLock { $0 = now }
     }
-
-    /// Events so far, for progress.
-    package var events: UInt64 { run.events }
 
     // MARK: Cells
 

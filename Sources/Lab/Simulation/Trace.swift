@@ -9,7 +9,6 @@ import Primitives
 struct Trace {
     private(set) var hash: UInt64
     private let sink: ((String) -> Void)?
-    var isWritten: Bool { sink != nil }
 
     init(seed: UInt64, sink: ((String) -> Void)?) {
         hash = SeededGenerator.mix(seed)

@@ -136,6 +136,5 @@ package struct MeasurementTable: Sendable {
         rows[place].add(sample)
     }
 
-    package subscript(key: Measurement.Key) -> Measurement? { index[key].map { rows[$0] } }
     package var sorted: [Measurement] { rows.sorted { $0.key < $1.key } }
 }

@@ -39,13 +39,6 @@ package struct TransportError: Error, Hashable, Sendable, CustomStringConvertibl
         self.advice = advice
     }
 
-    package var isRetryable: Bool {
-        switch code {
-        case .unreachable, .timeout: true
-        case .file, .identity, .cryptography, .refused, .malformed, .stopped, .argument: false
-        }
-    }
-
     package var description: String {
         let start = "\(operation) \(object): \(cause)"
         return advice.isEmpty ? start : "\(start); \(advice)"

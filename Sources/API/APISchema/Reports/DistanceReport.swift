@@ -33,12 +33,6 @@ package struct DistanceReport: Sendable, Hashable, JSONEncodable {
         }
     }
 
-    package init(json: JSON) throws(FileFailure) {
-        self.init(
-            from: RegionID(try json.string("from")), region: RegionID(try json.string("region")),
-            roundTripMilliseconds: json["rtt_ms"]?.double)
-    }
-
     /// In words, for whoever is about to pay it.
     package func words(_ name: String) -> String {
         let place = "'\(name)' lives in \(region.name), and this client is in \(from.name)"

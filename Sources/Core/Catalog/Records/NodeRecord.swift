@@ -71,8 +71,6 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
     package let joined: WallTime
     package var changed: WallTime
 
-    package func endpoint(_ key: String) -> NodeEndpoint? { endpoints.first { $0.key == key } }
-
     package func encode(to writer: inout XDRWriter) {
         writer.write(id)
         writer.write(region)

@@ -26,11 +26,7 @@ package struct RaftConfiguration: Hashable, Sendable, CustomStringConvertible {
 
     package var isJoint: Bool { !outgoing.isEmpty }
     package func isVoter(_ node: NodeID) -> Bool { voters.contains(node) || outgoing.contains(node) }
-    package func isLearner(_ node: NodeID) -> Bool { !isVoter(node) && learners.contains(node) }
     package func contains(_ node: NodeID) -> Bool { isVoter(node) || learners.contains(node) }
-
-    /// True where `node` decides alone.
-    package func isSoleVoter(_ node: NodeID) -> Bool { voters == [node] && (outgoing.isEmpty || outgoing == [node]) }
 
     /// Everybody, sorted.
     package var members: [NodeID] { Self.canonical(voters + outgoing + learners) }

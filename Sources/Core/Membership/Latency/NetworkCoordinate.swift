@@ -45,11 +45,6 @@ package struct NetworkCoordinate: Hashable, Sendable, XDRCodable {
         Self.length(position - other.position) + height + other.height
     }
 
-    /// The predicted round trip.
-    package func roundTrip(to other: NetworkCoordinate) -> Duration {
-        .microseconds(Int64(distance(to: other) * 1_000))
-    }
-
     /// Moves by one measured round trip to a node at `other`; a sample that cannot be one is ignored.
     package mutating func update(milliseconds sample: Double, to other: NetworkCoordinate, using generator: inout SeededGenerator) {
         guard sample > 0, sample < 10_000 else { return }

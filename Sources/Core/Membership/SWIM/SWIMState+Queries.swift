@@ -43,31 +43,11 @@ extension SWIMState {
         return estimateNanoseconds(from: me.region, coordinate, to: index).map { .nanoseconds($0) }
     }
 
-    /// A member's coordinate, as last heard.
-    package func coordinate(of id: NodeID) -> NetworkCoordinate? {
-        id == me.id ? coordinate : index(of: id).flatMap { peers.coordinates[$0] }
-    }
-
     /// Lifeguard's score: 0 is healthy, higher means that this node itself seems slow.
     package var localHealth: Int { health.score }
 
-    /// When a member was last heard of directly.
-    package func lastHeard(_ id: NodeID) -> Instant? {
-        index(of: id).map { peers.turns[$0].heardAt }.flatMap { $0.nanoseconds == .min ? nil : $0 }
-    }
-
     /// Regions none of whose members is reachable, in order.
     package var unreachableRegions: [RegionID] { cuts.map(\.region) }
-
-    /// All regions of members that have not left, in order.
-    package var regions: [RegionID] {
-        var names = peers.indices.filter { peers.statuses[$0] != .left }.map { peers.words($0).region }
-        names.append(me.region)
-        names.sort()
-        var distinct: [RegionID] = []
-        for name in names where distinct.last != name { distinct.append(name) }
-        return distinct
-    }
 
     /// The round trip between two regions: measured in that direction, else in the other, else by the
     /// coordinates of up to three members of each (their median).
@@ -95,6 +75,4 @@ extension SWIMState {
 
     /// Where members may be found that this node does not know yet.
     package var seedsToAsk: [Endpoint] { seeds }
-
-    package var isLeaving: Bool { phase == .leaving || phase == .left }
 }

@@ -29,9 +29,6 @@ extension NamespaceState {
 }
 
 extension NamespaceTree {
-    /// What changed from `old` to this tree, ordered by path. Costs what changed.
-    package func changes(from old: NamespaceTree) -> [TreeChange] { TreeDiff(old: old, new: self).changes() }
-
     /// Calls `body` for each piece of a chunk that is in this tree and not at that place in `old`
     /// (`added`), or the other way round. A chunk may come several times, also both ways.
     package func forEachChunkChange(from old: NamespaceTree, _ body: (ChunkReference, _ added: Bool) -> Void) {

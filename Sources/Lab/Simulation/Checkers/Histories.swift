@@ -91,13 +91,6 @@ struct Histories {
         volumes[filesystem] = VolumeHistory(name: name)
         volumeKeys.append(filesystem)
     }
-
-    /// Records that wait to be checked or that something may yet refer to.
-    var held: Int {
-        registerKeys.reduce(0) { $0 + (registers[$1].map { $0.answered.count + $0.unanswered.count } ?? 0) }
-            + lockKeys.reduce(0) { $0 + (locks[$1].map { $0.holds.count + $0.claims.held } ?? 0) }
-            + volumeKeys.reduce(0) { $0 + (volumes[$1]?.held ?? 0) }
-    }
 }
 
 /// Something that a client writes once, and nobody else: the stream with its number, so many bytes of it. Both in one number,

@@ -26,8 +26,6 @@ struct NamesGroups {
         NamesGroup(filesystem: filesystem, place: place, number: current[Place(filesystem: filesystem, place: place)] ?? 0)
     }
 
-    var held: Int { groups.reduce(0) { $0 + (histories[$1]?.held ?? 0) } }
-
     mutating func add(_ operation: NamesOperation, _ group: NamesGroup) {
         if histories[group] == nil {
             // One that was dropped is not begun again.

@@ -5,12 +5,4 @@ extension Array where Element == UInt8 {
             try body(UnsafeRawBufferPointer(buffer))
         }
     }
-
-    mutating func withMutableBytes<Result, Failure: Error>(
-        _ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Result
-    ) throws(Failure) -> Result {
-        try withUnsafeMutableBufferPointer { (buffer: inout UnsafeMutableBufferPointer<UInt8>) throws(Failure) -> Result in
-            try body(UnsafeMutableRawBufferPointer(buffer))
-        }
-    }
 }

@@ -161,8 +161,6 @@ package final class PeerNetwork: Sendable {
         old?.bulk.stop("\(id) was removed")
     }
 
-    package var peers: [PeerAddress] { state.withLock { $0.peers.values.map(\.address) }.sorted { $0.id < $1.id } }
-
     private func makeLane(_ address: PeerAddress, _ lane: Lane) -> OutgoingLane {
         // Control has a loop of its own where there are several; bulk to different peers is spread over the rest.
         let others = loops.count > 1 ? loops.dropFirst() : loops[...]

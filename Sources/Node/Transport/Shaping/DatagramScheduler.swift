@@ -15,8 +15,6 @@ package struct DatagramScheduler<Payload> {
 
     package init(seed: UInt64) { random = SeededGenerator(seed: seed) }
 
-    package var count: Int { flying.count }
-
     /// False where the datagram is lost.
     package mutating func enqueue(_ payload: Payload, bytes: Int, rule: LinkRule, now: Instant, link: inout LinkCapacity) -> Bool {
         guard !rule.isStopped, flying.count < Self.limit else { return false }

@@ -38,11 +38,6 @@ package struct LinkRule: Hashable, Sendable {
     /// The rule of places between which nothing is shaped.
     package static let none = LinkRule()
 
-    /// The window with which a flow carries `bytesPerSecond` over `roundTrip`.
-    package static func window(bytesPerSecond: Int, roundTrip: Duration) -> Int {
-        max(1, Int(Double(bytesPerSecond) * Double(roundTrip.inNanoseconds) / 1e9))
-    }
-
     var isStopped: Bool { isBlocked || isPaused }
 
     func clamped() -> LinkRule {

@@ -36,9 +36,6 @@ package final class LinkShaper: Sendable {
         state = Mutex(State(rules: rules))
     }
 
-    /// The rules in force.
-    package var rules: LinkRules { state.withLock { $0.rules } }
-
     /// Replaces the rules, for connections that exist too.
     package func apply(_ rules: LinkRules) {
         let listeners = state.withLock { state in
