@@ -1,4 +1,4 @@
-package import FileAPI
+import FileAPI
 package import Primitives
 
 // Wire form of compounds and their answers (docs/formats/wire.md): a union per operation, the

@@ -1,4 +1,4 @@
-package import FileAPI
+import FileAPI
 package import Primitives
 
 /// What it costs to use a network file system from another region than its own: its round trip, and

@@ -85,7 +85,9 @@ extension ShareRequest: XDRCodable {
         case 2: self = .stopTelling(client: try reader.uint64())
         case 3: self = .requireTold
         case 4: self = .reserve(client: try reader.uint64(), try reader.value(), reclaim: try reader.bool())
-        case 5: self = .release(client: try reader.uint64(), try reader.value(), numbers: try reader.numbers(limit: NFSClientLimits.reservations))
+        case 5:
+            self = .release(
+                client: try reader.uint64(), try reader.value(), numbers: try reader.numbers(limit: NFSClientLimits.reservations))
         case 6: self = .test(try reader.value())
         case let other: throw .badValue(what: "request about share reservations", value: UInt64(other))
         }

@@ -1,4 +1,5 @@
 import FileAPI
+import Primitives
 
 // Share reservations, among the clients of this node (RFC 8881 §9.7; between nodes: `Reservations`). One whose client's lease has run out gives way.
 

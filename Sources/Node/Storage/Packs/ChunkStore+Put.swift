@@ -1,5 +1,5 @@
 import Chunks
-import Primitives
+package import Primitives
 
 extension ChunkStore {
     /// A chunk on its way into a pack. Its bytes are the caller's.
