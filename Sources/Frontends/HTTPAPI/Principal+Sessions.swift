@@ -28,7 +28,7 @@ extension Principal {
     func authorizedPredecessor(_ predecessor: SessionPredecessor, readOnly: Bool) throws(FileFailure) -> SessionPredecessor? {
         if isAdmin { return predecessor }
         let session = predecessor.session
-        if session.owner == nil, !NFSClientTable.isClient(session) {
+        if session.owner == nil, !session.isNFSClient {
             // Only a node of an older version has such sessions with locks. Its mounts must fail over during a rolling upgrade.
             return readOnly ? nil : predecessor
         }

@@ -33,7 +33,7 @@ final class WorkingCopies: Sendable {
         }
     }
 
-    func perform(_ operation: FileAPI.FileOperation, _ payload: [UInt8], on volume: FilesystemID) async throws(FileFailure) -> SeamAnswer {
+    func perform(_ operation: FileOperation, _ payload: [UInt8], on volume: FilesystemID) async throws(FileFailure) -> SeamAnswer {
         let copy = copy(of: volume)
         do throws(FileFailure) { return try await copy.perform(operation, payload) } catch {
             // A volume that is gone, or never was, is not kept in mind.

@@ -48,11 +48,11 @@ actor WorkingCopy {
         self.logger = logger
     }
 
-    func perform(_ operation: FileAPI.FileOperation, _ payload: [UInt8]) async throws(FileFailure) -> SeamAnswer {
+    func perform(_ operation: FileOperation, _ payload: [UInt8]) async throws(FileFailure) -> SeamAnswer {
         try await session.retrying(operation) { id throws(FileFailure) in try await perform(operation, payload, id) }
     }
 
-    private func perform(_ operation: FileAPI.FileOperation, _ payload: [UInt8], _ session: SessionID) async throws(FileFailure)
+    private func perform(_ operation: FileOperation, _ payload: [UInt8], _ session: SessionID) async throws(FileFailure)
         -> SeamAnswer
     {
         let buffer: ByteBuffer? = if case .write = operation { ByteBuffer(bytes: payload) } else { nil }
@@ -202,7 +202,7 @@ actor WorkingCopy {
         }
     }
 
-    private func ask(_ operation: FileAPI.FileOperation, _ session: SessionID, _ limit: Duration) async throws(FileFailure) -> FileValue {
+    private func ask(_ operation: FileOperation, _ session: SessionID, _ limit: Duration) async throws(FileFailure) -> FileValue {
         try await service.perform(operation, session: session, payload: nil, within: limit).outcome.value
     }
 

@@ -52,7 +52,7 @@ extension FileSession {
         return await withTaskGroup(of: (InodeID, [UInt8]?).self) { group in
             for inode in wanted {
                 group.addTask {
-                    let operation = FileOperation.getXattr(path: FilePath(base: inode, components: []), name: FileRequest.place)
+                    let operation = FileOperation.getXattr(path: FilePath(base: inode, components: []), name: ReservedXattr.place)
                     guard case .bytes(let path)? = try? await perform(operation).value else { return (inode, nil) }
                     return (inode, path)
                 }
