@@ -1,7 +1,7 @@
 import Primitives
 import Testing
 
-@testable import atoll
+@testable import AtollClient
 
 /// What a mount keeps of files that are being written, for the node that takes the place of its own.
 @Suite struct UnflushedTests {

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import NIOCore
 import Primitives
 import Synchronization
@@ -6,7 +7,7 @@ import Synchronization
 @testable import FUSEMount
 
 /// One file called `f` among names of nothing, behind the seam of a mount, and what is asked of it.
-final class FileOfBytes: FileEndpoint {
+final class FileOfBytes: MountableSession {
     struct State {
         var bytes: [UInt8]
         var change: UInt64 = 1
@@ -72,9 +73,7 @@ final class FileOfBytes: FileEndpoint {
         return attributes
     }
 
-    func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    ) {
+    func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
         if case .read = operation {
             while state.withLock({ $0.isSilent }) {
                 guard !Task.isCancelled else { throw Self.failure(.timedOut, operation) }
@@ -105,7 +104,7 @@ final class FileOfBytes: FileEndpoint {
         guard let answer else { throw Self.failure(.notSupported, operation) }
         if case .rename = operation { while state.withLock({ $0.holdsRenames }) { await Task.yield() } }
         if case .stat = operation { while state.withLock({ $0.holdsStats }) { await Task.yield() } }
-        return answer
+        return (FileOutcome(value: answer.0, cost: OperationCost()), answer.1)
     }
 
     private static func failure(_ code: FileFailure.Code, _ operation: FileOperation) -> FileFailure {

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import NIOCore
 import Primitives
 import Synchronization
@@ -6,7 +7,7 @@ import Synchronization
 @testable import FUSEMount
 
 /// A directory of many files, behind the seam of a mount, listed as nodes do it: in the order of hashes. It counts what is asked.
-final class ManyFiles: FileEndpoint {
+final class ManyFiles: MountableSession {
     struct State {
         var stats = 0
         var listings = 0
@@ -38,19 +39,17 @@ final class ManyFiles: FileEndpoint {
         return (Array(page), page.endIndex == files.endIndex ? nil : page.last?.cookie)
     }
 
-    func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    ) {
+    func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
         switch operation {
         case .stat(let path, _):
             state.withLock { $0.stats += 1 }
             if let number = path.components.last.flatMap({ UInt64(String(decoding: $0.dropFirst(5), as: UTF8.self)) }) {
-                return (.attributes(Self.attributes(100 + number)), nil)
+                return (FileOutcome(value: .attributes(Self.attributes(100 + number)), cost: OperationCost()), nil)
             }
         case .list(_, let cookie, let limit):
             let page = page(after: cookie, limit: limit)
             state.withLock { ($0.listings, $0.entries) = ($0.listings + 1, $0.entries + page.entries.count) }
-            return (.entries(page.entries, nextCookie: page.next), nil)
+            return (FileOutcome(value: .entries(page.entries, nextCookie: page.next), cost: OperationCost()), nil)
         default: break
         }
         throw FileFailure(.notSupported, operation: operation.name, object: "directory", cause: "the test has it so")

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import NIOCore
 import Primitives
 import Synchronization
@@ -10,7 +11,7 @@ import Testing
 @Suite struct TreeWalkTests {
     /// Directories `0` to `count - 1` with a file each, listed in an order that is not that of their names. It counts round trips that have to
     /// wait for each other: what is asked when the program has waited for n of them comes with the one after.
-    private final class Tree: FileEndpoint {
+    private final class Tree: MountableSession {
         struct State {
             var waits = 0
             /// With which round trip came the attributes of a name, and the listing of a directory.
@@ -31,9 +32,7 @@ import Testing
                 changed: time, changeID: 1)
         }
 
-        func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> (
-            value: FileValue, data: ByteBuffer?
-        ) {
+        func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
             let value = state.withLock { state -> FileValue? in
                 state.asked += 1
                 switch operation {
@@ -70,7 +69,7 @@ import Testing
             guard let value else {
                 throw FileFailure(.notSupported, operation: operation.name, object: "tree", cause: "the test has it so")
             }
-            return (value, nil)
+            return (FileOutcome(value: value, cost: OperationCost()), nil)
         }
 
         /// The program has an answer.

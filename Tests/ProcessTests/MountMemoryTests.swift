@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Foundation
 import NIOCore
 import Primitives
@@ -12,7 +13,7 @@ extension Processes {
     @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
     struct MountMemoryTests {
         /// Directories 1 to 20, each with the empty files 1 to 1,000.
-        private struct Tree: FileEndpoint {
+        private struct Tree: MountableSession {
             static let (directories, files) = (UInt64(20), UInt64(1_000))
 
             private func child(_ parent: InodeID, _ number: UInt64) -> InodeID {
@@ -26,9 +27,7 @@ extension Processes {
                     accessed: time, modified: time, changed: time, changeID: 1)
             }
 
-            func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> (
-                value: FileValue, data: ByteBuffer?
-            ) {
+            func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
                 switch operation {
                 case .stat(let path, _):
                     var inode = path.base
@@ -38,7 +37,7 @@ extension Processes {
                         }
                         inode = child(inode, number)
                     }
-                    return (.attributes(attributes(inode)), nil)
+                    return (FileOutcome(value: .attributes(attributes(inode)), cost: OperationCost()), nil)
                 case .list(let path, let cookie, let limit):
                     // Cookies begin behind those of `.` and `..`.
                     let (last, first) = (path.base == .root ? Self.directories : Self.files, cookie == 0 ? 1 : cookie - 99)
@@ -46,11 +45,13 @@ extension Processes {
                         FileEntry(name: Array("\(number)".utf8), attributes: attributes(child(path.base, number)), cookie: 100 + number)
                     }
                     let isLast = page.last.map { $0.cookie == 100 + last } ?? true
-                    return (.entries(page, nextCookie: isLast ? nil : page.last?.cookie), nil)
+                    return (FileOutcome(value: .entries(page, nextCookie: isLast ? nil : page.last?.cookie), cost: OperationCost()), nil)
                 case .open(let path, _):
                     let numbers = path.components.compactMap { UInt64(String(decoding: $0, as: UTF8.self)) }
-                    return (.opened(HandleID(1), attributes(numbers.reduce(path.base, child))), nil)
-                case .close: return (.done, nil)
+                    return (
+                        FileOutcome(value: .opened(HandleID(1), attributes(numbers.reduce(path.base, child))), cost: OperationCost()), nil
+                    )
+                case .close: return (FileOutcome(value: .done, cost: OperationCost()), nil)
                 default: throw FileFailure(.notSupported, operation: operation.name, object: "test", cause: "it is a tree of names")
                 }
             }

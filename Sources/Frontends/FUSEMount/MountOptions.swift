@@ -1,36 +1,4 @@
-package import FileAPI
-package import NIOCore
 package import Primitives
-
-/// Where a mount's operations go: one session on one file system, wherever the node of it runs. The mount knows no
-/// mode of replication beyond `kind`, by which it tells what a kernel may keep and which locks hold.
-package protocol FileEndpoint: Sendable {
-    /// Carries out one operation; bounded, by whoever implements it, as the mount's options say. `payload` is the bytes of
-    /// a `write`; the buffer returned, those of a `read`. `object` is what the operation removes or moves, where it is known:
-    /// by it an operation whose answer was lost is told from what others did since.
-    func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    )
-
-    /// Waits until a node has a volume's session. Throws where what was staged is lost.
-    func confirm() async throws(FileFailure)
-    /// Somebody else is about to commit or reload a volume's session at its node: changes wait until `takeBack`, or for a bounded time.
-    func lend() async
-    /// False where the node does not answer.
-    func takeBack() async -> Bool
-}
-
-extension FileEndpoint {
-    package func confirm() async throws(FileFailure) {}
-    package func lend() async {}
-    package func takeBack() async -> Bool { true }
-
-    package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    ) {
-        try await perform(operation, payload: payload, object: nil)
-    }
-}
 
 /// How a file system is mounted.
 package struct MountOptions: Sendable {

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import Primitives
 import Synchronization
 
@@ -29,7 +30,7 @@ struct MissingNames {
 
 extension MountedFiles {
     /// Attributes of any file, read in this order around a commit or a reload that somebody asks of the node itself: they have `settleAll`,
-    /// `FileEndpoint.lend` and `renewAll` done. The first is empty, or says why not, in `refusalLimit` bytes at most.
+    /// `pauseWrites` and `renewAll` done. The first is empty, or says why not, in `refusalLimit` bytes at most.
     package static let (settlingAttribute, lendingAttribute, renewingAttribute) = ("atoll.settled", "atoll.lent", "atoll.renewed")
     package static let refusalLimit = 1_024
     private static let checkedAtOnce = 16
@@ -54,7 +55,7 @@ extension MountedFiles {
     /// The kernel asks anew for all attributes, for names that were missing, and for those that are no longer the same object's. Other names
     /// stay: it would drop pages and working directories with them.
     func renewAll() async {
-        let isServed = await endpoint.takeBack()
+        let isServed = await endpoint.resumeWrites()
         guard let tell = notify.function else { return }
         let now = ContinuousClock.now
         let (numbers, missing, believed) = state.withLock { state in

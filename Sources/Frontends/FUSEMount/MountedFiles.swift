@@ -1,4 +1,5 @@
 package import FileAPI
+package import FileService
 import Glibc
 import NIOCore
 package import Primitives
@@ -73,7 +74,7 @@ package final class MountedFiles: Sendable {
         var loss: FileFailure?
     }
 
-    let endpoint: any FileEndpoint
+    let endpoint: any MountableSession
     let options: MountOptions
     let state: Mutex<State>
     let contents = ContentCache()
@@ -93,7 +94,7 @@ package final class MountedFiles: Sendable {
         case name([UInt8])
     }
 
-    package init(endpoint: any FileEndpoint, options: MountOptions, chunks: ChunkCache? = nil) {
+    package init(endpoint: any MountableSession, options: MountOptions, chunks: ChunkCache? = nil) {
         self.endpoint = endpoint
         self.options = options
         self.chunks = chunks
@@ -113,7 +114,7 @@ package final class MountedFiles: Sendable {
                 }
             }
         }
-        return try await endpoint.perform(operation, payload: nil, object: object).value
+        return try await endpoint.perform(operation, payload: nil, object: object).outcome.value
     }
 
     func attributes(_ operation: FileOperation) async throws(FileFailure) -> FileAttributes {

@@ -1,4 +1,3 @@
-import FUSEMount
 import FileAPI
 import Primitives
 import Synchronization

@@ -7,7 +7,7 @@ import Synchronization
 
 /// Where a journal's content goes that is too much for memory: a file without a name (O_TMPFILE of open(2)), which ends with the process
 /// however that does. It is never synced: nobody reads it but this process.
-final class JournalSpool: Sendable {
+package final class JournalSpool: Sendable {
     struct Place: Sendable {
         let offset: Int64
         let length: Int
@@ -26,7 +26,7 @@ final class JournalSpool: Sendable {
     private let extent = Mutex<(end: Int64, used: Int64)>((0, 0))
 
     /// Nil, with errno set, where the directory takes no such file. `limit`: bytes.
-    init?(in directory: String, limit: UInt64) {
+    package init?(in directory: String, limit: UInt64) {
         let file = open(directory, Self.withoutName | O_RDWR | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else { return nil }
         self.file = file

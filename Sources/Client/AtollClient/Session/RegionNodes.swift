@@ -1,18 +1,18 @@
-import APIClient
+package import APIClient
 import APISchema
 import Primitives
 import Synchronization
 
 /// The nodes of a region that can have a mount's session, with a client for each. Their list is asked of the node that
 /// serves, again and again: when it is gone it is too late to ask.
-final class RegionNodes: Sendable {
+package final class RegionNodes: Sendable {
     /// A node as a mount uses it.
-    struct Node: Sendable {
-        let address: String
+    package struct Node: Sendable {
+        package let address: String
         /// For operations: whoever calls repeats.
-        let client: APIClient
+        package let client: APIClient
         /// For asking whether it lives: never behind operations that wait.
-        let probe: APIClient
+        package let probe: APIClient
     }
 
     /// Nodes that are remembered.
@@ -24,11 +24,11 @@ final class RegionNodes: Sendable {
         var nodes: [String: Node] = [:]
     }
 
-    let region: String
+    package let region: String
     private let origin: APIClient
     private let state: Mutex<State>
 
-    init(_ origin: APIClient, region: String) {
+    package init(_ origin: APIClient, region: String) {
         self.origin = origin
         self.region = region
         state = Mutex(State(addresses: [origin.address]))
@@ -36,7 +36,7 @@ final class RegionNodes: Sendable {
 
     var addresses: [String] { state.withLock { $0.addresses } }
 
-    func node(_ address: String) -> Node {
+    package func node(_ address: String) -> Node {
         state.withLock { state in
             if let known = state.nodes[address] { return known }
             var options = APIClientOptions(connectTimeout: .seconds(2), retryFor: .zero, connectionLimit: 256)
@@ -54,19 +54,32 @@ final class RegionNodes: Sendable {
 
     /// Takes over what a node says of its region's others. Those that are not named any more are kept behind the rest:
     /// they may come back.
-    func learn(from node: Node) async {
+    package func learn(from node: Node) async {
         guard let members = try? await node.probe.members() else { return }
-        let named = members.filter { $0.region.name == region && ["alive", "suspect"].contains($0.status) }
-            .compactMap { member in member.endpoints.first { $0.name == "http" }?.address }
+        let named = Self.addresses(of: members, in: region)
         state.withLock { state in
             var seen: Set<String> = []
-            let all = [node.address] + named.sorted() + state.addresses
+            let all = [node.address] + named + state.addresses
             state.addresses = Array(all.filter { seen.insert($0).inserted }.prefix(Self.limit))
         }
     }
 
-    func shutdown() async {
-        for node in state.withLock({ $0.nodes.values.map { $0 } }) {
+    /// The HTTP addresses of the region's live members, sorted.
+    static func addresses(of members: [MemberReport], in region: String) -> [String] {
+        members.filter { $0.region.name == region && ["alive", "suspect"].contains($0.status) }
+            .compactMap { member in member.endpoints.first { $0.name == "http" }?.address }.sorted()
+    }
+
+    package func shutdown() async { await Self.shutDown(state.withLock { Array($0.nodes.values) }) }
+
+    /// A failover that races with `shutdown` may create more clients, and an HTTP client traps if it is released while running.
+    deinit {
+        let nodes = state.withLock { Array($0.nodes.values) }
+        Task { await RegionNodes.shutDown(nodes) }
+    }
+
+    private static func shutDown(_ nodes: [Node]) async {
+        for node in nodes {
             await node.client.shutdown()
             await node.probe.shutdown()
         }

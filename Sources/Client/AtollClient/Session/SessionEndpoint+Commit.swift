@@ -55,7 +55,7 @@ extension SessionEndpoint {
     private func publish(_ asked: CommitOptions, within limit: Duration?) async throws(FileFailure) -> CommitReceipt {
         var options = asked
         // By this a commit is known whose answer is lost with its node.
-        let token = "\(Self.name) #\(UInt32.random(in: 0 ... .max))"
+        let token = "\(delegate.role) \(Self.process) #\(UInt32.random(in: 0 ... .max))"
         options.message = options.message.isEmpty ? token : "\(options.message) (\(token))"
         state.withLock { $0.commit = (token, asked.leavesOutOpenFiles, nil) }
         let generation = link.generation
@@ -63,7 +63,7 @@ extension SessionEndpoint {
         do throws(FileFailure) {
             value =
                 if let limit { try await once(.commit(options), within: limit) } else {
-                    try await insistently(.commit(options), nil, nil).value
+                    try await insistently(.commit(options), nil, nil).outcome.value
                 }
         } catch {
             guard let found = state.withLock({ $0.commit?.found }) else {
@@ -81,7 +81,7 @@ extension SessionEndpoint {
     }
 
     /// Who commits, for the volume's history.
-    private static let name = "mount \(ProcessInfo.processInfo.hostName.prefix(64)):\(getpid())"
+    private static let process = "\(ProcessInfo.processInfo.hostName.prefix(64)):\(getpid())"
 
     /// What a node does not reach in time it goes on with where it can, and settles before the next commit. Where the node itself is
     /// lost, another one has looked for the commit when this returns.
@@ -97,7 +97,7 @@ extension SessionEndpoint {
 
     /// Publishes what is staged, again and again, as long as there is something. Changes wait meanwhile, though staging them asks
     /// nobody: not for long, and a small part of the time.
-    func commitInBackground(every pause: Duration) async {
+    package func commitInBackground(every pause: Duration) async {
         let (shortest, longest) = (Duration.seconds(2), Duration.seconds(30))
         var (limit, rest) = (shortest, pause)
         while !Task.isCancelled {

@@ -1,4 +1,3 @@
-import FUSEMount
 import FileAPI
 import NIOCore
 import Primitives
@@ -45,7 +44,7 @@ extension SessionEndpoint {
 
     /// What an earlier session had made is looked for under the name that it has here.
     private func findByName(_ number: InodeID, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) {
-        guard let path = nameOf.function?(number) else {
+        guard let path = delegate.path(of: number) else {
             throw FileFailure(.stale, operation: "use", object: "\(number)", cause: "its path is no longer known")
         }
         let answer: FileValue
@@ -58,7 +57,7 @@ extension SessionEndpoint {
     }
 
     /// Where an object is by now, from the root.
-    func place(of number: InodeID) -> FilePath? { nameOf.function?(number) }
+    func place(of number: InodeID) -> FilePath? { delegate.path(of: number) }
 
     // MARK: What was done
 
@@ -98,7 +97,7 @@ extension SessionEndpoint {
                 state.files[handle]?.unlocked(range)
                 if range.start == 0, range.length == .max { state.files[handle]?.hasLostLocks = false }
             case (.reload, .session(let status)):
-                state.version = status.version
+                (state.version, state.origin) = (status.version, status.origin)
                 state.journal = SessionJournal()
                 state.hasStaged = false
             case (.allocate(let path, _, _, _), .attributes(let attributes)):
@@ -125,7 +124,7 @@ extension SessionEndpoint {
         let surplus = state.withLock { $0.journal.takeSurplus() }
         guard !surplus.isEmpty, await spool?.take(surplus) != true else { return }
         state.withLock { $0.journal.tear() }
-        Terminal.error("warning: staged data exceeds --spool-size or the spool's disk: a node failure before the commit would lose it")
+        delegate.log("warning: staged data exceeds --spool-size or the spool's disk: a node failure before the commit would lose it")
     }
 
     /// Whether a file that was written to has to be flushed. Each has its share of what may be kept of `all`; those that nobody writes to
@@ -229,6 +228,7 @@ extension FileOperation {
     fileprivate func isOfSession(_ value: FileValue, _ isVolume: Bool) -> Bool {
         switch value {
         case .opened: true
+        case .session: self != .sessionStatus
         case .attributes, .entries: isVolume || handle != nil
         default: handle != nil || isVolume && isJournaled
         }

@@ -1,6 +1,5 @@
 import APIClient
 import APISchema
-import FUSEMount
 import FileAPI
 import Foundation
 import NIOCore
@@ -37,7 +36,7 @@ extension SessionEndpoint {
     }
 
     /// The node ends sessions that nobody uses; and whoever waits for it shall not wait for one that is gone.
-    func keepAlive() async {
+    package func keepAlive() async {
         var missed = 0
         var beats = 0
         while !Task.isCancelled {
@@ -74,13 +73,13 @@ extension SessionEndpoint {
     }
 
     private func recover(_ lost: Link) async {
-        Terminal.error("the node at \(lost.node.address) no longer serves this mount")
+        delegate.log("the node at \(lost.node.address) no longer serves this mount")
         var pause = Duration.milliseconds(50)
-        while true {
+        while state.withLock({ $0.end == nil }) {
             let present = await isAlive(lost)
             if present == .serves {
                 state.withLock { $0.isRecovering = false }
-                return Terminal.error("the node at \(lost.node.address) is back; the session is intact")
+                return delegate.log("the node at \(lost.node.address) is back; the session is intact")
             }
             for address in nodes.addresses {
                 do throws(FileFailure) {
@@ -90,7 +89,7 @@ extension SessionEndpoint {
                     if error.code == .notFound || error.code == .stale, error.operation == "open session" {
                         let cause = FileFailure(.stale, operation: "use", object: "\(filesystem)", cause: error.cause, hint: error.hint)
                         state.withLock { ($0.end, $0.isRecovering) = (cause, false) }
-                        return Terminal.error("\(Terminal.escaped(cause.description))")
+                        return delegate.log(cause.description)
                     }
                     tell(error)
                 }
@@ -124,13 +123,13 @@ extension SessionEndpoint {
             throw error
         }
         // Before anybody goes on who then looks where the session is.
-        moved.function?(link)
+        delegate.moved(to: link)
         state.withLock { state in
             state.link = link
             state.isRecovering = false
             state.contact = .now
         }
-        Terminal.error("the node at \(node.address) now serves this mount")
+        delegate.log("the node at \(node.address) now serves this mount")
     }
 
     /// Begins on the newest version if the mount's own has been pruned.
@@ -152,7 +151,7 @@ extension SessionEndpoint {
         guard options.version == nil, case .session(let status) = try await ask(.sessionStatus, link) else { return }
         state.withLock { ($0.version, $0.origin) = (status.version, status.origin) }
         guard status.origin ?? SnapshotOrigin(version: status.version) != wanted else { return }
-        Terminal.error("warning: the versions that this mount saw are no longer kept; it now sees \(status.version), as after a reload")
+        delegate.log("warning: the versions that this mount saw are no longer kept; it now sees \(status.version), as after a reload")
     }
 
     // MARK: What was staged
@@ -180,7 +179,7 @@ extension SessionEndpoint {
 
     private func stageAgain(_ link: Link, isTorn: Bool) async throws(FileFailure) {
         state.withLock { $0.numbers.beginAnew() }
-        guard !isTorn else { return loseStaged("they exceeded the mount's spool, or an earlier mount staged them") }
+        guard !isTorn else { return loseStaged("they exceeded the \(delegate.role)'s spool, or an earlier mount staged them") }
         let entries = state.withLock { $0.journal.entries }
         for entry in entries {
             do throws(FileFailure) { try await stage(entry, link) } catch {
@@ -190,7 +189,7 @@ extension SessionEndpoint {
                 throw FileFailure(.unavailable, operation: "stage again", object: error.object, cause: error.cause)
             }
         }
-        if !entries.isEmpty { Terminal.error("restaged \(entries.count) \(entries.count == 1 ? "change" : "changes")") }
+        if !entries.isEmpty { delegate.log("restaged \(entries.count) \(entries.count == 1 ? "change" : "changes")") }
     }
 
     private func loseStaged(_ cause: String) {
@@ -205,7 +204,7 @@ extension SessionEndpoint {
             for handle in state.files.keys where state.files[handle]?.writes == true { state.files[handle]?.failure = failure }
             return true
         }
-        if isNews { Terminal.error("\(Terminal.escaped(failure.description))") }
+        if isNews { delegate.log(failure.description) }
     }
 
     private func stage(_ entry: SessionJournal.Entry, _ link: Link) async throws(FileFailure) {
@@ -265,11 +264,11 @@ extension SessionEndpoint {
                     state.files[handle]?.failure = failure
                     if locking.contains(handle) { state.files[handle]?.hasLostLocks = true }
                 }
-                Terminal.error("\(Terminal.escaped(failure.description))")
+                delegate.log(failure.description)
             }
         }
-        if !files.isEmpty { Terminal.error("reopened \(files.count) \(files.count == 1 ? "file" : "files")") }
-        if lost > 0 { Terminal.error("locks on \(lost) \(lost == 1 ? "file" : "files") were lost: other clients may have acquired them") }
+        if !files.isEmpty { delegate.log("reopened \(files.count) \(files.count == 1 ? "file" : "files")") }
+        if lost > 0 { delegate.log("locks on \(lost) \(lost == 1 ? "file" : "files") were lost: other clients may have acquired them") }
     }
 
     /// Opened by what it is, not by its name; what was written and not flushed is written again, unless a lock on it was lost.
@@ -314,7 +313,7 @@ extension SessionEndpoint {
     /// An operation of a session that is not in use yet, its objects by the numbers that the mount shows.
     private func ask(_ operation: FileOperation, _ link: Link) async throws(FileFailure) -> FileValue {
         for path in operation.paths where state.withLock({ $0.numbers.real(path.base) }) == nil {
-            guard let name = nameOf.function?(path.base) else {
+            guard let name = delegate.path(of: path.base) else {
                 throw FileFailure(.stale, operation: "use", object: "\(path.base)", cause: "its path is no longer known")
             }
             let stat = FileOperation.stat(path: name, followLinks: false)

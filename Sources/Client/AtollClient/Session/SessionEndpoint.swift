@@ -1,20 +1,21 @@
 import APIClient
-import FUSEMount
-import FileAPI
-import NIOCore
-import Primitives
+package import FileAPI
+package import FileService
+package import NIOCore
+package import Primitives
 import Synchronization
 
-/// The seam of a mount over the API of a node: a session, kept alive while the mount is, and put in place again on another
-/// node of the region where its own ends. Programs see nothing of that but a pause:
+/// A session that fails over to another node of its region. Mounts and the public API both use it. Callers see only a pause:
 ///
 /// - open files are opened again, and what was written to them and not flushed is written again;
 /// - a volume's session begins on the version that the old one had, and what was staged is staged again from a journal;
 /// - locks are taken again, where nobody else can have had them meanwhile. Others are lost, and whoever had one is told
 ///   with EIO by everything that is read or written under it, as by Linux's NFS client.
-final class SessionEndpoint: FileEndpoint {
+///
+/// Files must be created with `make` and opened with `.read` or `.write`: the journal does not record the other open modes.
+package final class SessionEndpoint: MountableSession {
     /// What is done where the file system's home can not be reached.
-    enum Patience: Sendable {
+    package enum Patience: Sendable {
         /// Wait, however long; a signal ends the wait.
         case block
         /// Fail with ETIMEDOUT after so long.
@@ -28,12 +29,16 @@ final class SessionEndpoint: FileEndpoint {
     }
 
     /// A session, and where it is.
-    struct Link: Sendable {
+    package struct Link: Sendable {
         /// Counts the sessions of a mount.
         let generation: UInt64
-        let node: RegionNodes.Node
+        package let node: RegionNodes.Node
         let nodeID: NodeID
-        let session: SessionID
+        package let session: SessionID
+
+        package init(generation: UInt64, node: RegionNodes.Node, nodeID: NodeID, session: SessionID) {
+            (self.generation, self.node, self.nodeID, self.session) = (generation, node, nodeID, session)
+        }
     }
 
     /// An open file as the mount has it.
@@ -59,7 +64,7 @@ final class SessionEndpoint: FileEndpoint {
     struct State {
         var link: Link
         var isRecovering = false
-        /// The file system is gone.
+        /// The file system is gone, or the session is closed.
         var end: FileFailure?
         /// What ends calls under way that have a connection each.
         var calls: [UInt64: @Sendable () -> Void] = [:]
@@ -83,8 +88,8 @@ final class SessionEndpoint: FileEndpoint {
         var leftOpen: [HandleID] = []
         /// Changes wait.
         var isCommitting = false
-        /// What ends that wait where it is for somebody who has borrowed the session.
-        var loan: Task<Void, Never>?
+        /// The timer that ends the wait if `pauseWrites` began it.
+        var writePause: Task<Void, Never>?
         /// Most of its regions are not heard, as the node told last.
         var isCutOff = false
         /// What a commit under way is known by, and whether another session found it published.
@@ -99,58 +104,62 @@ final class SessionEndpoint: FileEndpoint {
     /// Bytes written to one file, and to all together, that are kept for another session; then they are flushed.
     static let (unflushedLimit, unflushedLimitOfAll) = (32 << 20, 128 << 20)
 
-    let nodes: RegionNodes
+    package let nodes: RegionNodes
     let filesystem: FilesystemID
     let options: SessionOptions
     let patience: Patience
     let spool: JournalSpool?
     let state: Mutex<State>
-    /// Where an object is, by its names; asked where a number stands for what an earlier session made.
-    let nameOf = Hook<@Sendable (InodeID) -> FilePath?>()
-    /// Told when another node has the session.
-    let moved = Hook<@Sendable (Link) -> Void>()
+    let delegate: any SessionDelegate
     private let lastTold = Mutex<String?>(nil)
     private let lastFullDiskCause = Mutex<String?>(nil)
 
-    init(
+    package init(
         _ nodes: RegionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, version: VersionID, patience: Patience,
-        spool: JournalSpool?
+        spool: JournalSpool?, delegate: any SessionDelegate
     ) {
         self.nodes = nodes
         self.filesystem = filesystem
         self.options = options
         self.patience = patience
         self.spool = spool
+        self.delegate = delegate
         state = Mutex(State(link: link, version: version))
     }
 
     /// The session has staged changes already, of which there is no journal.
-    func adopt() {
+    package func adopt() {
         state.withLock { state in
             state.journal.tear()
             (state.hasStaged, state.isAdopted) = (true, true)
         }
     }
-    var isAdopted: Bool { state.withLock { $0.isAdopted } }
+    package var isAdopted: Bool { state.withLock { $0.isAdopted } }
 
-    /// Nothing is asked of it any more.
-    func end(closes: Bool = true) async {
+    /// Stops any failover and releases the connections. Without `closes`, the node keeps the session until its idle limit.
+    package func end(closes: Bool = true) async {
         let link = link
+        let closed = FileFailure(.badHandle, operation: "use", object: "\(filesystem)", cause: "the session is closed")
+        state.withLock { $0.end = $0.end ?? closed }
         if closes { try? await link.node.client.closeSession(link.session, isPatient: false, within: .seconds(5)) }
         await nodes.shutdown()
     }
 
     var isVolume: Bool { filesystem.kind == .volume }
-    var link: Link { state.withLock { $0.link } }
+    package var link: Link { state.withLock { $0.link } }
+    /// A loss of staged changes that no commit has reported yet.
+    package var loss: FileFailure? { state.withLock { $0.loss } }
 
-    func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    ) {
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        try await perform(operation, payload: payload, object: nil)
+    }
+
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
         if isVolume, case .commit(let options) = operation {
             let receipt = try await commit(options)
             // Afterwards: the commit itself may have been the first to find the node gone.
             try tellLoss()
-            return (receipt, nil)
+            return Self.reply(receipt)
         }
         do throws(FileFailure) { return try await carryOut(operation, payload, object) } catch {
             // Nobody asks for that again, and commits leave out what is open.
@@ -166,9 +175,7 @@ final class SessionEndpoint: FileEndpoint {
         }
     }
 
-    private func carryOut(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    ) {
+    private func carryOut(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
         let isJournaled = isVolume && operation.isJournaled
         if isJournaled { try await beginChange(operation) }
         defer { if isJournaled { state.withLock { $0.changesUnderWay -= 1 } } }
@@ -179,9 +186,7 @@ final class SessionEndpoint: FileEndpoint {
     }
 
     /// As often as it takes, or as the mount's options allow.
-    func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> (
-        value: FileValue, data: ByteBuffer?
-    ) {
+    func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
         let end = patience.end
         var pause = Duration.milliseconds(20)
         var isUncertain = false
@@ -193,13 +198,15 @@ final class SessionEndpoint: FileEndpoint {
                 if isUncertain, !operation.mayBeRepeated, let settled = try await settled(operation, object, link, end),
                     let value = note(operation, nil, settled, 0, object, link)
                 {
-                    return (value, nil)
+                    return Self.reply(value)
                 }
                 let asked = try await translated(operation, link, end)
                 unflushed = asked.unflushed
                 let answer = try await call(asked.operation, payload, link, end)
-                RequestTrace.current?.add(operation, answer.outcome.cost, answer.outcome.waits, by: link.node.address)
-                if let value = note(operation, payload, answer.outcome.value, asked.unflushed, object, link) { return (value, answer.data) }
+                delegate.completed(operation, answer.outcome, node: link.node.address)
+                if let value = note(operation, payload, answer.outcome.value, asked.unflushed, object, link) {
+                    return (FileOutcome(value: value, cost: answer.outcome.cost, waits: answer.outcome.waits), answer.data)
+                }
                 // The session that did it is no more.
                 isUncertain = true
                 continue
@@ -207,7 +214,7 @@ final class SessionEndpoint: FileEndpoint {
             if case .close(let handle, _) = operation, failure.code == .badHandle, !failure.isOfSession {
                 // It was closed by an answer that was lost.
                 _ = state.withLock { $0.files.removeValue(forKey: handle) }
-                return (.done, nil)
+                return Self.reply(.done)
             }
             guard !Task.isCancelled else { throw failure }
             // What became of the node `keepAlive` finds out: nobody waits for that whose time is over.
@@ -217,12 +224,11 @@ final class SessionEndpoint: FileEndpoint {
             }
             guard await mayGoOn(failure, operation, link, &isUncertain) else {
                 state.withLock { $0.wasRefused(operation, unflushed) }
-                // What a refusal cost is not told.
-                RequestTrace.current?.add(operation, OperationCost(), by: link.node.address, refusal: failure)
+                delegate.refused(operation, failure, node: link.node.address)
                 reportFullDisk(failure)
                 throw failure
             }
-            RequestTrace.current?.repeats(because: failure)
+            delegate.willRetry(after: failure)
             tell(failure)
             guard end.map({ .now + pause < $0 }) ?? true else { throw Self.late(operation, failure) }
             do { try await Task.sleep(for: pause) } catch { throw Self.cancelled(operation) }
@@ -271,7 +277,7 @@ final class SessionEndpoint: FileEndpoint {
 
     /// Once, by one node; ended where another takes its place.
     func call(_ operation: FileOperation, _ payload: ByteBuffer?, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure)
-        -> (outcome: FileOutcome, data: ByteBuffer?)
+        -> FileReply
     {
         do throws(FileFailure) {
             let answer = try await ask(operation, payload, link, end)
@@ -287,7 +293,7 @@ final class SessionEndpoint: FileEndpoint {
 
     /// The client repeats nothing, but waits a little for the way back: the limit is the mount's.
     private func ask(_ operation: FileOperation, _ payload: ByteBuffer?, _ link: Link, _ end: ContinuousClock.Instant?)
-        async throws(FileFailure) -> (outcome: FileOutcome, data: ByteBuffer?)
+        async throws(FileFailure) -> FileReply
     {
         let left = end.map { max(.milliseconds(1), $0 - .now) }
         let bound = left ?? (operation.mayBeRepeated ? Self.usual : Self.longest)
@@ -328,6 +334,9 @@ final class SessionEndpoint: FileEndpoint {
         }
     }
 
+    /// A reply for which no cost is known.
+    private static func reply(_ value: FileValue) -> FileReply { (FileOutcome(value: value, cost: OperationCost()), nil) }
+
     static func cancelled(_ operation: FileOperation) -> FileFailure {
         FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "cancelled")
     }
@@ -343,7 +352,7 @@ final class SessionEndpoint: FileEndpoint {
             defer { last = failure.cause }
             return last != failure.cause
         }
-        if isNew { Terminal.error("warning: \(Terminal.escaped(failure.description))") }
+        if isNew { delegate.log("warning: \(failure)") }
     }
 
     /// Once for each cause: a mount that waits says why.
@@ -352,11 +361,11 @@ final class SessionEndpoint: FileEndpoint {
             defer { last = failure.cause }
             return last != failure.cause
         }
-        if isNew { Terminal.error("waits: \(Terminal.escaped(failure.description))") }
+        if isNew { delegate.log("waits: \(failure)") }
     }
 }
 
 extension FileFailure {
     /// The node has no such session: it was idle too long, or the node began anew.
-    var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }
+    package var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }
 }

@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import NIOCore
 import Synchronization
 

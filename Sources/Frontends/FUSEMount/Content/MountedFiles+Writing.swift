@@ -1,4 +1,5 @@
 import FileAPI
+import FileService
 import NIOCore
 import Synchronization
 
@@ -119,7 +120,7 @@ extension MountedFiles {
     private func write(_ outgoing: WriteBehind.Outgoing, _ writer: HandleID?) async throws(FileFailure) {
         guard let writer else { throw .refused(.badHandle, "write", "the file is not open for writing") }
         let operation = FileOperation.write(handle: writer, offset: outgoing.offset)
-        guard case .written(let length) = try await endpoint.perform(operation, payload: outgoing.bytes).value,
+        guard case .written(let length) = try await endpoint.perform(operation, payload: outgoing.bytes).outcome.value,
             length == UInt32(outgoing.bytes.readableBytes)
         else { throw unexpected(operation) }
     }

@@ -1,5 +1,6 @@
 import CFuse
 import FileAPI
+import FileService
 import Glibc
 import NIOCore
 import Primitives
@@ -165,7 +166,7 @@ enum FUSEOperations {
             }
             if isOwner, name.elementsEqual(MountedFiles.lendingAttribute.utf8) {
                 return FUSESession.of(request!).carryOut(request!, .init(.getxattr, UInt64(number))) { asked throws(FileFailure) in
-                    await asked.session.files.endpoint.lend()
+                    await asked.session.files.endpoint.pauseWrites()
                     asked.reply(attribute: [], room: room)
                 }
             }

@@ -1,0 +1,29 @@
+package import FileAPI
+package import Primitives
+
+/// The owner of a `SessionEndpoint`: a mount, or a file system that an application has opened. The session may hold its lock during
+/// `path(of:)`, so that method must not call back into the session.
+package protocol SessionDelegate: Sendable {
+    /// Names the kind of owner in commit messages and errors, such as `mount`.
+    var role: String { get }
+
+    /// The current path of an inode. A successor session needs it to find an object that an earlier session created.
+    func path(of inode: InodeID) -> FilePath?
+    /// Another node has taken the session over. Called before any operation is sent there.
+    func moved(to link: SessionEndpoint.Link)
+    /// One line for a log. It may contain control characters.
+    func log(_ message: String)
+
+    /// The next three report each attempt, on the task that performs the operation.
+    func completed(_ operation: FileOperation, _ outcome: FileOutcome, node: String)
+    func refused(_ operation: FileOperation, _ failure: FileFailure, node: String)
+    func willRetry(after failure: FileFailure)
+}
+
+extension SessionDelegate {
+    package func moved(to link: SessionEndpoint.Link) {}
+    package func log(_ message: String) {}
+    package func completed(_ operation: FileOperation, _ outcome: FileOutcome, node: String) {}
+    package func refused(_ operation: FileOperation, _ failure: FileFailure, node: String) {}
+    package func willRetry(after failure: FileFailure) {}
+}
