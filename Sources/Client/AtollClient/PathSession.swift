@@ -1,0 +1,279 @@
+import APIClient
+import APISchema
+import FileAPI
+import FileService
+import Foundation
+import NIOCore
+import Primitives
+import Synchronization
+
+/// Whole-file operations by path, built from the operations that `SessionEndpoint` can replay after a failover.
+final class PathSession: Sendable {
+    /// The bytes of one read or write request.
+    static let window = 1 << 20
+    /// The time that `close` gives to running calls and to the cleanup.
+    private static let closeTimeout = Duration.seconds(5)
+
+    let info: FileSystemInfo
+    private let endpoint: SessionEndpoint
+    private let timeout: Duration
+    private let readers: OpenReaders
+    private let gate = CallGate()
+    private let heartbeat: Task<Void, Never>
+    /// Temporary files of failed writes that could not be removed yet.
+    private let leftovers = Mutex<[FilePath]>([])
+    private let isClosed = Atomic(false)
+
+    static func open(_ report: FilesystemReport, on client: APIClient, readOnly: Bool, _ settings: Client.Options) async throws
+        -> PathSession
+    {
+        let isVolume = report.id.kind == .volume
+        var options = SessionOptions(
+            readOnly: readOnly, userID: geteuid(), groupID: getegid(), idleLimit: .seconds(isVolume ? 900 : 60), attributeCache: .zero)
+        (options.keepsNumbers, options.keepsSnapshot) = (true, isVolume)
+        let node = try await client.status()
+        let session = try await client.openSession(report.id, options: options)
+        // If this fails, the idle limit ends the session.
+        guard case .session(let status) = try await client.perform(.sessionStatus, session: session).outcome.value else {
+            throw FileFailure.unexpectedReply
+        }
+        let nodes = RegionNodes(client, region: node.region.name)
+        let link = SessionEndpoint.Link(generation: 1, node: nodes.node(client.address), nodeID: node.node, session: session)
+        await nodes.learn(from: link.node)
+        let readers = OpenReaders()
+        let endpoint = SessionEndpoint(
+            nodes, report.id, options, link: link, version: status.version, patience: .fail(settings.timeout),
+            spool: isVolume && !status.readOnly ? spool(limit: settings.spoolSize) : nil, delegate: readers)
+        return PathSession(FileSystemInfo(report), endpoint, readers, timeout: settings.timeout)
+    }
+
+    private static func spool(limit: UInt64) -> JournalSpool? {
+        guard limit > 0 else { return nil }
+        return ProcessInfo.processInfo.environment["TMPDIR"].flatMap { JournalSpool(in: $0, limit: limit) }
+            ?? JournalSpool(in: "/var/tmp", limit: limit)
+    }
+
+    private init(_ info: FileSystemInfo, _ endpoint: SessionEndpoint, _ readers: OpenReaders, timeout: Duration) {
+        self.info = info
+        self.endpoint = endpoint
+        self.readers = readers
+        self.timeout = timeout
+        heartbeat = Task { await endpoint.keepAlive() }
+    }
+
+    deinit {
+        heartbeat.cancel()
+        if !isClosed.load(ordering: .relaxed) { Task { [endpoint] in await endpoint.end() } }
+    }
+
+    func close() async {
+        guard !isClosed.exchange(true, ordering: .relaxed) else { return }
+        // A separate task, so that a cancelled caller still closes the session.
+        await Task {
+            let drain = Task {
+                try await gate.enter(.exclusive, until: .now + Self.closeTimeout)
+                defer { gate.leave(.exclusive) }
+                if !endpoint.isVolume { try await removeLeftovers() }
+            }
+            let timer = Task {
+                try await Task.sleep(for: Self.closeTimeout)
+                drain.cancel()
+            }
+            _ = await drain.result
+            timer.cancel()
+            heartbeat.cancel()
+            await endpoint.end()
+        }.value
+    }
+
+    // MARK: Calls
+
+    /// Lets a running call notice that its caller was cancelled.
+    final class Call: Sendable {
+        fileprivate let isCancelled = Atomic(false)
+
+        func checkCancellation() throws { if isCancelled.load(ordering: .relaxed) { throw CancellationError() } }
+    }
+
+    /// Runs one public call in a task of its own. A cancelled caller returns at once, while that task finishes its request and cleans
+    /// up: an interrupted request might take effect on the node and be missing from the journal.
+    func run<Value: Sendable>(_ action: String, _ access: CallGate.Access, _ body: @escaping @Sendable (Call) async throws -> Value)
+        async throws(AtollError) -> Value
+    {
+        try await AtollError.during(action) {
+            guard !isClosed.load(ordering: .relaxed) else { throw FileFailure(.badHandle, "the session is closed") }
+            try await gate.enter(access, until: .now + timeout)
+            let call = Call()
+            let (results, continuation) = AsyncStream.makeStream(of: Result<Value, any Error>.self)
+            Task {
+                let result: Result<Value, any Error>
+                do { result = .success(try await body(call)) } catch { result = .failure(error) }
+                gate.leave(access)
+                continuation.yield(result)
+            }
+            for await result in results { return try result.get() }
+            call.isCancelled.store(true, ordering: .relaxed)
+            throw CancellationError()
+        }
+    }
+
+    // MARK: Names
+
+    func stat(_ path: FilePath, followLinks: Bool) async throws -> FileAttributes {
+        guard case .attributes(let attributes) = try await endpoint.perform(.stat(path: path, followLinks: followLinks)).value else {
+            throw FileFailure.unexpectedReply
+        }
+        return attributes
+    }
+
+    func list(_ path: FilePath, _ call: Call) async throws -> [FileEntry] {
+        var all: [FileEntry] = []
+        var cookie: UInt64? = 0
+        while let after = cookie {
+            try call.checkCancellation()
+            guard case .entries(let page, let next) = try await endpoint.perform(.list(path: path, cookie: after, limit: 1_000)).value
+            else {
+                throw FileFailure.unexpectedReply
+            }
+            all += page
+            cookie = next
+        }
+        return all.sorted { $0.name.lexicographicallyPrecedes($1.name) }
+    }
+
+    func makeDirectory(_ path: FilePath) async throws { try await endpoint.perform(.makeDirectory(path: path, mode: 0o755, parents: true)) }
+
+    func remove(_ path: FilePath, recursive: Bool) async throws {
+        _ = try await endpoint.perform(.remove(path: path, recursive: recursive), payload: nil, object: try await identity(path))
+        readers.forget(under: path)
+    }
+
+    func rename(_ source: FilePath, to destination: FilePath, overwrite: Bool) async throws {
+        try await rename(source, try await identity(source), to: destination, overwrite: overwrite)
+    }
+
+    private func rename(_ source: FilePath, _ object: InodeID?, to destination: FilePath, overwrite: Bool) async throws {
+        _ = try await endpoint.perform(.rename(from: source, to: destination, noReplace: !overwrite), payload: nil, object: object)
+        readers.forget(under: source)
+        readers.forget(under: destination)
+    }
+
+    /// The inode by which the session recognises its own change after a lost reply. Nil if a failover may renumber the object.
+    private func identity(_ path: FilePath) async throws -> InodeID? {
+        let inode = try await stat(path, followLinks: false).inode
+        return ShownNumbers.isSessionsOwn(inode) ? nil : inode
+    }
+
+    // MARK: Content
+
+    /// Passes the bytes of `range` to `sink`, one window at a time. The range may extend past the end of the file.
+    func read(_ path: FilePath, _ range: Range<UInt64>, _ call: Call, into sink: (ByteBuffer) async throws -> Void) async throws {
+        guard case .opened(let handle, let attributes) = try await endpoint.perform(.open(path: path, mode: .read)).value else {
+            throw FileFailure.unexpectedReply
+        }
+        readers.add(handle, attributes.inode, at: path)
+        var failure: (any Error)?
+        do {
+            var offset = range.lowerBound
+            let end = min(range.upperBound, attributes.size)
+            while offset < end {
+                try call.checkCancellation()
+                let length = UInt32(min(end - offset, UInt64(Self.window)))
+                let reply = try await endpoint.perform(.read(handle: handle, offset: offset, length: length), payload: nil)
+                guard let bytes = reply.data, bytes.readableBytes > 0 else { break }
+                try await sink(bytes)
+                offset += UInt64(bytes.readableBytes)
+            }
+        } catch { failure = error }
+        _ = try? await endpoint.perform(.close(handle: handle, abandon: true))
+        readers.remove(handle)
+        if let failure { throw failure }
+    }
+
+    /// Writes a temporary file beside `path` and renames it into place. `source` returns no bytes at its end.
+    func write(_ path: FilePath, permissions: UInt32, overwrite: Bool, _ call: Call, from source: () async throws -> ByteBuffer)
+        async throws
+    {
+        guard !path.isRoot else { throw FileFailure(.isDirectory, "it is a directory") }
+        guard permissions <= 0o7777 else { throw FileFailure(.invalid, "the permissions exceed 0o7777") }
+        let verifier = UInt64.random(in: 1 ... .max)
+        let temporary = path.parent.appending(Array(".atoll-\(String(verifier, radix: 16)).tmp".utf8))
+        let file = NewObject(.file, mode: permissions, owner: geteuid(), group: getegid(), verifier: verifier)
+        let (handle, inode) = try await create(temporary, file)
+        var isOpen = true
+        do {
+            var offset: UInt64 = 0
+            while case let bytes = try await source(), bytes.readableBytes > 0 {
+                try call.checkCancellation()
+                _ = try await endpoint.perform(.write(handle: handle, offset: offset), payload: bytes)
+                offset += UInt64(bytes.readableBytes)
+            }
+            isOpen = false
+            try await endpoint.perform(.close(handle: handle, abandon: false))
+            try call.checkCancellation()
+            try await rename(temporary, inode, to: path, overwrite: overwrite)
+        } catch {
+            leftovers.withLock { $0.append(temporary) }
+            if isOpen { _ = try? await endpoint.perform(.close(handle: handle, abandon: true)) }
+            if (error as? FileFailure)?.code != .timedOut { try? await removeLeftovers() }
+            throw error
+        }
+    }
+
+    private func create(_ path: FilePath, _ file: NewObject, makesParents: Bool = true) async throws -> (HandleID, InodeID) {
+        let value: FileValue
+        do throws(FileFailure) { value = try await endpoint.perform(.make(path: path, file)).value } catch {
+            if error.code == .timedOut { leftovers.withLock { $0.append(path) } }
+            guard error.code == .notFound, makesParents else { throw error }
+            try await makeDirectory(path.parent)
+            return try await create(path, file, makesParents: false)
+        }
+        guard case .opened(let handle, let attributes) = value else { throw FileFailure.unexpectedReply }
+        return (handle, attributes.inode)
+    }
+
+    /// Throws, and keeps the rest for later, only if no node answers.
+    private func removeLeftovers() async throws {
+        while let path = leftovers.withLock({ $0.popLast() }) {
+            do throws(FileFailure) { try await endpoint.perform(.remove(path: path, recursive: false)) } catch {
+                guard error.code == .timedOut else { continue }
+                leftovers.withLock { $0.append(path) }
+                throw error
+            }
+        }
+    }
+
+    // MARK: Versions
+
+    func commit(_ options: CommitOptions) async throws -> CommitReceipt {
+        try await removeLeftovers()
+        // Changes staged after a loss must not be published as if they were complete.
+        try endpoint.tellLoss()
+        guard case .receipt(let receipt) = try await endpoint.perform(.commit(options)).value else { throw FileFailure.unexpectedReply }
+        return receipt
+    }
+
+    func reload(discard: Bool) async throws -> VersionID {
+        guard case .session(let status) = try await endpoint.perform(.reload(.latest, discard: discard)).value else {
+            throw FileFailure.unexpectedReply
+        }
+        if discard { try? endpoint.tellLoss() } else { try endpoint.tellLoss() }
+        return status.version
+    }
+}
+
+/// The paths of files that are being read, by which a successor session reopens them.
+private final class OpenReaders: SessionDelegate {
+    let role = "client"
+    private let files = Mutex<[HandleID: (inode: InodeID, path: FilePath)]>([:])
+
+    func path(of inode: InodeID) -> FilePath? { files.withLock { $0.values.first { $0.inode == inode }?.path } }
+
+    func add(_ handle: HandleID, _ inode: InodeID, at path: FilePath) { files.withLock { $0[handle] = (inode, path) } }
+    func remove(_ handle: HandleID) { files.withLock { $0[handle] = nil } }
+
+    /// The path may now name another file. After a failover its readers fail with `stale` instead of mixing two contents.
+    func forget(under path: FilePath) {
+        files.withLock { files in files = files.filter { !$0.value.path.components.starts(with: path.components) } }
+    }
+}
