@@ -21,7 +21,9 @@ extension Processes {
             defer { cluster.end() }
             let endpoints = [cluster.nodes[0].http]
             #expect(await code { try await Client.connect(endpoints: endpoints, token: "wrong") } == .permissionDenied)
-            #expect(await LocalCluster.eventually { await cluster.view(of: cluster.nodes[0]).values.count { $0 == "alive" } == 3 })
+            for other in cluster.nodes.dropFirst() {
+                #expect(await LocalCluster.eventually { await cluster.view(of: cluster.nodes[0])[other.id] == "alive" })
+            }
             let client = try await Client.connect(
                 endpoints: endpoints, token: cluster.token, options: Client.Options(timeout: .seconds(60)))
             try await checkCatalog(client)
