@@ -1,5 +1,6 @@
 import APIClient
 import APISchema
+import AtollClient
 import FileAPI
 import Primitives
 

@@ -1,7 +1,9 @@
 import APIClient
 import APISchema
+import AtollClient
 import FUSEMount
 import FileAPI
+import FileService
 import Foundation
 import Primitives
 import Synchronization
@@ -73,7 +75,8 @@ struct MountRun: Sendable {
 
     /// `isGuarded` puts a `MountGuard` under the mount.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
-        let endpoint = try await endpoint(found, connection)
+        let delegate = MountSessionDelegate()
+        let endpoint = try await endpoint(found, connection, delegate)
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = verb.readOnly || verb.at != nil
@@ -88,7 +91,7 @@ struct MountRun: Sendable {
             }
         }
         let files = MountedFiles(endpoint: endpoint, options: options, chunks: verb.cache.open(beside: point))
-        endpoint.nameOf.set { [weak files] in files?.path(of: $0) }
+        delegate.nameOf.set { [weak files] in files?.path(of: $0) }
         let mount: FUSESession
         let recorder: MountRecorder?
         do {
@@ -111,7 +114,7 @@ struct MountRun: Sendable {
                 mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
                 state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection)), at: point)
-        endpoint.moved.set { record.moved(to: $0) }
+        delegate.onMove.set { record.moved(to: $0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }
         let over = reader(mount)
@@ -168,7 +171,9 @@ struct MountRun: Sendable {
     }
 
     /// The session, and the nodes that can have it after this one.
-    private func endpoint(_ found: FilesystemReport, _ connection: Connection) async throws -> SessionEndpoint {
+    private func endpoint(_ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate) async throws
+        -> SessionEndpoint
+    {
         let options = try options(found.id.kind)
         let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
         do {
@@ -184,7 +189,7 @@ struct MountRun: Sendable {
             }
             let spool = found.id.kind == .volume && !begun.readOnly ? verb.cache.spool() : nil
             let endpoint = SessionEndpoint(
-                nodes, found.id, options, link: link, version: begun.version, patience: verb.patience, spool: spool)
+                nodes, found.id, options, link: link, version: begun.version, patience: verb.patience, spool: spool, delegate: delegate)
             if left != nil { endpoint.adopt() }
             return endpoint
         } catch {
@@ -234,7 +239,7 @@ struct MountRun: Sendable {
         guard let path = FilePath(text) else {
             throw CommandFailure.usage("mount", text, "a path must not contain \"..\" or exceed 4,096 bytes")
         }
-        guard case .attributes(let attributes) = try await endpoint.perform(.stat(path: path, followLinks: true), payload: nil).value,
+        guard case .attributes(let attributes) = try await endpoint.perform(.stat(path: path, followLinks: true)).value,
             attributes.type == .directory
         else { throw CommandFailure("mount", "\(path)", "not a directory", hint: "--sub-path must name a directory") }
         return attributes.inode
@@ -252,7 +257,7 @@ struct MountRun: Sendable {
         } catch {
             let failure = (error as? FileFailure).map { CommandFailure($0, "commit at the end of the mount") }
             // The next mount would know nothing of it.
-            let loss = endpoint.state.withLock { $0.loss }.map { "; before that, \($0.cause)" } ?? ""
+            let loss = endpoint.loss.map { "; before that, \($0.cause)" } ?? ""
             record.failed((failure?.description ?? "\(error)") + loss)
             await endpoint.end(closes: false)
             throw failure ?? CommandFailure("mount", point.path, "\(error)")

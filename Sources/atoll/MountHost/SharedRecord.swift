@@ -1,3 +1,4 @@
+import AtollClient
 import FileAPI
 import Foundation
 import Synchronization

@@ -3,16 +3,6 @@ import Primitives
 import Synchronization
 
 extension FileOperation {
-    /// It changes nothing, or the same when it is carried out twice.
-    var mayBeRepeated: Bool {
-        switch self {
-        case .sync, .flush, .setAttributes, .unlock, .zeroRange, .allocate, .copyRange, .setXattr(_, _, _, .either), .lock, .close: true
-        case .write(_, let offset): offset != .max
-        case .make(_, let object): object.verifier != 0 && [.file, .directory].contains(object.form)
-        default: changesNothing
-        }
-    }
-
     /// A volume's session stages it: it does not go together with a commit, and is staged again where the session is lost.
     var isJournaled: Bool {
         switch self {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AtollClient
 import Foundation
 import Primitives
 
