@@ -77,7 +77,7 @@ let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "sw
 
 let package = Package(
     name: "atoll",
-    products: [.executable(name: "atoll", targets: ["atoll"])],
+    products: [.executable(name: "atoll", targets: ["atoll"]), .library(name: "AtollClient", targets: ["AtollClient"])],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
@@ -118,32 +118,35 @@ let package = Package(
         core(.core, "Placement", ["Primitives", "Catalog"]),
         core(.core, "NodeCore", ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"]),
 
-        module(.node, "NodeAPI", ["Primitives", "FileAPI", "Catalog", nioCore]),
+        module(.node, "NodeAPI", ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog", nioCore]),
         core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks"]),
         core(.node, "ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
         module(.node, "Transport", ["COpenSSL", "Primitives", "Framing", logging, nioCore, nioPosix, nioSSL, nioTLS]),
         module(
             .node, "NodeRuntime",
             [
-                "Primitives", "Chunks", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NodeCore",
-                "NodeAPI", "Storage", "ReplicaStorage", "Transport", deque, logging, nioCore, nioPosix,
+                "Primitives", "Chunks", "FileAPI", "APISchema", "FileService", "Catalog", "Consensus", "Namespace", "FileServer",
+                "Membership", "Placement", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport", deque, logging, nioCore,
+                nioPosix,
             ]),
 
-        module(.client, "APIClient", ["Primitives", "Framing", "FileAPI", "APISchema", httpClient, nioCore, nioHTTP1, nioPosix]),
+        module(
+            .client, "APIClient", ["Primitives", "Framing", "FileAPI", "APISchema", "FileService", httpClient, nioCore, nioHTTP1, nioPosix]),
+        module(.client, "AtollClient", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", nioCore]),
 
-        module(.frontends, "FUSEMount", ["CFuse", "Primitives", "FileAPI", "FileTrace", nioCore]),
+        module(.frontends, "FUSEMount", ["CFuse", "Primitives", "FileAPI", "FileService", "FileTrace", nioCore]),
         module(
             .frontends, "HTTPAPI",
             [
-                "Primitives", "Framing", "FileAPI", "APISchema", "Catalog", "Placement", "NodeAPI", "APIClient", httpClient, httpTypes,
-                hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1,
+                "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "APIClient", httpClient,
+                httpTypes, hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1,
             ]),
         module(.frontends, "NFSProtocol", ["Primitives", "FileAPI"]),
         module(
             .frontends, "NFSServer",
             [
-                "Primitives", "FileAPI", "Catalog", "NodeAPI", "Storage", "Transport", "NFSProtocol", deque, logging, nioCore, nioPosix,
-                nioTLS,
+                "Primitives", "FileAPI", "FileService", "Catalog", "NodeAPI", "Storage", "Transport", "NFSProtocol", deque, logging,
+                nioCore, nioPosix, nioTLS,
             ]),
 
         core(.lab, "Workloads", ["Primitives", "FileAPI", "FileTrace"]),
@@ -155,20 +158,63 @@ let package = Package(
                 "NFSProtocol", "Workloads",
             ]),
         module(
-            .lab, "Comparison", ["Primitives", "FileAPI", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation", yams]),
+            .lab, "Comparison",
+            [
+                "Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation", nioCore,
+                yams,
+            ]),
         core(
             .lab, "StorageSimulation",
             ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
 
+        tool("Console", ["Primitives", "FileAPI", "APISchema"]),
         module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport"]),
+        tool(
+            "LocalCluster",
+            [
+                "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console",
+                "PacketRouter", yams,
+            ]),
+        tool(
+            "FileCommands",
+            ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", nioCore]),
+        tool(
+            "MountHost",
+            [
+                "CLinux", "CFuse", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount", "Console",
+                "PacketRouter", "LocalCluster", "FileCommands",
+            ]),
+        tool(
+            "Experiments",
+            [
+                "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads",
+                "Reports", "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", nioCore,
+            ]),
+        tool(
+            "Benchmarks",
+            [
+                "CZstd", "CLinux", "Primitives", "Chunks", "FileAPI", "APISchema", "Namespace", "NodeAPI", "Storage", "NodeRuntime",
+                "APIClient", "FUSEMount", "Workloads", "Simulation", "Console", "LocalCluster", "MountHost", "Experiments", nioCore, yams,
+            ]),
+        tool(
+            "NodeServer",
+            [
+                "CLinux", "Primitives", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
+                "Workloads", "Comparison", "Console", "LocalCluster", logging, yams,
+            ]),
+        tool(
+            "Diagnostics",
+            [
+                "Primitives", "Chunks", "FileAPI", "APISchema", "Catalog", "Consensus", "Namespace", "NodeCore", "NodeAPI", "Storage",
+                "ReplicaStorage", "Transport", "NodeRuntime", "APIClient", "Workloads", "Console", "LocalCluster", "NodeServer",
+            ]),
 
         .executableTarget(
             name: "atoll",
             dependencies: [
-                "CZstd", "CLinux", "CFuse", "Primitives", "Chunks", "FileAPI", "APISchema", "FileTrace", "Catalog", "Consensus",
-                "Namespace", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport", "NodeRuntime", "APIClient", "FUSEMount",
-                "HTTPAPI", "NFSServer", "Workloads", "Reports", "Simulation", "Comparison", "StorageSimulation", "PacketRouter", arguments,
-                logging, nioCore, yams,
+                "Primitives", "FileAPI", "APISchema", "FileService", "Namespace", "NodeCore", "NodeAPI", "Storage", "Transport",
+                "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "Console",
+                "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", arguments,
             ],
             swiftSettings: mixed,
             // Its instructions begin where a huge page can (`ProgramText`).
@@ -176,6 +222,7 @@ let package = Package(
         .target(name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict),
         tests("Primitives", []),
         tests("Chunks", ["Primitives"]),
+        tests("FileService", ["Primitives", "FileAPI", nioCore]),
         tests("Catalog", ["Primitives", "Placement"]),
         tests("Consensus", ["Primitives"]),
         tests("Namespace", ["Primitives"]),
@@ -191,22 +238,23 @@ let package = Package(
         tests("Transport", ["Primitives", "Framing", logging, nioCore, nioPosix, nioSSL]),
         tests(
             "NodeRuntime",
-            ["Primitives", "Chunks", "Consensus", "FileServer", "NodeCore", "Storage", "Transport", logging, nioCore, nioPosix]),
-        tests("FUSEMount", ["Primitives", "FileAPI", "FileTrace", nioCore]),
+            ["Primitives", "Chunks", "Consensus", "FileServer", "NodeCore", "NodeAPI", "Storage", "Transport", logging, nioCore, nioPosix]),
+        tests("AtollClient", ["Primitives", "FileAPI", "APISchema", nioCore, nioHTTP1, nioPosix]),
+        tests("FUSEMount", ["Primitives", "FileAPI", "FileService", "FileTrace", nioCore]),
         tests(
             "HTTPAPI",
             [
-                "Primitives", "Framing", "FileAPI", "APISchema", "Catalog", "NodeAPI", "APIClient", httpClient, logging, nioCore, nioHTTP1,
-                nioPosix,
+                "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "NodeAPI", "APIClient", httpClient, logging,
+                nioCore, nioHTTP1, nioPosix,
             ]),
         tests("NFSProtocol", ["Primitives", "FileAPI", "Namespace", "FileServer", "Workloads", "Simulation", "Comparison"]),
-        tests("NFSServer", ["Primitives", "FileAPI", "Catalog", "NodeAPI", "Transport", logging, nioCore, nioPosix]),
+        tests("NFSServer", ["Primitives", "FileAPI", "FileService", "Catalog", "NodeAPI", "Transport", logging, nioCore, nioPosix]),
         tests("Workloads", ["Primitives", "FileAPI", "FileTrace"]),
         tests("Reports", ["Primitives", "Workloads"]),
         tests(
             "Simulation",
             ["Primitives", "FileAPI", "Catalog", "Membership", "NodeCore", "Workloads", "Reports", "Comparison", "StorageSimulation"]),
-        tests("Comparison", ["Primitives", "FileAPI", "FileTrace", "Workloads", "Reports", "Simulation"]),
+        tests("Comparison", ["Primitives", "FileAPI", "FileService", "FileTrace", "Workloads", "Reports", "Simulation", nioCore]),
         tests(
             "StorageSimulation",
             ["Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Workloads", "Simulation", "Comparison"]),
@@ -214,8 +262,8 @@ let package = Package(
         .testTarget(
             name: "ProcessTests",
             dependencies: [
-                "CLinux", "Primitives", "FileAPI", "APISchema", "Transport", "APIClient", "FUSEMount", "PacketRouter", "atoll", arguments,
-                nioCore,
+                "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "Transport", "APIClient", "AtollClient", "FUSEMount",
+                "PacketRouter", "Diagnostics", "atoll", arguments, nioCore,
             ], exclude: ["Fixtures"], swiftSettings: mixed),
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]

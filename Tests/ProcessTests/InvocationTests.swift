@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import Testing
 
+@testable import Diagnostics
 @testable import atoll
 
 /// Suggestions for mistyped commands, and the examples in the help.

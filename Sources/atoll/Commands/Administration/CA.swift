@@ -1,5 +1,7 @@
 import ArgumentParser
+import Console
 import NodeAPI
+import NodeServer
 
 /// `atoll ca …`: the cluster's authority, for nodes on real machines.
 struct CA: AsyncParsableCommand {

@@ -1,5 +1,7 @@
 import APISchema
 import ArgumentParser
+import Console
+import LocalCluster
 
 /// `atoll gc`: collects garbage and compacts on every node, and reports the bytes freed.
 struct CollectGarbage: AsyncParsableCommand {

@@ -1,7 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import Foundation
+import LocalCluster
 
 /// `atoll keys …`: the keys by which gossip is sealed.
 struct Keys: AsyncParsableCommand {

@@ -1,4 +1,7 @@
 import ArgumentParser
+import Console
+import LocalCluster
+import NodeServer
 import Transport
 
 /// `atoll keys rotate`: a new key in the place of the old one, without a moment in which one node seals with what another

@@ -1,7 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import Foundation
+import LocalCluster
 import Primitives
 
 /// `atoll node list`: the nodes as the catalog has them, and how the node that is asked sees them.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import NodeServer
 
 /// `atoll node`: one node, for real machines, and what an operator decides about nodes.
 struct NodeVerb: AsyncParsableCommand {

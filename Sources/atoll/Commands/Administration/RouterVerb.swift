@@ -1,4 +1,5 @@
 import ArgumentParser
+import LocalCluster
 
 /// `atoll router`: carries packets between the regions of a cluster with network namespaces. `atoll up` starts it.
 struct RouterVerb: ParsableCommand {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Benchmarks
 
 /// `atoll bench chunks`: what chunking, hashing, compressing and storing cost.
 struct BenchChunks: AsyncParsableCommand {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Benchmarks
 
 /// `atoll bench mount`: what mounts do beside a file system in C, from afar, with trees, and how much memory they take.
 struct BenchMount: AsyncParsableCommand {

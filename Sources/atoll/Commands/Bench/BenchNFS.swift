@@ -1,4 +1,5 @@
 import ArgumentParser
+import Benchmarks
 
 /// `atoll bench nfs`: the NFS server beside another one, and what it costs to be far away, with the kernel's own client.
 struct BenchNFS: AsyncParsableCommand {

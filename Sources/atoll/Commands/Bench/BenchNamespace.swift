@@ -1,4 +1,5 @@
 import ArgumentParser
+import Benchmarks
 
 /// `atoll bench namespace`: what the state machine of one file system does alone, without log, network or disk.
 struct BenchNamespace: AsyncParsableCommand {

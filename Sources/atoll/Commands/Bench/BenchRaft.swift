@@ -1,4 +1,5 @@
 import ArgumentParser
+import Benchmarks
 
 /// `atoll bench raft`: what a durable, replicated change costs with three processes on this machine.
 struct BenchRaft: AsyncParsableCommand {

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Benchmarks
+import Experiments
 
 /// `atoll bench simulator`: how fast clusters run under virtual time on this machine, beside what is aimed at.
 struct BenchSimulator: AsyncParsableCommand {

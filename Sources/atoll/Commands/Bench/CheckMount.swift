@@ -1,4 +1,6 @@
 import ArgumentParser
+import Benchmarks
+import Experiments
 
 /// `atoll check mount`: random operations in mounts, held against a model of POSIX.
 struct CheckMount: AsyncParsableCommand {

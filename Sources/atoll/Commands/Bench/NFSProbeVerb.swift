@@ -1,4 +1,5 @@
 import ArgumentParser
+import Benchmarks
 
 /// `atoll bench nfs-probe`: what `bench nfs` runs in its client's kernel.
 struct NFSProbeVerb: ParsableCommand {

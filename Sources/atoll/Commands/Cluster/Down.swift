@@ -1,4 +1,6 @@
 import ArgumentParser
+import Console
+import LocalCluster
 
 /// `atoll down`: ends all nodes of the local cluster. Their data stays.
 struct Down: AsyncParsableCommand {

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Console
+import LocalCluster
 
 /// `atoll fault …`: makes things go wrong on a local cluster.
 struct Fault: AsyncParsableCommand {

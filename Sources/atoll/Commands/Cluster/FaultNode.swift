@@ -1,5 +1,7 @@
 import ArgumentParser
+import Console
 import Foundation
+import LocalCluster
 
 struct FaultKill: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "kill", abstract: "Kill a node (SIGKILL).")

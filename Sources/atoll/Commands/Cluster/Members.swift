@@ -1,7 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import Foundation
+import LocalCluster
 import Primitives
 
 /// `atoll members`: who sees whom how. Each running node is asked for its own view.

@@ -1,6 +1,8 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
+import LocalCluster
 import Primitives
 import Workloads
 

@@ -1,6 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
+import Diagnostics
+import LocalCluster
 import Primitives
 
 /// `atoll status`: all nodes, asked at the same time with a short bound: it answers while nodes hang.

@@ -1,5 +1,8 @@
 import ArgumentParser
+import Console
+import Diagnostics
 import Foundation
+import LocalCluster
 
 /// `atoll up`: a cluster of real processes on loopback.
 struct Up: AsyncParsableCommand {

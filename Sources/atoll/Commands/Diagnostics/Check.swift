@@ -1,5 +1,7 @@
 import APISchema
 import ArgumentParser
+import Console
+import Diagnostics
 import Primitives
 import Storage
 

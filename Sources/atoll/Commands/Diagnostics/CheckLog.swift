@@ -1,5 +1,7 @@
 import APISchema
 import ArgumentParser
+import Console
+import Diagnostics
 import Storage
 
 /// `atoll check log`: the write-ahead log of a node that does not run.

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Console
+import Diagnostics
 
 /// `atoll doctor`: diagnoses problems on this machine and in its cluster, and suggests fixes.
 struct Doctor: AsyncParsableCommand {

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Console
+import Diagnostics
 
 /// `atoll inspect`: what is in a file of a data directory.
 struct Inspect: AsyncParsableCommand {

@@ -1,6 +1,7 @@
 import APISchema
 import ArgumentParser
 import Comparison
+import Console
 import Workloads
 
 /// `atoll builtin`: the maps, scenarios and workloads that are compiled into the program.

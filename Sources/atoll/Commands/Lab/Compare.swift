@@ -1,5 +1,7 @@
 import ArgumentParser
 import Comparison
+import Console
+import Experiments
 import Reports
 import Workloads
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Experiments
 
 /// What only a simulated comparison takes.
 struct PlanningOptions: ParsableArguments {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Experiments
 
 /// `atoll replay`: the run of an event log once more, event by event.
 struct ReplayVerb: AsyncParsableCommand {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Experiments
 
 extension Seed {
     /// Declare seed options `.unconditional`, so that `-1` is reported as out of range and not as an unknown option.

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Console
+import Experiments
 import Foundation
 import Simulation
 

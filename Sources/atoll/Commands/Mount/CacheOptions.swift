@@ -1,4 +1,5 @@
 import ArgumentParser
+import MountHost
 import Workloads
 
 /// What mounts keep on this machine's disk.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import FUSEMount
+import MountHost
 
 /// `atoll explain`: what the last requests on a file of a mount waited for.
 struct Explain: AsyncParsableCommand {

@@ -1,6 +1,8 @@
 import ArgumentParser
+import Console
 import FUSEMount
 import Foundation
+import MountHost
 
 /// `atoll mount profile`: which programs keep a mount busy, and with what.
 struct MountProfileVerb: AsyncParsableCommand {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import FUSEMount
+import MountHost
 
 /// `atoll mount stats`: a line a second of what programs ask of a mount, and what that costs.
 struct MountStats: AsyncParsableCommand {

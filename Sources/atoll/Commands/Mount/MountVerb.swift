@@ -1,6 +1,8 @@
 import ArgumentParser
 import AtollClient
 import Foundation
+import LocalCluster
+import MountHost
 import Primitives
 
 /// `atoll mount`: a file system as a directory of this machine.

@@ -1,4 +1,6 @@
 import ArgumentParser
+import LocalCluster
+import MountHost
 
 /// `atoll run`: a program with file systems at the paths that it expects, seen by nobody else; in a cluster with network
 /// namespaces, inside a region.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import MountHost
 
 /// `atoll unmount`: takes a mount away and waits until its process has committed what it had staged.
 struct UnmountVerb: AsyncParsableCommand {

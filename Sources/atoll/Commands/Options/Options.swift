@@ -1,6 +1,8 @@
 import APISchema
 import ArgumentParser
+import Console
 import FileAPI
+import LocalCluster
 
 /// Which cluster.
 struct ClusterOptions: ParsableArguments {

@@ -1,6 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
+import FileCommands
+import LocalCluster
 import Primitives
 
 /// `atoll app …`: what is kept alive by heartbeats and owns ephemeral file systems.

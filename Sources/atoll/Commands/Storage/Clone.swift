@@ -1,5 +1,7 @@
 import ArgumentParser
+import Console
 import FileAPI
+import FileCommands
 import Primitives
 
 /// `clone` of either kind, into either kind.

@@ -1,6 +1,8 @@
 import APIClient
 import ArgumentParser
+import Console
 import FileAPI
+import FileCommands
 import Foundation
 
 /// Whose the root directory of a new file system is: by default of whoever makes it, so that a mount of theirs can be written to.

@@ -1,7 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import FileAPI
+import LocalCluster
 
 /// `atoll environment …`: what names of file systems and apps are unique in.
 struct Environment: AsyncParsableCommand {

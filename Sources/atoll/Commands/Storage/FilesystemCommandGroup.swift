@@ -1,5 +1,6 @@
 import ArgumentParser
 import FileAPI
+import FileCommands
 import Primitives
 
 /// `nfs` or `volume`. Subcommands that take the same arguments in both are generic over the group.

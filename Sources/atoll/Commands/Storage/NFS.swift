@@ -1,7 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import FileAPI
+import FileCommands
 import Primitives
 
 /// `atoll nfs …`: network file systems.

@@ -1,6 +1,9 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
+import FileCommands
+import LocalCluster
 import Primitives
 
 /// Who holds what of a network file system.

@@ -1,7 +1,10 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import FileAPI
+import FileCommands
+import LocalCluster
 import Primitives
 
 struct VolumeConfigure: AsyncParsableCommand {

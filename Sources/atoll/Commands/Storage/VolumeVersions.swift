@@ -1,8 +1,11 @@
 import APIClient
 import APISchema
 import ArgumentParser
+import Console
 import FileAPI
+import FileCommands
 import FileService
+import MountHost
 import Primitives
 
 /// Verbs on a volume's session of this region and on its versions.

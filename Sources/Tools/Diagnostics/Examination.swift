@@ -1,0 +1,22 @@
+import Console
+package import LocalCluster
+
+/// All checks of `atoll doctor`: this machine, then the cluster if there is one.
+package enum Examination {
+    package static func findings(_ cluster: any ClusterSelection) async throws -> [Finding] {
+        let directory = ClusterDirectory(cluster.dataDirectory)
+        let isRemote = try RemoteEndpoint.named(by: cluster, "doctor") != nil
+        let nodes = isRemote ? [] : MachineExamination.nodes(of: directory)
+        var findings = await MachineExamination(directory: directory.path, nodes: nodes).findings()
+        if isRemote || LocalFiles.exists(directory.clusterFile) {
+            do {
+                findings += await ClusterExamination(cluster: try await ClusterNodes.find(cluster, "doctor")).findings()
+            } catch let failure as CommandFailure where isRemote {
+                findings.append(Finding(.wrong, "cluster", "\(failure.object): \(failure.cause); \(failure.hint)"))
+            }
+        } else {
+            findings.append(Finding(.note, "cluster", "no cluster at \(directory.path); start one with `atoll up`"))
+        }
+        return findings
+    }
+}

@@ -1,0 +1,22 @@
+import APISchema
+import LocalCluster
+import Primitives
+
+/// Diagnoses replicas that have stopped at a log entry which their node cannot decode.
+package enum HaltedReplicas {
+    package static func findings(_ rows: [StatusRows.Row]) -> [Finding] {
+        var findings: [Finding] = []
+        for row in rows {
+            for group in row.groups {
+                guard let reason = group.halted else { continue }
+                findings.append(Finding(.wrong, subject(of: group), "the replica on \(row.node.name) is halted: \(reason)"))
+            }
+        }
+        return findings
+    }
+
+    private static func subject(of group: GroupReport) -> String {
+        if let filesystem = group.filesystem { return "file system \(filesystem)" }
+        return group.id.rawValue == 0 ? "catalog" : "group \(group.id.rawValue)"
+    }
+}

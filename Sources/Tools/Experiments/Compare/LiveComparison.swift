@@ -1,0 +1,53 @@
+import Comparison
+import LocalCluster
+import Primitives
+import Reports
+
+/// Everything that `atoll compare` measures on a running cluster: the user's command, then the workloads and faults.
+struct LiveComparison: Sendable {
+    let cluster: LiveCluster
+    /// Nil for a cluster that is reached through an endpoint.
+    let local: ClusterNodes.Local?
+    let options: ComparisonOptions
+    /// Whether to simulate the workloads as well.
+    let predicts: Bool
+    let command: [String]
+    let folder: String
+    let progress: CompareProgress
+
+    func run() async throws -> ComparisonReport {
+        let began = ContinuousClock.now
+        var outcome: ProgramComparison.Outcome?
+        if !command.isEmpty {
+            outcome = try await ProgramComparison(command: command, cluster: cluster, options: options, folder: folder, progress: progress)
+                .run()
+        }
+        let commandSeconds = ((ContinuousClock.now - began) / .seconds(1)).rounded()
+        var report = try await workloads()
+        report.durationSeconds += commandSeconds
+        report.program = outcome?.program
+        report.notes = (options.workloads.isEmpty ? [] : report.notes) + (outcome?.notes ?? []) + cluster.caveats
+        return report
+    }
+
+    private func workloads() async throws -> ComparisonReport {
+        guard predicts else { return try await measure(options) }
+        let nodes = local?.file.nodes.map(\.region) ?? cluster.places.map(\.region.name)
+        return try await BothWorlds(comparison: self, nodes: nodes).run()
+    }
+
+    func measure(_ options: ComparisonOptions) async throws -> ComparisonReport {
+        let show: @Sendable (String) -> Void = { progress.show($0) }
+        if let local {
+            let faults = LiveFaults(local.file, local.directory)
+            return try await ComparisonRunner(client: cluster, breaking: faults, options: options, progress: show).run()
+        }
+        let report = try await ComparisonRunner(client: cluster, options: options, progress: show).run()
+        guard !cluster.hasMetrics else { return report }
+        // Without link counters, every second version would seem to be deduplicated completely.
+        return ComparisonReport(
+            software: report.software, created: report.created, durationSeconds: report.durationSeconds, command: report.command,
+            map: report.map, durability: report.durability, seeds: report.seeds, workloads: report.workloads, results: report.results,
+            traffic: [], dedup: [], notes: report.notes, faults: report.faults)
+    }
+}

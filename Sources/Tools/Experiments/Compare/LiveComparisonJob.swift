@@ -1,0 +1,141 @@
+import Comparison
+import Console
+import FileTrace
+import Foundation
+package import LocalCluster
+import MountHost
+import Primitives
+import Reports
+import Workloads
+
+/// `atoll compare` on a running cluster: connects, checks the settings, measures, and writes the report.
+package struct LiveComparisonJob: Sendable {
+    private let job: ComparisonJob
+    private let cluster: any ClusterSelection
+    private let environment: String
+    /// The time after which each workload's limits apply.
+    private let budget: Duration
+    /// The user's command, to run in real mounts.
+    package var command: [String] = []
+    /// Whether to simulate the cluster as well.
+    package var predicts = false
+    /// The file to record a trace to.
+    package var record: String?
+    /// An existing network file system to use instead of a temporary one.
+    package var nfs: String?
+    /// An existing volume to use instead of a temporary one.
+    package var volume: String?
+    /// Whether to keep the temporary file systems.
+    package var keep = false
+
+    package init(_ job: ComparisonJob, cluster: any ClusterSelection, environment: String, budget: Duration) {
+        self.job = job
+        self.cluster = cluster
+        self.environment = environment
+        self.budget = budget
+    }
+
+    private var progress: CompareProgress { job.output.progress }
+
+    package func run() async throws {
+        defer { progress.clear() }
+        // ATOLL_ENDPOINT alone does not count: scripts that export it expect compare to use the local cluster.
+        let remote = cluster.endpoint == nil ? nil : try RemoteEndpoint.named(by: cluster, "compare")
+        let directory = ClusterDirectory(cluster.dataDirectory)
+        let local: ClusterNodes.Local? =
+            remote == nil ? ClusterNodes.Local(file: try ClusterFile.require(directory, "compare"), directory: directory) : nil
+        if let input = job.input, !LocalFiles.exists(input) { throw CommandFailure("compare", "--input \(input)", "no such directory") }
+        if !command.isEmpty { try MountPoint.requireFUSE() }
+        let live: LiveCluster
+        if let remote {
+            live = try await LiveCluster.discover(remote, environment: environment)
+        } else {
+            live = try LiveCluster.local(try ClusterFile.require(directory, "compare"), directory, environment: environment)
+        }
+        let options: ComparisonOptions
+        do {
+            try await telling("compare", to: remote, in: local?.directory) { try await live.check() }
+            // Fail now rather than after the measurements.
+            try makeReportDirectory(job.output.folder, for: "compare")
+            options = try await self.options(live, local)
+        } catch {
+            await live.shutdown()
+            throw error
+        }
+        for caveat in live.caveats { progress.show("warning: \(caveat)") }
+        let comparison = LiveComparison(
+            cluster: live, local: local, options: options, predicts: predicts, command: command, folder: job.output.folder,
+            progress: progress)
+        let (result, signal) = await ComparisonJob.interruptible("clearing faults and deleting the temporary file systems") {
+            try await comparison.run()
+        }
+        await live.shutdown()
+        progress.clear()
+        let measured = try await telling("compare", to: remote, in: local?.directory) { try ComparisonJob.unwrap(result, signal) }
+        try job.output.write(measured)
+        if let record, let recorder = options.recorder { try write(recorder, to: record) }
+        if let signal { throw StopRequest.exitCode(signal) }
+        try requireSuccess(measured.program?.runs ?? [])
+    }
+
+    private func requireSuccess(_ runs: [ProgramRuns.Run]) throws {
+        let failed = runs.filter { $0.exitCode != 0 }
+        guard let first = failed.first else { return }
+        throw CommandFailure(
+            "compare", command[0], "the command failed in \(failed.count) of \(runs.count) runs, first with exit code \(first.exitCode)",
+            hint: "see \(ProgramComparison.log(in: job.output.folder, kind: first.kind, region: first.region))")
+    }
+
+    private func write(_ recorder: TraceRecorder, to path: String) throws {
+        let (trace, leftOut) = recorder.recorded
+        try LocalFiles.write(WorkloadTraceFile.text(trace), to: path)
+        if leftOut > 0 { Terminal.error("warning: \(path): the trace is full; \(leftOut) operations were not recorded") }
+        Terminal.error("wrote \(path): \(trace.events.count) operations of \(trace.clients.count) clients")
+    }
+
+    private func options(_ live: LiveCluster, _ local: ClusterNodes.Local?) async throws -> ComparisonOptions {
+        let regions = local?.file.regions ?? live.regions.map(\.name)
+        let home = try job.primary ?? job.workloads.defaultPrimary(among: regions)
+        guard regions.contains(home) else {
+            throw local?.file.unknownRegion(home, "compare")
+                ?? CommandFailure.usage(
+                    "compare", "--primary \(home)", "no reachable node in this region",
+                    hint: "use one of \(regions.joined(separator: ", "))")
+        }
+        var existing: [FilesystemKind: FilesystemID] = [:]
+        for (kind, name) in [(FilesystemKind.nfs, nfs), (.volume, volume)] {
+            guard let name else { continue }
+            existing[kind] = try await live.existingFilesystem(named: name, kind: kind, primary: RegionID(home))
+        }
+        let (workloads, regionMap) = try await job.workloads.settings {
+            let found = try await self.regionMap(local)
+            for region in live.regions { _ = try found.region(named: region.name) }
+            return found
+        }
+        var options = ComparisonOptions(
+            workloads: try job.workloads.placed(workloads, in: regions, home: home), map: regionMap, primary: RegionID(home),
+            nonce: UInt64.random(in: 1...UInt64.max))
+        options.existing = existing
+        options.inputFolder = job.input
+        options.budget = budget
+        options.keep = keep
+        if record != nil { options.recorder = TraceRecorder(name: "recorded") }
+        options.faults = job.workloads.isEmpty ? nil : job.faults
+        if options.faults != nil, let obstacle = LiveFaults.obstacle(local) {
+            progress.show("warning: skipping fault injection: \(obstacle)")
+            options.faults = nil
+            options.faultsLeftOut = obstacle
+        }
+        ComparisonJob.describe(&options)
+        return options
+    }
+
+    /// The map from --map, else the one that the local cluster was started with, else the nodes' own measurements without prices.
+    private func regionMap(_ local: ClusterNodes.Local?) async throws -> RegionMap {
+        if let map = job.map { return try SettingsLibrary.map(map) }
+        if let local, LocalFiles.exists(local.directory.map) { return try SettingsLibrary.map(local.directory.map) }
+        progress.show("warning: no region map: using measured round trips and no prices; pass --map for costs")
+        let nodes = if let local { ClusterNodes(local.file, local.directory) } else { try await ClusterNodes.find(cluster, "compare") }
+        return try await RegionMeasurements.collect(nodes, for: "compare", patience: .seconds(10)).map(of: nodes.regions)
+    }
+}

@@ -1,0 +1,79 @@
+import Comparison
+import Console
+import FileTrace
+import Foundation
+import Primitives
+import Workloads
+
+/// The workloads of a comparison: built-in ones, files, and a recorded trace.
+package struct WorkloadSelection: Sendable {
+    /// Workload names, paths, or `all`.
+    let names: [String]
+    /// The path of a trace to replay.
+    let trace: String?
+    /// `REGION=REGION` pairs that map the trace's regions to the cluster's.
+    let regionMoves: [String]
+    /// A user's command replaces the default workloads, as a trace does.
+    let hasCommand: Bool
+
+    package init(names: [String], trace: String?, regionMoves: [String], hasCommand: Bool) {
+        self.names = names
+        self.trace = trace
+        self.regionMoves = regionMoves
+        self.hasCommand = hasCommand
+    }
+
+    /// True if only a command runs.
+    package var isEmpty: Bool { hasCommand && names.isEmpty && trace == nil }
+
+    /// The workloads and a map, or what is wrong with their names or files.
+    func settings(_ map: () async throws -> RegionMap) async throws -> ([Workload], RegionMap) {
+        do {
+            let names = names.flatMap { $0 == "all" && !LocalFiles.exists($0) ? BuiltinFile.workloads.map(\.name) : [$0] }
+            var workloads = names.isEmpty && (trace != nil || hasCommand) ? [] : try SettingsLibrary.workloads(names)
+            if let trace { workloads.append(Workload(replaying: try WorkloadTraceFile.read(trace), from: trace)) }
+            return (workloads, try await map())
+        } catch let error as SettingsError {
+            throw CommandFailure.usage("compare", "", error.description)
+        } catch let error as UnknownSetting {
+            throw CommandFailure.usage("compare", "", error.description)
+        } catch let error as UnknownRegion {
+            throw CommandFailure.usage("compare", "", error.description)
+        }
+    }
+
+    /// Puts the clients of a trace into these regions, and says where they are.
+    func placed(_ workloads: [Workload], in regions: [String], home: String) throws -> [Workload] {
+        let wished = try regionMoves.map { text in
+            let halves = text.split(separator: "=", omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: .whitespaces) }
+            guard halves.count == 2, !halves.contains("") else {
+                throw CommandFailure.usage(
+                    "compare", "--map-region \(text)", "is not REGION=REGION", hint: "put the trace's region first, as in north=us-east-1")
+            }
+            return Trace.Move(from: halves[0], to: RegionID(halves[1]))
+        }
+        return try workloads.map { workload in
+            guard let recorded = workload.trace, let trace else { return workload }
+            let moves: [Trace.Move]
+            do throws(Trace.MoveError) {
+                moves = try recorded.moves(to: ([home] + regions.filter { $0 != home }).map { RegionID($0) }, wished: wished)
+            } catch {
+                let object = error.object.isEmpty ? "--trace \(trace)" : "--map-region \(error.object)"
+                throw CommandFailure.usage("compare", object, error.description, hint: error.hint)
+            }
+            let elsewhere = moves.filter { $0.from != $0.to.name }
+            if !elsewhere.isEmpty { Terminal.error("\(trace): regions \(elsewhere.map(\.description).joined(separator: ", "))") }
+            return Workload(replaying: recorded, from: trace, moves: moves)
+        }
+    }
+
+    /// The primary region of a running cluster without `--primary`: the trace's home, or the cluster's first region.
+    func defaultPrimary(among regions: [String]) throws -> String {
+        guard let trace else { return regions[0] }
+        do throws(SettingsError) {
+            return RegionChoice.primary(among: regions, home: RegionChoice.home(of: try WorkloadTraceFile.read(trace), moves: regionMoves))
+        } catch {
+            throw CommandFailure.usage("compare", "", error.description)
+        }
+    }
+}

@@ -1,0 +1,34 @@
+import APIClient
+import APISchema
+import Console
+package import FileAPI
+import LocalCluster
+package import Primitives
+
+extension FilesystemVerb {
+    /// `home` defaults to the region of the source.
+    package func clone(
+        _ source: String, at version: VersionID?, as name: String, kind to: FilesystemKind, home: String?, durability: String?,
+        retention: RetentionChange, json: Bool
+    ) async throws {
+        try await run { connection in
+            let found = try await find(source, connection)
+            var new = NewFilesystem(
+                kind: to, name: name, environment: target.environment, region: home.map { RegionID($0) } ?? found.region,
+                durability: durability)
+            new.retention = retention
+            let report: FilesystemReport
+            do {
+                report = try await connection.client.clone(found.id, version: version, as: new)
+            } catch let failure as FileFailure where failure.object.contains(found.id.description) || failure.object == "catalog" {
+                report = try await FailureNames(found, operation).run { throw failure }
+            }
+            let kept = try await confirmedRetention(retention, of: report, connection)
+            guard !json else { return Show.json { report.write(to: &$0) } }
+            let what = version.map { " at \($0)" } ?? ""
+            Terminal.line("Cloned \(kind.noun) '\(source)'\(what) into \(to.noun) '\(name)' (\(report.id)).")
+            Terminal.line("It is stored in \(report.location): \(report.durability).")
+            if to == .volume { showRetention(kept) }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+import APIClient
+import APISchema
+import Console
+import FileAPI
+import FileService
+import LocalCluster
+import NIOCore
+import Primitives
+
+/// File operations in one session.
+package struct Files: FileSession {
+    let client: APIClient
+    let names: FailureNames
+    let session: SessionID
+    private var limit: Duration?
+
+    init(_ connection: Connection, _ names: FailureNames, session: SessionID) {
+        client = connection.client
+        self.names = names
+        self.session = session
+    }
+
+    var filesystem: FilesystemID { names.filesystem }
+    var label: String { names.label }
+
+    /// A path and whose it is, for errors.
+    func shown(_ path: FilePath) -> String { names.shown(path) }
+
+    func missing(_ path: FilePath) -> CommandFailure {
+        CommandFailure(names.operation, shown(path), "there is no such file or directory", hint: names.lookHint)
+    }
+
+    /// The same session with another timeout for each operation; nil selects the default.
+    package func within(_ limit: Duration?) -> Files {
+        var files = self
+        files.limit = limit
+        return files
+    }
+
+    func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        try await client.perform(operation, session: session, payload: payload, within: limit)
+    }
+
+    /// Nil where there is nothing.
+    func stat(_ path: FilePath, followLinks: Bool = true) async throws -> FileAttributes? {
+        do throws(FileFailure) {
+            guard case .attributes(let attributes) = try await perform(.stat(path: path, followLinks: followLinks)).value else {
+                return nil
+            }
+            return attributes
+        } catch {
+            guard error.code == .notFound else { throw error }
+            return nil
+        }
+    }
+
+    func existing(_ path: FilePath, followLinks: Bool = true) async throws -> FileAttributes {
+        guard let attributes = try await stat(path, followLinks: followLinks) else {
+            throw missing(path)
+        }
+        return attributes
+    }
+
+    /// All entries of a directory, page by page.
+    func list(_ path: FilePath) async throws -> [FileEntry] {
+        var entries: [FileEntry] = []
+        var cookie: UInt64 = 0
+        while true {
+            guard case .entries(let page, let next) = try await perform(.list(path: path, cookie: cookie, limit: 1_000)).value else {
+                return entries
+            }
+            entries += page
+            guard let next else { return entries }
+            cookie = next
+        }
+    }
+
+    /// Commits a volume's staged changes; a network file system has none.
+    func commit(_ kind: FilesystemKind, _ options: CommitOptions) async throws -> CommitReceipt? {
+        guard kind == .volume else { return nil }
+        guard case .receipt(let receipt) = try await within(.seconds(120)).perform(.commit(options)).value else { return nil }
+        return receipt
+    }
+}

@@ -1,0 +1,32 @@
+import APISchema
+import Console
+package import FileAPI
+import Primitives
+
+package enum Receipts {
+    /// In one line, and one more for each conflict.
+    static func show(_ receipt: CommitReceipt) {
+        let regions = receipt.completeRegions.map(\.name).joined(separator: ", ")
+        if receipt.changes == 0 {
+            Terminal.line("Nothing to commit; the newest version is \(receipt.version).")
+        } else {
+            Terminal.line(
+                "Committed \(receipt.version) (\(receipt.changes) \(receipt.changes == 1 ? "change" : "changes")), complete in \(regions).")
+        }
+        for conflict in receipt.conflicts {
+            Terminal.line("Conflict \(conflict.index): \(Terminal.escaped(conflict.path.description)): \(conflict.reason)")
+        }
+    }
+
+    /// The JSON includes the milliseconds since `start`.
+    package static func show(_ receipt: CommitReceipt, since start: ContinuousClock.Instant, json: Bool) {
+        guard json else { return show(receipt) }
+        let milliseconds = (ContinuousClock.now - start).inMilliseconds
+        Show.json { writer in
+            writer.object {
+                receipt.writeFields(to: &$0)
+                $0.field("ms", milliseconds)
+            }
+        }
+    }
+}

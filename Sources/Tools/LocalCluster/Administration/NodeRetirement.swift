@@ -1,0 +1,50 @@
+package import APIClient
+package import APISchema
+import Console
+import Foundation
+import Primitives
+
+/// The client's steps in draining and removing a node.
+package enum NodeRetirement {
+    /// Polls the catalog until the node is drained. `node` is the name or id that the user gave.
+    package static func waitUntilDrained(_ initial: CatalogNodeReport, named node: String, seconds wait: Int, _ client: APIClient)
+        async throws
+        -> CatalogNodeReport
+    {
+        var report = initial
+        let end = ContinuousClock.now + .seconds(wait)
+        while report.state != "drained" {
+            guard ContinuousClock.now < end else {
+                throw CommandFailure(
+                    "node drain", node, "after \(wait) s it still holds \(report.holds ?? "something")",
+                    hint:
+                        "draining continues; see `atoll node list`; its region may need another node; "
+                        + "`atoll node drain \(node) --undo` cancels it"
+                )
+            }
+            try await Task.sleep(for: .milliseconds(300))
+            if let now = try await client.nodes().first(where: { $0.id == report.id }) { report = now }
+        }
+        return report
+    }
+
+    /// Stops a removed node and deletes it from `cluster.json`, so that `atoll up` does not start it again.
+    package static func forget(_ report: CatalogNodeReport, _ directory: ClusterDirectory) async throws {
+        try await directory.locked("node remove") {
+            var file = try ClusterFile.require(directory, "node remove")
+            guard let gone = file.nodes.first(where: { $0.id == report.id.rawValue }) else { return }
+            file.nodes.removeAll { $0.id == gone.id }
+            file.regions.removeAll { region in !file.nodes.contains { $0.region == region } }
+            try file.write(to: directory.clusterFile)
+            guard let process = directory.process(of: gone), process.state != .gone else { return }
+            process.signal(SIGTERM)
+            process.signal(SIGCONT)
+            if !(await process.waitUntilGone(.seconds(10))) { process.signal(SIGKILL) }
+        }
+        try await directory.locked("node remove") {
+            // Those that stay have the links of the region among them.
+            let file = try ClusterFile.require(directory, "node remove")
+            try await LinkFaults.set(try LinkFaults.read(directory), file, directory, "node remove")
+        }
+    }
+}

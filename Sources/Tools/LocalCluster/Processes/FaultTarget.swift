@@ -1,0 +1,38 @@
+import Console
+import Foundation
+
+/// A node of the local cluster by name or number.
+package struct FaultTarget {
+    let file: ClusterFile
+    let directory: ClusterDirectory
+    package let node: ClusterFile.Node
+    let process: NodeProcess?
+
+    package init(_ name: String, _ directory: ClusterDirectory, _ operation: String) throws {
+        self.directory = directory
+        file = try ClusterFile.require(directory, operation)
+        guard let found = file.node(name) else { throw file.unknownNode(name, operation) }
+        node = found
+        process = directory.process(of: found)
+    }
+
+    package func running(_ operation: String) throws -> NodeProcess {
+        guard let process, process.state != .gone else {
+            throw CommandFailure(operation, node.name, "it is not running", hint: "start it with `atoll fault restart \(node.name)`")
+        }
+        return process
+    }
+
+    /// Stops the node if it is running, starts it, and waits until it is ready.
+    package func restart(_ operation: String) async throws {
+        let network = try LiveNetwork.require(file, directory, operation)
+        await process?.terminate(grace: .seconds(10))
+        // A node reads its keys and rules as it starts: nothing changes them meanwhile.
+        try await directory.locked(operation) {
+            var launcher = try NodeLauncher(directory: directory, leash: .join)
+            launcher.network = network
+            let child = try launcher.start(node)
+            try await launcher.wait(for: [child], bound: .seconds(60))
+        }
+    }
+}

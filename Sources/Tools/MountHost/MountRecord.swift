@@ -1,0 +1,127 @@
+import APISchema
+import Console
+import Foundation
+import LocalCluster
+import Primitives
+
+/// What is known of a mount outside of its process: a file in a directory of the machine's running state, by the mount
+/// point. It is there from the attempt on; a mount that ended well takes it away, one that was killed leaves it.
+package struct MountRecord: Codable, Sendable {
+    package struct Owner: Codable, Sendable {
+        package var pid: Int32
+        var startTime: UInt64
+        var boot: String
+    }
+
+    var mountPoint: String
+    /// `volume/data`
+    var source: String
+    var filesystem: String
+    var region: String
+    /// The node's API.
+    package var address: String
+    var session: String
+    package var owner: Owner
+    /// `serving`, `finishing` while what programs have left is written and committed, `failed`
+    package var state: String
+    /// Why it failed, or what could not be published at its end.
+    var failure: String?
+    /// Where its process writes what it has to say.
+    var log: String?
+    /// The mount's device number, such as `0:52`. Older versions do not write it.
+    var device: String?
+    /// The absolute path of the file with the mount's token.
+    var tokenFile: String?
+    /// A warning that has reached only the log; `atoll unmount` prints it.
+    var warning: String?
+
+    var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
+
+    static func own() -> Owner {
+        let process = NodeProcess.current()
+        return Owner(pid: process.pid, startTime: process.startTime, boot: process.boot)
+    }
+
+    // MARK: Files
+
+    /// Those of `atoll run` are seen by its command only, and so are their records.
+    static var folder: String {
+        if let run = ProcessInfo.processInfo.environment[RunNamespace.variable] { return machine + "/run-\(run)" }
+        return machine
+    }
+
+    private static var machine: String {
+        if geteuid() == 0 { return "/run/atoll/mounts" }
+        // "All paths … must be absolute", and others are as none (XDG Base Directory Specification); so is an empty one.
+        if let own = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"], own.hasPrefix("/") { return own + "/atoll/mounts" }
+        return "/tmp/atoll-\(geteuid())/mounts"
+    }
+
+    static func base(_ point: MountPoint) -> String { folder + "/" + name(point) }
+
+    private static func name(_ point: MountPoint) -> String { String(SHA256.hash(Array(point.path.utf8)).hex.prefix(32)) }
+
+    package static func makeFolder() throws {
+        do {
+            try FileManager.default.createDirectory(
+                atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        } catch {
+            throw CommandFailure("mount", folder, "cannot create the directory for mount records: \(error.localizedDescription)")
+        }
+        var status = stat()
+        guard stat(folder, &status) == 0, status.st_uid == geteuid(), status.st_mode & 0o022 == 0 else {
+            throw CommandFailure(
+                "mount", folder, "it is owned by another user or writable by others",
+                hint: "set XDG_RUNTIME_DIR to a directory that you own")
+        }
+    }
+
+    package static func read(_ point: MountPoint) -> MountRecord? { read(base(point) + ".json") }
+
+    private static func read(_ file: String) -> MountRecord? {
+        guard let bytes = try? LocalFiles.read(file) else { return nil }
+        return try? JSONDecoder().decode(MountRecord.self, from: Data(bytes))
+    }
+
+    /// The record of the live mount that this process sees at `point`. Runs and the host can each have a mount at one path, and a
+    /// program may have lost ATOLL_RUN, so the device number decides.
+    package static func serving(_ point: MountPoint) -> MountRecord? {
+        let device = point.mounted?.device
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []
+        let runs: [String] = names.filter { $0.hasPrefix("run-") }.map { machine + "/" + $0 }
+        for place in [folder, machine] + runs {
+            guard let record = read("\(place)/\(name(point)).json"), record.process.state != .gone else { continue }
+            if let recorded = record.device {
+                if recorded == device { return record }
+            } else if place == folder {
+                return record
+            }
+        }
+        return nil
+    }
+
+    /// That of a mount of this file system at the same place whose process is gone. One that `atoll run` left is moved here: of
+    /// several that begin at once, each in a namespace of its own, one has it.
+    static func left(_ point: MountPoint, of filesystem: String) -> MountRecord? {
+        func isLeft(_ record: MountRecord) -> Bool { record.filesystem == filesystem && record.process.state == .gone }
+        if let own = read(point) { return isLeft(own) ? own : nil }
+        let folders = (try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []
+        for folder in folders.sorted() where folder.hasPrefix("run-") {
+            let file = "\(machine)/\(folder)/\(name(point)).json"
+            guard let record = read(file), isLeft(record), rename(file, base(point) + ".json") == 0 else { continue }
+            rmdir("\(machine)/\(folder)")
+            return record
+        }
+        return nil
+    }
+
+    func write(_ point: MountPoint) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys]
+        try LocalFiles.write(Array(try encoder.encode(self)), to: Self.base(point) + ".json", secret: true)
+    }
+
+    package static func remove(_ point: MountPoint) {
+        for end in [".json", ".log"] { unlink(base(point) + end) }
+    }
+}

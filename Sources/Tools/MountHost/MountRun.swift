@@ -1,0 +1,308 @@
+import APIClient
+import APISchema
+import AtollClient
+import Console
+import FUSEMount
+import FileAPI
+import FileCommands
+import FileService
+import Foundation
+import LocalCluster
+import Primitives
+import Synchronization
+
+/// A mount in this process: from the session to the last commit.
+package struct MountRun: Sendable {
+    /// How long the commit at the end may take.
+    static let lastCommit = Duration.seconds(60)
+    /// How long open files may keep a mount that was taken away.
+    private static let farewell = Duration.seconds(5)
+
+    let verb: MountSettings
+    let point: MountPoint
+
+    package init(_ verb: MountSettings, _ point: MountPoint) {
+        self.verb = verb
+        self.point = point
+    }
+
+    package func run() async throws {
+        if verb.endWithInput { endWithInput() }
+        let files = FilesystemVerb(kind: verb.kind, verb: "mount", target: verb.target, requireLocal: verb.requireLocal)
+        try await Connection.run(verb.target.cluster, .region(verb.target.region), "mount") { connection in
+            let found = try await files.find(verb.name, connection)
+            let served = try await begin(found, connection, isGuarded: false)
+            Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
+                // What is open stays usable while the last commit is made.
+                if !served.mount.hasEnded { _ = point.unmount(lazily: true) }
+                served.over.leave()
+            }
+            if Terminal.errorIsTerminal { Terminal.error("\(verb.source) is mounted at \(point.path); Ctrl-C unmounts it") }
+            try await end(served)
+        }
+    }
+
+    /// Whoever had started it is gone, and the cluster perhaps: what is staged is of no use to anybody.
+    private func endWithInput() {
+        StandardInput.whenEnded { [point] in
+            if point.mounted?.isOurs ?? false { _ = point.unmount(lazily: true) }
+            MountRecord.remove(point)
+            Exit.now(1)
+        }
+    }
+
+    /// As `run`, for as long as `body` takes; then it is taken away, whoever has files open there.
+    func run<Result: Sendable>(while body: () async throws -> Result) async throws -> Result {
+        let files = FilesystemVerb(kind: verb.kind, verb: "run", target: verb.target, requireLocal: verb.requireLocal)
+        return try await Connection.run(verb.target.cluster, .region(verb.target.region), "run") { connection in
+            let served = try await begin(try await files.find(verb.name, connection), connection, isGuarded: true)
+            let result: Swift.Result<Result, any Error>
+            do { result = .success(try await body()) } catch { result = .failure(error) }
+            // If the program has unmounted it, the guard is on top and must stay.
+            if let top = point.mounted, !MountGuard.matches(top) { _ = point.unmount(lazily: true) }
+            served.over.leave()
+            try await end(served)
+            return try result.get()
+        }
+    }
+
+    /// A mount that is there.
+    private struct Served {
+        let endpoint: SessionEndpoint
+        let mount: FUSESession
+        let recorder: MountRecorder?
+        let record: SharedRecord
+        let over: MountEnd
+        let tasks: [Task<Void, Never>]
+    }
+
+    /// `isGuarded` puts a `MountGuard` under the mount.
+    private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
+        let delegate = MountSessionDelegate()
+        let endpoint = try await endpoint(found, connection, delegate)
+        var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
+        (options.region, options.home) = (endpoint.nodes.region, found.location)
+        options.readOnly = verb.readOnly || verb.at != nil
+        options.localLocks = verb.localLocks
+        options.refusesLocks = verb.refuseLocks
+        options.allowsOthers = geteuid() == 0
+        if let seconds = verb.attributeCache { options.attributeSeconds = seconds }
+        if let path = verb.subPath {
+            do { options.root = try await directory(path, endpoint) } catch {
+                await endpoint.end(closes: !endpoint.isAdopted)
+                throw error
+            }
+        }
+        let files = MountedFiles(endpoint: endpoint, options: options, chunks: verb.cache.open(beside: point))
+        delegate.nameOf.set { [weak files] in files?.path(of: $0) }
+        let mount: FUSESession
+        let recorder: MountRecorder?
+        do {
+            let accessLog = try verb.accessLog.map { path throws(MountFailure) in try AccessLog(path: LocalFiles.absolute(path)) }
+            recorder = try self.recorder(options, home: found.region)
+            mount = FUSESession(files: files, mountPoint: point.path, accessLog: accessLog, recorder: recorder)
+        } catch {
+            await endpoint.end(closes: !endpoint.isAdopted)
+            throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
+        }
+        if let refusal = attach(mount, isGuarded: isGuarded) {
+            // What the last mount had staged stays for the next attempt.
+            await endpoint.end(closes: !endpoint.isAdopted)
+            if let path = verb.record { unlink(LocalFiles.absolute(path)) }
+            throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
+        }
+        point.readAhead(kibibytes: 1_024)
+        let record = SharedRecord(
+            MountRecord(
+                mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,
+                address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
+                state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection)), at: point)
+        delegate.onMove.set { record.moved(to: $0) }
+        let warning = LockWarning(source: options.source, point: point, record: record)
+        files.onFirstLock { warning.show(lockedBy: $0) }
+        let over = reader(mount)
+        do { try record.write() } catch {
+            _ = point.unmount(lazily: true)
+            await endpoint.end(closes: !endpoint.isAdopted)
+            throw error
+        }
+        if verb.localLocks {
+            Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
+        }
+        let tasks =
+            [Task { await endpoint.keepAlive() }, Task { await files.sendInBackground() }, Task { await files.flushInBackground() }]
+            + [Task { await files.renewOpenFiles() }] + background(endpoint, found.id.kind)
+        return Served(
+            endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
+    }
+
+    /// Mounts, and returns the reason if the kernel refuses.
+    private func attach(_ mount: FUSESession, isGuarded: Bool) -> String? {
+        if isGuarded, !MountGuard.install(at: point) { return "cannot mount a tmpfs under it: \(MountPoint.words)" }
+        do throws(MountFailure) { try mount.mount() } catch { return error.description }
+        return nil
+    }
+
+    /// The absolute path of the file that this mount's token came from; nil for ATOLL_TOKEN.
+    private func tokenFile(_ connection: Connection) -> String? {
+        if let directory = connection.directory { return LocalFiles.absolute(directory.tokenFile) }
+        guard let file = verb.target.cluster.tokenFile ?? ProcessInfo.processInfo.environment["ATOLL_TOKEN_FILE"] else { return nil }
+        return LocalFiles.absolute(file)
+    }
+
+    private func recorder(_ options: FUSEMount.MountOptions, home: RegionID) throws(MountFailure) -> MountRecorder? {
+        guard let path = verb.record else { return nil }
+        let seconds = Int64(verb.commitEvery ?? 5)
+        return try MountRecorder(
+            path: LocalFiles.absolute(path), source: options.source, region: options.region, home: home.name,
+            commitPause: seconds > 0 ? .seconds(seconds) : nil)
+    }
+
+    private func end(_ served: Served) async throws {
+        await served.over.ended(Self.farewell)
+        for task in served.tasks { task.cancel() }
+        // They have what was closed last, too.
+        defer { endLogs(served) }
+        try await finish(served)
+    }
+
+    private func endLogs(_ served: Served) {
+        served.mount.endFiles()
+        if let path = verb.record, let leftOut = served.recorder?.end(), leftOut > 0 {
+            Terminal.error("warning: \(leftOut) operations were dropped from \(path): it is full, or its disk was too slow")
+        }
+    }
+
+    /// The session, and the nodes that can have it after this one.
+    private func endpoint(_ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate) async throws
+        -> SessionEndpoint
+    {
+        let options = try options(found.id.kind)
+        let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
+        do {
+            let left = try await leftBehind(found, nodes, connection)
+            let node = left?.node ?? nodes.node(connection.client.address)
+            // That of the connection tells what it waits for.
+            let client = left?.node.client ?? connection.client
+            let session = if let left { left.session } else { try await fresh(found, options, connection) }
+            await nodes.learn(from: node)
+            let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await client.status().node, session: session)
+            guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
+                throw CommandFailure("mount", point.path, "the node did not report the session's status")
+            }
+            let spool = found.id.kind == .volume && !begun.readOnly ? verb.cache.spool() : nil
+            let endpoint = SessionEndpoint(
+                nodes, found.id, options, link: link, version: begun.version, patience: verb.patience, spool: spool, delegate: delegate)
+            if left != nil { endpoint.adopt() }
+            return endpoint
+        } catch {
+            await nodes.shutdown()
+            throw error
+        }
+    }
+
+    private func background(_ endpoint: SessionEndpoint, _ kind: FilesystemKind) -> [Task<Void, Never>] {
+        let seconds = verb.commitEvery ?? 5
+        guard kind == .volume, !verb.readOnly, verb.at == nil, seconds > 0 else { return [] }
+        return [Task { await endpoint.commitInBackground(every: .seconds(Int64(seconds))) }]
+    }
+
+    private func reader(_ mount: FUSESession) -> MountEnd {
+        let end = MountEnd()
+        let thread = Thread {
+            mount.serve()
+            end.over()
+        }
+        thread.name = "atoll-mount"
+        thread.start()
+        return end
+    }
+
+    /// Apart from `endpoint`: the optimiser of Swift 6.3.1 fails on both in one.
+    private func fresh(_ found: FilesystemReport, _ options: SessionOptions, _ connection: Connection) async throws -> SessionID {
+        try await connection.client.openSession(found.id, options: options)
+    }
+
+    private func options(_ kind: FilesystemKind) throws -> SessionOptions {
+        var options = SessionOptions(
+            readOnly: verb.readOnly, version: try verb.version(), userID: geteuid(), groupID: getegid(),
+            idleLimit: kind == .volume ? .seconds(900) : .seconds(60),
+            // The kernel keeps attributes; a second cache under it would make them twice as old.
+            attributeCache: kind == .volume ? .seconds(3) : .zero)
+        options.keepsNumbers = true
+        options.keepsSnapshot = kind == .volume
+        options.asksOnce = true
+        options.tellsWaits = true
+        options.requireLocal = verb.requireLocal
+        // Commits are the mount's own: its journal has to know what they published.
+        return options
+    }
+
+    private func directory(_ text: String, _ endpoint: SessionEndpoint) async throws -> InodeID {
+        guard let path = FilePath(text) else {
+            throw CommandFailure.usage("mount", text, "a path must not contain \"..\" or exceed 4,096 bytes")
+        }
+        guard case .attributes(let attributes) = try await endpoint.perform(.stat(path: path, followLinks: true)).value,
+            attributes.type == .directory
+        else { throw CommandFailure("mount", "\(path)", "not a directory", hint: "--sub-path must name a directory") }
+        return attributes.inode
+    }
+
+    /// The last commit; what it can not publish stays with the node for a while, and the record says so.
+    private func finish(_ served: Served) async throws {
+        let (endpoint, record) = (served.endpoint, served.record)
+        if served.mount.files.hasWork { record.finishes() }
+        do {
+            let receipt = try await Self.within(Self.lastCommit) { try await served.mount.files.end() }
+            if let conflicts = receipt?.conflicts, !conflicts.isEmpty {
+                Terminal.error("\(conflicts.count) conflicts: see `atoll volume conflicts`")
+            }
+        } catch {
+            let failure = (error as? FileFailure).map { CommandFailure($0, "commit at the end of the mount") }
+            // The next mount would know nothing of it.
+            let loss = endpoint.loss.map { "; before that, \($0.cause)" } ?? ""
+            record.failed((failure?.description ?? "\(error)") + loss)
+            await endpoint.end(closes: false)
+            throw failure ?? CommandFailure("mount", point.path, "\(error)")
+        }
+        record.remove()
+        await endpoint.end()
+    }
+
+    private static func within<Result: Sendable>(_ limit: Duration, _ body: @escaping @Sendable () async throws -> Result) async throws
+        -> Result
+    {
+        try await withThrowingTaskGroup(of: Result.self) { group in
+            group.addTask { try await body() }
+            group.addTask {
+                try await Task.sleep(for: limit)
+                throw FileFailure(
+                    .timedOut, operation: "commit", object: "mount", cause: "did not finish within \(limit.components.seconds) s")
+            }
+            defer { group.cancelAll() }
+            return try await group.next()!
+        }
+    }
+}
+
+/// When a mount is over: its reader has ended, or it shall end and has been given a while for that.
+final class MountEnd: Sendable {
+    private let (left, tellLeft) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let (ends, tellEnd) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    func over() {
+        tellEnd.finish()
+        tellLeft.finish()
+    }
+    func leave() { tellLeft.finish() }
+
+    func ended(_ grace: Duration) async {
+        for await _ in left {}
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { [ends] in for await _ in ends {} }
+            group.addTask { try? await Task.sleep(for: grace) }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+}

@@ -1,0 +1,45 @@
+package import AtollClient
+import FileAPI
+import FileCommands
+package import LocalCluster
+package import Primitives
+
+/// What to mount, and how.
+package struct MountSettings: Sendable {
+    let kind: FilesystemKind
+    /// The name or id of the file system.
+    let name: String
+    let target: ClientTarget
+    let cache: MountCache
+    let patience: SessionEndpoint.Patience
+    package var readOnly = false
+    /// A past version of a volume, such as `3` or `v3`.
+    package var at: String?
+    package var subPath: String?
+    /// Seconds between background commits; nil is 5, and 0 disables them.
+    package var commitEvery: UInt64?
+    /// Seconds; nil selects the default of the kind.
+    package var attributeCache: Double?
+    package var localLocks = false
+    package var refuseLocks = false
+    /// Whether to fail if the primary region is not the client's.
+    package var requireLocal = false
+    /// The path of the request log.
+    package var accessLog: String?
+    /// The path of the trace file.
+    package var record: String?
+    /// Whether to unmount without a commit when standard input closes.
+    package var endWithInput = false
+
+    package init(kind: FilesystemKind, name: String, target: ClientTarget, cache: MountCache, patience: SessionEndpoint.Patience) {
+        self.kind = kind
+        self.name = name
+        self.target = target
+        self.cache = cache
+        self.patience = patience
+    }
+
+    var source: String { "\(kind.word)/\(name)" }
+
+    func version() throws -> VersionID? { try at.map { try VersionText.read($0, "mount") } }
+}

@@ -1,0 +1,119 @@
+import APIClient
+import APISchema
+import Console
+package import FileAPI
+import FileCommands
+import FileService
+package import LocalCluster
+import Primitives
+
+/// `volume commit`, `reload` and `status`. `name` is a mount point, which selects the mount's session, or the name of a volume, which
+/// selects the staged session of this region.
+package enum VolumeSessionVerb {
+    /// `options` is called with the command's name once the connection is open.
+    package static func commit(_ name: String, _ target: ClientTarget, options: (String) throws -> CommitOptions, json: Bool) async throws {
+        let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
+        let verb = FilesystemVerb(kind: .volume, verb: "commit", target: mount?.target(target) ?? target)
+        try await verb.run { connection in
+            let options = try options(verb.operation)
+            let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
+            let sessions = StagedSessions(connection, verb.operation)
+            let clock = ContinuousClock.now
+            let value: FileValue
+            if let session = try mount?.session(connection, verb.operation) ?? sessions.findOrTellLost(volume) {
+                mount?.borrow()
+                defer { mount?.giveBack() }
+                value = try await sessions.perform(.commit(options), session, volume, within: .seconds(120))
+            } else {
+                // Nothing is staged: the receipt of a session in which nothing was done says the same as that of one
+                // whose changes are committed already.
+                value = try await verb.session(volume, connection, readOnly: false) { files in
+                    try await files.within(.seconds(120)).perform(.commit(options)).value
+                }
+            }
+            guard case .receipt(let receipt) = value else { return }
+            Receipts.show(receipt, since: clock, json: json)
+        }
+    }
+
+    package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
+        let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
+        let verb = FilesystemVerb(kind: .volume, verb: "reload", target: mount?.target(target) ?? target)
+        try await verb.run { connection in
+            let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
+            let sessions = StagedSessions(connection, verb.operation)
+            let own = try mount?.session(connection, verb.operation)
+            let session = if let own { own } else { try await sessions.open(volume) }
+            do {
+                mount?.borrow()
+                defer { mount?.giveBack() }
+                _ = try await sessions.perform(.reload(mode, discard: discard), session, volume)
+            }
+            guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
+            show(status, volume, usage: nil, json)
+        }
+    }
+
+    package static func status(_ name: String, _ target: ClientTarget, json: Bool) async throws {
+        let mount = try MountedVolume(name, "volume status")
+        let verb = FilesystemVerb(kind: .volume, verb: "status", target: mount?.target(target) ?? target)
+        try await verb.run { connection in
+            let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
+            let sessions = StagedSessions(connection, verb.operation)
+            if let session = try mount?.session(connection, verb.operation) ?? sessions.find(volume) {
+                guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
+                show(status, volume, usage: await measure(volume, connection), json)
+            } else {
+                // Nothing is staged: a session for the moment tells the versions.
+                try await verb.session(volume, connection, readOnly: true) { files in
+                    guard case .session(let status) = try await files.perform(.sessionStatus).value else { return }
+                    show(status, volume, usage: await measure(volume, connection), json)
+                }
+            }
+        }
+    }
+
+    /// Nil, with a warning, if the node runs an older version or takes too long: the rest of the status is still shown.
+    private static func measure(_ volume: FilesystemReport, _ connection: Connection) async -> VolumeUsage? {
+        do {
+            return try await connection.client.usage(of: volume.id, within: .seconds(10))
+        } catch {
+            Terminal.error("warning: cannot measure live and history bytes: \(Terminal.escaped(error.cause))")
+            return nil
+        }
+    }
+
+    private static func show(_ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, _ json: Bool) {
+        guard !json else {
+            return Show.json { writer in
+                writer.object {
+                    $0.field("volume", volume)
+                    $0.field("session", status)
+                    if let usage { $0.field("usage", usage) }
+                }
+            }
+        }
+        Terminal.line("Volume '\(volume.label)' (\(volume.id)) in \(volume.location); \(volume.durability).")
+        var reads = "\(status.version)"
+        if let origin = status.origin, !origin.ownVersions.isEmpty {
+            reads = "\(origin.version) and its own commits up to \(status.version)"
+        }
+        Terminal.line("This session reads \(reads); the newest known here is \(status.latest).")
+        Terminal.line(
+            status.staged == 0 ? "Nothing is staged." : "\(status.staged) \(status.staged == 1 ? "change is" : "changes are") staged.")
+        if let usage {
+            let history = "\(Show.bytes(usage.historyBytes)) in \(RetentionText.versions(usage.versions))"
+            Terminal.line("Live data: \(Show.bytes(usage.liveBytes)). History: \(history).")
+            Terminal.line("It keeps \(usage.retention.summary).")
+        }
+        var table = Table("Region", ">Has", ">Lag s", ">Commits", ">Bytes", "Reachable")
+        for region in status.lag {
+            let tenths = region.time.inNanoseconds / 100_000_000
+            table.add(
+                region.region.name, "\(region.version)", "\(tenths / 10).\(tenths % 10)", "\(region.commits)", "\(region.bytes)",
+                region.isInTouch ? "yes" : "no: last known state")
+        }
+        Terminal.line("")
+        table.show()
+    }
+}

@@ -1,0 +1,61 @@
+import Console
+import Foundation
+import Primitives
+import Transport
+
+/// Creates the secrets of a cluster on real machines, and issues identities to its nodes and NFS clients.
+package enum Certificates {
+    /// Creates the certificate authority, the gossip key and the admin token. Returns the new cluster's id.
+    package static func createAuthority(in directory: String) throws -> String {
+        guard !ClusterAuthority.exists(in: directory) else {
+            throw CommandFailure.usage("ca init", directory, "a certificate authority already exists", hint: "choose another directory")
+        }
+        try LocalFiles.makeDirectory(directory, mode: 0o700)
+        let id = Base62.encode(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
+        do {
+            try ClusterAuthority.create(clusterID: id).save(to: directory)
+            try KeyRing.create().save(to: "\(directory)/gossip-keys")
+            try LocalFiles.write("atoll-" + Hex.encode(try randomBytes(32)) + "\n", to: "\(directory)/admin-token", secret: true)
+        } catch let error as TransportError {
+            throw CommandFailure("ca init", directory, error.description)
+        }
+        return id
+    }
+
+    /// Writes a node's key and certificate, and the cluster's shared secrets, to `output`. Returns the cluster's id.
+    package static func issue(node: UInt64, hosts: [String], from authority: String, to output: String) throws -> String {
+        guard !TLSIdentity.exists(in: output) else {
+            throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
+        }
+        do {
+            let identity = try ClusterAuthority.load(from: authority).issue(
+                node: NodeID(node), hosts: hosts + ["localhost", "127.0.0.1", "::1"])
+            try LocalFiles.makeDirectory(output, mode: 0o700)
+            try identity.save(to: output)
+            try copySecrets(from: authority, to: output)
+            return identity.clusterID
+        } catch let error as TransportError {
+            throw CommandFailure("ca issue", authority, error.description)
+        }
+    }
+
+    package static func issue(client: String, from authority: String, to output: String) throws {
+        guard !ClientIdentity.exists(in: output) else {
+            throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
+        }
+        do {
+            let identity = try ClusterAuthority.load(from: authority).issue(client: client)
+            try LocalFiles.makeDirectory(output, mode: 0o700)
+            try identity.save(to: output)
+        } catch let error as TransportError {
+            throw CommandFailure("ca issue", authority, error.description)
+        }
+    }
+
+    /// What every node has: beside its own identity, so that one directory goes to the machine.
+    private static func copySecrets(from authority: String, to output: String) throws {
+        for name in ["gossip-keys", "admin-token"] where LocalFiles.exists("\(authority)/\(name)") {
+            try LocalFiles.write(try LocalFiles.text("\(authority)/\(name)"), to: "\(output)/\(name)", secret: true)
+        }
+    }
+}
