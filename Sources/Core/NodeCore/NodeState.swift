@@ -28,7 +28,7 @@ package struct NodeState {
     var swim: SWIMState
     var directory = OrderedTable<NodeID, NodeRecord>()
 
-    var requests = RequestTable()
+    var requests: RequestScheduler
     var calls: CallTable
     var sessions = OrderedTable<SessionID, ClientSession>()
     var serverStages = OrderedTable<ServerStageKey, ServerStage>()
@@ -72,19 +72,14 @@ package struct NodeState {
     var nextStage: UInt64 = 1
     var nextProposal: UInt64 = 1
     var nextUpload: UInt64 = 1
-    var sweepArmed = false
     /// Requests to be run again, calls to be sent and buffers to be dropped before this event ends.
-    var runnable: [RequestTable.Key] = []
+
     var freshCalls: [CallID] = []
     var laterEffects: [Effect] = []
     var droppable: [BufferID] = []
     /// Empty between events; their room is used again.
     var swimEffects: [SWIMEffect] = []
     var raftEffects: [MultiRaftEffect] = []
-    /// The request that is being run, its deadline, and whether somebody wants to be told where its time goes.
-    var currentKey: RequestTable.Key = 0
-    var currentDeadline = Instant.zero
-    var currentIsTold = false
     /// Stamps of changes under way, to be ended with their calls.
     var stampsInUse: [WaitToken: (group: GroupID, stamp: ClientStamp)] = [:]
     /// Written bytes that outlive the operation that brought them (write-behind).
@@ -93,20 +88,9 @@ package struct NodeState {
     var readCache = NFSReadCache()
     /// Rounds of readahead of volumes.
     var readaheadsUnderWay = 0
-    /// Requests that wait for a place in an open file's window, and writes sent and not answered.
-    var handleWaiters: [HandleID: [RequestTable.Key]] = [:]
     var handleSends: [HandleID: Int] = [:]
-    /// Requests that wait until a session has moved to another version.
-    var versionWaiters: [SessionID: [RequestTable.Key]] = [:]
-    /// The read that is being given to Raft, and its answer where that came at once.
-    var readingNow: WaitToken?
-    var earlyRead: StepValue?
-    /// Ends of steps of the request that is being run; it is not in the table then.
-    var laterEnds: [(token: WaitToken, value: StepValue)] = []
     /// What the disk held of groups that are not started yet.
     var restoredRaft = OrderedTable<GroupID, RaftRestored>()
-    /// Waits for a moment.
-    var pauses: [(until: Instant, token: WaitToken)] = []
     package internal(set) var isLeaving = false
     /// Set until the cluster has let this node in.
     var joining: Joining?
@@ -149,6 +133,7 @@ package struct NodeState {
         // Call ids carry chance too: a leader remembers those of before a restart.
         calls = CallTable(first: (generator.next() >> 24) << 20 | 1)
         self.generator = generator
+        requests = RequestScheduler(region: settings.region)
         upkeep = ChunkUpkeep(settings.garbage)
         self.now = now
         startedAt = now

@@ -10,11 +10,12 @@ extension NodeState {
     /// Sends a call and resolves `token` with its answer. `fixed` names the one node to be asked.
     mutating func call(_ group: GroupID, _ body: OutgoingCall.Body, fixed: NodeID? = nil, token: WaitToken) {
         let entry = OutgoingCall(
-            group: group, body: body, token: token, deadline: currentDeadline, fixed: fixed, isTold: currentIsTold, due: now)
+            group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTold: requests.current.isTimed,
+            due: now)
         guard !calls.isFull else {
             let failure = FileFailure(
                 .overloaded, operation: "call", object: "group \(group)", cause: "too many calls in flight", hint: "try again")
-            laterEnds.append((token, .failed(failure)))
+            requests.resolveLater(token, .failed(failure))
             return
         }
         freshCalls.append(calls.insert(entry))

@@ -145,13 +145,12 @@ extension NodeState {
 
     /// Waits until every placement named has changed for the better; called until `isEnough`.
     mutating func waitForPlacement(
-        _ ids: [UInt64], number: Int, _ progress: inout RequestProgress, until isEnough: (Placement) -> Bool
+        _ ids: [UInt64], _ progress: inout RequestProgress, until isEnough: (Placement) -> Bool
     ) throws(Interrupt) {
         for id in ids {
             guard let entry = placements[id], !isEnough(entry) else { continue }
             guard entry.pushesLeft > 0 else { continue }
-            progress.attempt += 1
-            let place = Step(.place, progress.attempt &* 64 &+ number)
+            let place = progress.nextPlacementStep()
             _ = try step(place, &progress) { node, token in
                 _ = node.placements.update(id) { $0.waiting.append(token) }
             }

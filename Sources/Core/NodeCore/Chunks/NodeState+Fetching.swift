@@ -17,7 +17,7 @@ extension NodeState {
     ) throws(Interrupt) -> Payload {
         var attempt = 0
         while true {
-            let place = Step(.read, number * 64 + attempt)
+            let place = Step(.read, number, attempt: attempt)
             let value = try step(place, &progress) { node, token in
                 node.laterEffects.append(.readExtents(extents, under: under, offset: offset, length: length, token))
             }
@@ -25,7 +25,7 @@ extension NodeState {
             case .bytes(let payload): return payload
             case .missing(let chunks):
                 let references = chunks.compactMap { id in extents.first { $0.chunk.id == id }?.chunk }
-                try fetch(references, of: group, number: number * 64 + attempt, &progress)
+                try fetch(references, of: group, number: number, attempt: attempt, &progress)
                 attempt += 1
                 guard attempt < 4 else {
                     throw .failure(
@@ -39,14 +39,15 @@ extension NodeState {
 
     /// Waits until these chunks are here. `isBackground`: no reader does.
     mutating func fetch(
-        _ chunks: [ChunkReference], of group: GroupID, number: Int, isBackground: Bool = false, _ progress: inout RequestProgress
+        _ chunks: [ChunkReference], of group: GroupID, number: Int, attempt: Int = 0, isBackground: Bool = false,
+        _ progress: inout RequestProgress
     ) throws(Interrupt) {
-        _ = try step(Step(.fetch, number), &progress) { node, token in
+        _ = try step(Step(.fetch, number, attempt: attempt), &progress) { node, token in
             let wants = node.wants(chunks, of: group)
             // The request that asks is being run; what ends at once ends after it.
             let request = FetchEvent.request(
-                ChunkWaiterID(token.rawValue), wants, deadline: node.currentDeadline, isBackground: isBackground)
-            node.driveFetches(request) { state, token, value, _ in state.laterEnds.append((token, value)) }
+                ChunkWaiterID(token.rawValue), wants, deadline: node.requests.current.deadline, isBackground: isBackground)
+            node.driveFetches(request) { state, token, value, _ in state.requests.resolveLater(token, value) }
         }
     }
 

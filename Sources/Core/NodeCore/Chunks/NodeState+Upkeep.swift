@@ -59,29 +59,28 @@ extension NodeState {
     mutating func performConfirmation(_ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
         let index = try patientReadIndex(.catalog, &progress, into: &effects)
         try waitApplied(.catalog, index, Step(.applied), &progress)
-        if progress.attempt == 0 {
-            progress.attempt = 1
+        if progress.background.groupsQueried == nil {
+            progress.background.groupsQueried = 0
             upkeep.catalogConfirmed = now
             upkeep.groups = catalog.filesystems.values.filter { $0.isActive && hasFiles($0.group) }.map(\.group)
             upkeep.marks.begin(ranges: upkeep.ranges, groups: upkeep.groups, now: now)
         }
         // Many are asked at the same time, and all of those looked at again with each answer: so not all of thousands.
-        while progress.attempt <= upkeep.groups.count {
-            let first = progress.attempt - 1
+        while let first = progress.background.groupsQueried, first < upkeep.groups.count {
             let last = min(first + Self.confirmedAtOnce, upkeep.groups.count)
             var isWaiting = false
             for number in first..<last where groups.contains(upkeep.groups[number]) {
                 let group = upkeep.groups[number]
                 do throws(Interrupt) {
-                    let index = try readIndex(group, Step(.readIndex, 100_000 + number), &progress, into: &effects)
-                    try waitApplied(group, index, Step(.applied, 1 + number), &progress)
+                    let index = try readIndex(group, Step(.readIndex, number, in: .group), &progress, into: &effects)
+                    try waitApplied(group, index, Step(.applied, number, in: .group), &progress)
                     upkeep.confirmedGroups[group] = true
                 } catch {
                     if case .waiting = error { isWaiting = true }
                 }
             }
             if isWaiting { throw .waiting }
-            progress.attempt += Self.confirmedAtOnce
+            progress.background.groupsQueried = first + Self.confirmedAtOnce
         }
     }
 

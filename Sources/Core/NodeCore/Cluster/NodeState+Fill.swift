@@ -151,8 +151,8 @@ extension NodeState {
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)
         let wanted = chunks.filter { gone.contains($0.id) }
-        progress.lacking = try fetchEach(wanted, of: group, &progress)
-        let nowhere = Set(progress.lacking)
+        progress.background.unavailableChunks = try fetchEach(wanted, of: group, &progress)
+        let nowhere = Set(progress.background.unavailableChunks)
         let arrived = wanted.filter { !nowhere.contains($0.id) }
         guard !arrived.isEmpty else { return }
         let kept = try step(Step(.read, 1), &progress) { node, token in node.laterEffects.append(.chunks(.claim(arrived, token))) }

@@ -9,21 +9,12 @@ extension NodeState {
     mutating func readIndex(_ group: GroupID, _ place: Step, _ progress: inout RequestProgress, into effects: inout [Effect])
         throws(Interrupt) -> UInt64
     {
-        if progress.begun[place] == nil {
-            let token = requests.makeToken()
-            progress.begun[place] = token
-            readingNow = token
+        if !progress.hasBegun(place) {
+            let token = requests.willRequestRead(place, &progress)
             driveRaft(.group(group, .read(ReadToken(token.rawValue))), into: &effects)
-            readingNow = nil
-            // Under the leader's lease the answer is here already.
-            if let early = earlyRead {
-                progress.ended[place] = early
-                earlyRead = nil
-            } else {
-                requests.expect(token, request: currentKey, step: place)
-            }
+            requests.didRequestRead(place, token: token, &progress)
         }
-        guard let value = progress.ended[place] else { throw .waiting }
+        guard let value = progress.result(of: place) else { throw .waiting }
         if case .failed(let failure) = value { throw .failure(failure) }
         guard case .index(let index) = value else { preconditionFailure("a read index ended as \(value)") }
         return index
@@ -33,14 +24,14 @@ extension NodeState {
     mutating func patientReadIndex(_ group: GroupID, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt)
         -> UInt64
     {
-        var number = 100
+        var attempt = 0
         while true {
             do throws(Interrupt) {
-                return try readIndex(group, Step(.readIndex, number), &progress, into: &effects)
+                return try readIndex(group, Step(.readIndex, in: .leaderSearch, attempt: attempt), &progress, into: &effects)
             } catch {
                 guard case .failure(let failure) = error, failure.code == .unavailable else { throw error }
-                _ = try step(Step(.wait, number), &progress) { node, token in node.pauses.append((node.now + .milliseconds(200), token)) }
-                number += 1
+                try backOff(Step(.wait, in: .leaderSearch, attempt: attempt), for: .milliseconds(200), &progress)
+                attempt += 1
             }
         }
     }
@@ -57,6 +48,6 @@ extension NodeState {
 
     /// The request that asked may be the one that is being run, and is then not in the table.
     private mutating func finishRead(_ group: GroupID, _ token: WaitToken, _ value: StepValue) {
-        if token == readingNow { earlyRead = value } else { resolve(token, value, wait: endedWait(readOf: group)) }
+        if !requests.acceptImmediateRead(token, value) { resolve(token, value, wait: endedWait(readOf: group)) }
     }
 }

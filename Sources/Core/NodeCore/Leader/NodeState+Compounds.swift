@@ -33,18 +33,20 @@ extension NodeState {
                 options: SessionOptions(userID: compound.userID, groupID: compound.groupID)), stamp: stamp, groups: compound.enforcedGroups,
             client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests))
         try awaitDelegations(for: compound.requests, of: group, &progress)
-        while progress.results.count < compound.requests.count {
-            let number = progress.results.count
+        while progress.compound.results.count < compound.requests.count {
+            let number = progress.compound.results.count
             let result: FileResult
             do {
                 result = try serve(compound.requests[number], number: number, session, payload, &progress, into: &effects)
             } catch .failure(let failure) {
                 // Whoever leads now will execute it again, under the same stamp.
-                if failure.code == .unavailable, progress.isRefusedByRaft || groups[group]?.isLeader != true { throw .failure(failure) }
+                if failure.code == .unavailable, progress.compound.isRefusedByRaft || groups[group]?.isLeader != true {
+                    throw .failure(failure)
+                }
                 result = .failed(failure)
             }
             noteUse(compound.requests[number], result, in: group)
-            progress.results.append(result)
+            progress.compound.results.append(result)
             if case .failed = result { return }
         }
     }
@@ -76,9 +78,9 @@ extension NodeState {
             return .bytes(try served(session) { (tree) throws(FileFailure) in try tree.linkTarget(of: inode) })
         // The expected version is checked in the log, together with the change.
         case .getXattr where number == 0 && session.expectedFile != nil: return .done
-        case .getXattr(_, FileRequest.changeInfo) where !progress.changedDirectories.isEmpty:
+        case .getXattr(_, FileRequest.changeInfo) where !progress.compound.changedDirectories.isEmpty:
             var writer = XDRWriter()
-            writer.write(progress.changedDirectories)
+            writer.write(progress.compound.changedDirectories)
             return .bytes(writer.bytes)
         case .getXattr(let inode, FileRequest.hold): return try serveHold(inode, number, session, &progress)
         case .getXattr(let inode, FileRequest.place):
@@ -104,7 +106,7 @@ extension NodeState {
                 })
         case .make(let directory, let name, let object):
             // Whoever waits for a lock file to go away tries again and again: that is no entry of the log each time.
-            if progress.begun[Step(.propose, number)] == nil {
+            if !progress.hasBegun(Step(.propose, number)) {
                 try served(session) { (tree) throws(FileFailure) in try tree.refuseTaken(name, in: directory, for: object) }
             }
             let command = try served(session) { (tree) throws(FileFailure) in try tree.change(for: request) }
@@ -166,11 +168,11 @@ extension NodeState {
     private mutating func contentOnce(
         _ inode: InodeID, _ offset: UInt64, _ length: UInt32, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
     ) throws(Interrupt) -> ReadContent {
-        if let kept = progress.content, kept.number == number { return kept.content }
+        if let kept = progress.compound.read, kept.number == number { return kept.content }
         let content = try served(contentOf: inode, session) { (tree) throws(FileFailure) in
             try tree.content(of: inode, offset: offset, length: length)
         }
-        progress.content = (number, content)
+        progress.compound.read = (number, content)
         return content
     }
 
@@ -185,7 +187,7 @@ extension NodeState {
                 FileFailure(.invalid, operation: "write", object: "compound", cause: "the data is missing or has the wrong length"))
         }
         let place = Step(.write, number)
-        if progress.begun[place] == nil {
+        if !progress.hasBegun(place) {
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
             if serverStages[name] == nil {
                 guard serverStages.count < 65_536 else {
@@ -217,7 +219,7 @@ extension NodeState {
         _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) -> StoredContent {
         let place = Step(.store, number)
-        if progress.begun[place] == nil {
+        if !progress.hasBegun(place) {
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
             guard groups[session.group]?.isLeader == true else {
                 // Stages ended with the leadership, between this compound's own write and now perhaps.
@@ -249,14 +251,14 @@ extension NodeState {
     mutating func placeServed(
         _ extents: [Extent], _ object: String, _ session: ServedSession, _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) {
-        if progress.placement == nil {
+        if progress.compound.placements == nil {
             var seen: Set<ChunkID> = []
             let chunks = extents.map(\.chunk).filter { seen.insert($0.id).inserted }
-            progress.placement = .some(self.place(chunks, of: session.group, into: &effects))
+            progress.compound.placements = self.place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
         }
-        guard let placement = progress.placement ?? nil else { return }
-        try waitForPlacement([placement], number: 2, &progress) { $0.isSatisfied }
-        if placements[placement]?.isSatisfied == false {
+        let placed = progress.compound.placements ?? []
+        try waitForPlacement(placed, &progress) { $0.isSatisfied }
+        if !placed.allSatisfy({ placements[$0]?.isSatisfied ?? true }) {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: "commit", object: object, cause: "too few nodes of the primary region hold the content",
@@ -266,7 +268,7 @@ extension NodeState {
 
     /// One change of the tree: proposed under the compound's stamp, answered when applied here.
     mutating func change(
-        _ operation: NamespaceOperation, as owner: Credentials? = nil, _ number: Int, _ session: ServedSession,
+        _ operation: NamespaceOperation, as owner: Credentials? = nil, _ number: Int, attempt: Int = 0, _ session: ServedSession,
         _ progress: inout RequestProgress
     )
         throws(Interrupt) -> FileResult
@@ -279,46 +281,47 @@ extension NodeState {
                 enforcePermissions: true)
         }
         let command = NamespaceCommand(operation.expecting(session.expectedFile), context: context)
-        return try proposeServed(session.client.map { .clientChange($0, command) } ?? .namespace(command), number, session, &progress)
+        let body: FilesCommand.Body = session.client.map { .clientChange($0, command) } ?? .namespace(command)
+        return try proposeServed(body, number, attempt: attempt, session, &progress)
     }
 
     /// Again where the log has refused it for a delegation, once that has ended.
     mutating func proposeServed(
-        _ body: FilesCommand.Body, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
+        _ body: FilesCommand.Body, _ number: Int, attempt: Int = 0, _ session: ServedSession, _ progress: inout RequestProgress
     )
         throws(Interrupt) -> FileResult
     {
-        var number = number
+        var place = Step(.propose, number, attempt: attempt)
         while true {
-            do throws(Interrupt) { return try proposeOnce(body, number, session, &progress) } catch {
+            do throws(Interrupt) { return try proposeOnce(body, place, session, &progress) } catch {
                 guard case .failure(let failure) = error, failure.isRecall else { throw error }
-                number += 100_000
-                if progress.begun[Step(.propose, number)] == nil { try awaitDelegations(for: body, of: session.group) }
+                place = place.afterRecall
+                if !progress.hasBegun(place) { try awaitDelegations(for: body, of: session.group) }
             }
         }
     }
 
     private mutating func proposeOnce(
-        _ body: FilesCommand.Body, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
+        _ body: FilesCommand.Body, _ place: Step, _ session: ServedSession, _ progress: inout RequestProgress
     )
         throws(Interrupt) -> FileResult
     {
         let value: StepValue
         do throws(Interrupt) {
-            value = try step(Step(.propose, number), &progress) { node, token in
+            value = try step(place, &progress) { node, token in
                 let envelope = FilesCommand(stamp: session.stamp, at: node.civil, body: body).xdrBytes
                 node.call(session.group, .propose(envelope: envelope), fixed: node.settings.id, token: token)
             }
         } catch {
             // A leader that hands over takes no proposals though it still leads.
-            if case .failure(let failure) = error, failure.code == .unavailable { progress.isRefusedByRaft = true }
+            if case .failure(let failure) = error, failure.code == .unavailable { progress.compound.isRefusedByRaft = true }
             throw error
         }
         guard case .applied(let index, let bytes) = value, let result = try? FilesResult(xdr: bytes) else {
             throw .failure(
                 FileFailure(.ioError, operation: "change", object: "group \(session.group)", cause: "the reply cannot be decoded"))
         }
-        progress.changedDirectories += groups.update(session.group) { $0.takeChanges(of: index) } ?? []
+        progress.compound.changedDirectories += groups.update(session.group) { $0.takeChanges(of: index) } ?? []
         switch result {
         case .failed(let failure): throw .failure(failure)
         case .attributes(var attributes):

@@ -28,9 +28,9 @@ struct DelegationRecalls {
     /// How often servers were told.
     var count: UInt64 = 0
     /// Requests that wait for a delegation to end: run again after each entry of the group.
-    var waiters = OrderedTable<GroupID, [RequestTable.Key]>()
+    var waiters = OrderedTable<GroupID, [RequestScheduler.Key]>()
     /// Servers that wait to be told.
-    var watchers = OrderedTable<GroupID, [RequestTable.Key]>()
+    var watchers = OrderedTable<GroupID, [RequestScheduler.Key]>()
 }
 
 extension NodeState {
@@ -51,18 +51,18 @@ extension NodeState {
 
     /// Before anything of a compound is done: what would break a delegation waits for it, and if that takes long nothing has happened.
     mutating func awaitDelegations(for requests: [FileRequest], of group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
-        guard !progress.isUndelegated else { return }
+        guard !progress.compound.isClearOfDelegations else { return }
         // For each compound, of all file systems: by one reference, and where nothing is delegated no more is looked at.
         guard let machine = groups.with(group, { $0.boxedMachine }), machine.value.files?.delegations.isEmpty == false,
             let inode = machine.value.files?.delegated(inTheWayOf: requests)
         else {
-            progress.isUndelegated = true
+            progress.compound.isClearOfDelegations = true
             return
         }
         try requireLeader(of: group)
-        let limit = Step(.wait, 2_000)
-        guard progress.ended[limit] == nil else { throw .failure(.delegated(inode)) }
-        limitWait(limit, Self.recallPatience, &progress)
+        let limit = Step(.wait, in: .recall)
+        guard !progress.hasEnded(limit) else { throw .failure(.delegated(inode)) }
+        self.requests.startTimer(limit, until: now + Self.recallPatience, &progress)
         recall(inode, of: group)
         throw .waiting
     }
@@ -83,15 +83,6 @@ extension NodeState {
         throw .failure(FileFailure(.unavailable, operation: "recall", object: "group \(group)", cause: "leadership has moved"))
     }
 
-    /// A moment after which the request that is being run is run again, whatever else it waits for.
-    private mutating func limitWait(_ place: Step, _ pause: Duration, _ progress: inout RequestProgress) {
-        guard progress.begun[place] == nil else { return }
-        let token = requests.makeToken()
-        progress.begun[place] = token
-        requests.expect(token, request: currentKey, step: place)
-        pauses.append((now + pause, token))
-    }
-
     /// Wants a file back for the request that is being run.
     private mutating func recall(_ inode: InodeID, of group: GroupID) {
         let file = DelegatedFile(group: group, inode: inode)
@@ -103,14 +94,16 @@ extension NodeState {
             recall.told = now
             // A later leader has a greater term.
             recall.number = (groups.with(group) { $0.term } ?? 0) << 32 | recalls.count & 0xffff_ffff
-            runnable.append(contentsOf: recalls.watchers.remove(group) ?? [])
+            requests.schedule(recalls.watchers.remove(group) ?? [])
         }
         recalls.files[file] = recall
         endSilentHolders(of: inode, group, askedSince: recall.began)
-        Self.enlist(currentKey, for: group, in: &recalls.waiters)
+        Self.enlist(requests.current.key, for: group, in: &recalls.waiters)
     }
 
-    private static func enlist(_ key: RequestTable.Key, for group: GroupID, in lists: inout OrderedTable<GroupID, [RequestTable.Key]>) {
+    private static func enlist(
+        _ key: RequestScheduler.Key, for group: GroupID, in lists: inout OrderedTable<GroupID, [RequestScheduler.Key]>
+    ) {
         var list = lists[group] ?? []
         if !list.contains(key) { list.append(key) }
         lists[group] = list
@@ -136,12 +129,12 @@ extension NodeState {
     /// Entries were applied: a delegation may have ended.
     mutating func wakeDelegationWaiters(of group: GroupID) {
         guard !recalls.waiters.isEmpty else { return }
-        runnable.append(contentsOf: recalls.waiters.remove(group) ?? [])
+        requests.schedule(recalls.waiters.remove(group) ?? [])
     }
 
     /// Who waits here waits in vain.
     mutating func dropRecalls(of group: GroupID) {
-        runnable.append(contentsOf: (recalls.waiters.remove(group) ?? []) + (recalls.watchers.remove(group) ?? []))
+        requests.schedule((recalls.waiters.remove(group) ?? []) + (recalls.watchers.remove(group) ?? []))
         for file in recalls.files.keys where file.group == group { _ = recalls.files.remove(file) }
     }
 
@@ -182,7 +175,7 @@ extension NodeState {
     mutating func serveDelegate(
         _ wanted: HeldDelegation, _ request: NFSClientRequest, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileResult {
-        if progress.begun[Step(.propose, number)] == nil {
+        if !progress.hasBegun(Step(.propose, number)) {
             guard recalls.files[DelegatedFile(group: session.group, inode: wanted.inode)] == nil else {
                 throw .failure(
                     FileFailure(.busy, operation: "delegate", object: "\(wanted.inode)", cause: "other clients accessed it recently"))
@@ -197,10 +190,10 @@ extension NodeState {
     mutating func serveRecalls(after: UInt64, _ session: ServedSession, _ progress: inout RequestProgress) throws(Interrupt) -> FileResult {
         try requireLeader(of: session.group)
         let found = wantedBack(after: after, by: session.node, in: session.group)
-        let limit = Step(.wait, 2_001)
-        if found.wanted.isEmpty, progress.ended[limit] == nil {
-            limitWait(limit, Self.watchLimit, &progress)
-            Self.enlist(currentKey, for: session.group, in: &recalls.watchers)
+        let limit = Step(.wait, in: .recallPoll)
+        if found.wanted.isEmpty, !progress.hasEnded(limit) {
+            requests.startTimer(limit, until: now + Self.watchLimit, &progress)
+            Self.enlist(requests.current.key, for: session.group, in: &recalls.watchers)
             throw .waiting
         }
         return .client(.recalls(found))

@@ -42,10 +42,10 @@ extension NodeState {
         _ group: GroupID, _ number: Int, _ progress: inout RequestProgress, next: (FilesMachine) -> LockOwner?
     ) throws(Interrupt) {
         for round in 0..<8 {
-            let place = Step(.propose, 1_000 + number * 8 + round)
+            let place = Step(.propose, number, in: .expiredHolders, attempt: round)
             var silent: LockOwner?
-            if progress.begun[place] == nil {
-                guard progress.begun[Step(.propose, number)] == nil else { return }
+            if !progress.hasBegun(place) {
+                guard !progress.hasBegun(Step(.propose, number)) else { return }
                 guard let holder = groups.with(group, { $0.machine.files.flatMap(next) }) ?? nil, isSilent(holder, group) else { return }
                 // From now on it is told that it is gone: a renewal that came behind this would be believed, and its locks granted
                 // to another.
@@ -132,7 +132,7 @@ extension NodeState {
                 LockOwner(node: $0.node, session: $0.session, owner: 0)
             }
         }
-        if progress.begun[Step(.propose, number)] == nil {
+        if !progress.hasBegun(Step(.propose, number)) {
             let files = groups.with(session.group) { $0.machine.files } ?? nil
             if let files, let failure = files.shares.refusal(of: request, of: session.node, among: files.nfsClients) {
                 throw .failure(failure)

@@ -16,16 +16,15 @@ extension NodeState {
         while true {
             let answer = try compoundOnce(place, requests, session, payload: payload, change: change, &progress)
             // Nothing of it was done: an NFS client has to give the file back first. What is being committed can not be given up for that.
-            let waits = session.options.waitsForRecalls || progress.committing != nil
+            let waits = session.options.waitsForRecalls || progress.remote.committing != nil
             if case .failed(let failure)? = answer.results.last, failure.isRecall, waits {
-                progress.waitsForRecall = true
+                progress.remote.waitsForRecall = true
             } else {
-                progress.waitsForRecall = false
+                progress.remote.waitsForRecall = false
                 return answer
             }
-            place = Step(place.place, place.number + 1_000_000)
-            let pause = Step(.wait, place.number)
-            _ = try step(pause, &progress) { node, token in node.pauses.append((node.now + .milliseconds(50), token)) }
+            place = place.afterRecall
+            try backOff(place.pause, for: .milliseconds(50), &progress)
         }
     }
 
@@ -33,11 +32,11 @@ extension NodeState {
         _ place: Step, _ requests: [FileRequest], _ session: SessionContext, payload: Payload?, change: Bool,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> (results: [FileResult], data: Payload?) {
-        if change, progress.begun[place] == nil, let failure = tooManyProposals(session.group, "change", session.filesystem.description) {
+        if change, !progress.hasBegun(place), let failure = tooManyProposals(session.group, "change", session.filesystem.description) {
             throw .failure(failure)
         }
-        let checked = change || progress.checked?.isQuestion == true ? progress.checked : nil
-        let client = progress.client.map { [FileRequest.asClient($0)] } ?? []
+        let checked = change || progress.remote.checked?.isQuestion == true ? progress.remote.checked : nil
+        let client = progress.remote.client.map { [FileRequest.asClient($0)] } ?? []
         let value = try step(place, &progress) { node, token in
             let compound = Compound(
                 filesystem: session.filesystem, session: session.id, userID: checked?.user.user ?? session.options.userID,
@@ -49,7 +48,7 @@ extension NodeState {
         }
         guard case .results(var results, let data) = value else { preconditionFailure("a compound ended as \(value)") }
         if !client.isEmpty, case .done? = results.first { results.removeFirst() }
-        if let checked { (results, progress.told) = checked.taken(from: results, count: requests.count) }
+        if let checked { (results, progress.remote.queriedAttributes) = checked.taken(from: results, count: requests.count) }
         if change, case .failed(let failure)? = results.last { renewIfForgotten(session.group, failure) }
         return (results, data)
     }
@@ -71,7 +70,7 @@ extension NodeState {
     /// Walks a path by cached entries and LOOKUPs; symbolic links are followed up to 40 deep
     /// (RFC 8881 leaves that to the client).
     mutating func resolve(
-        _ path: FilePath, followLast: Bool, _ session: SessionContext, _ operation: FileOperation, from base: Int = 0,
+        _ path: FilePath, followLast: Bool, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope = .main,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> (inode: InodeID, attributes: FileAttributes?) {
         var parts = path.components
@@ -79,12 +78,12 @@ extension NodeState {
         var current = path.base
         var trail: [InodeID] = []
         var attributes: FileAttributes?
-        var number = base
+        var number = 0
         var links = 0
         while position < parts.count {
             let name = parts[position]
             number += 1
-            let found = try child(name, of: current, step: number, session, operation, &progress)
+            let found = try child(name, of: current, Step(.lookup, number, in: scope), session, operation, &progress)
             let isLast = position == parts.count - 1
             if found.type == .symlink, !isLast || followLast {
                 links += 1
@@ -94,7 +93,7 @@ extension NodeState {
                             .tooManySymlinks, operation: operation.name, object: operation.object, cause: "more than 40 symbolic links"))
                 }
                 number += 1
-                let answer = try compoundOrFail(Step(.lookup, number), [.readLink(found.inode)], session, operation, &progress)
+                let answer = try compoundOrFail(Step(.lookup, number, in: scope), [.readLink(found.inode)], session, operation, &progress)
                 guard case .bytes(let target) = answer.results[0] else { throw .failure(unexpected(operation)) }
                 let rest = Array(parts[(position + 1)...])
                 let pieces = target.split(separator: UInt8(ascii: "/")).map(Array.init)
@@ -122,12 +121,11 @@ extension NodeState {
     }
 
     private mutating func child(
-        _ name: [UInt8], of directory: InodeID, step number: Int, _ session: SessionContext, _ operation: FileOperation,
+        _ name: [UInt8], of directory: InodeID, _ place: Step, _ session: SessionContext, _ operation: FileOperation,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> (inode: InodeID, type: FileType, attributes: FileAttributes?) {
         if name.elementsEqual("..".utf8) || name.elementsEqual(".".utf8) { return (directory, .directory, nil) }
-        let place = Step(.lookup, number)
-        if progress.begun[place] == nil, let cached = sessions[session.id]?.nfs?.caches.entry(name, in: directory, now: now) {
+        if !progress.hasBegun(place), let cached = sessions[session.id]?.nfs?.caches.entry(name, in: directory, now: now) {
             return (cached.inode, cached.type, sessions[session.id]?.nfs?.caches.attributes(of: cached.inode, now: now))
         }
         let answer = try compoundOrFail(place, [.lookup(directory: directory, name: name)], session, operation, &progress)
@@ -205,9 +203,9 @@ extension NodeState {
         // Taken apart as it came in.
         case .asClient(let operation, _): return try performNFS(operation, session, payload: payload, &progress, into: &effects)
         case .checked(let change, let user, let telling):
-            progress.checked = CheckedChange(user: user, telling: telling, isQuestion: change.changesNothing)
+            progress.remote.checked = CheckedChange(user: user, telling: telling, isQuestion: change.changesNothing)
             let value = try performNFS(change, session, payload: payload, &progress, into: &effects)
-            return .checked(value, progress.told)
+            return .checked(value, progress.remote.queriedAttributes)
         case .statistics:
             let answer = try compoundOrFail(Step(.call), [.statistics], session, operation, &progress)
             guard case .statistics(let statistics) = answer.results[0] else { throw .failure(unexpected(operation)) }
@@ -234,7 +232,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         let found = try resolve(path, followLast: follow, session, operation, &progress)
         if let attributes = found.attributes { return .attributes(attributes) }
-        if progress.begun[Step(.call)] == nil, let cached = sessions[session.id]?.nfs?.caches.attributes(of: found.inode, now: now) {
+        if !progress.hasBegun(Step(.call)), let cached = sessions[session.id]?.nfs?.caches.attributes(of: found.inode, now: now) {
             return .attributes(cached)
         }
         let answer = try compoundOrFail(Step(.call), [.getAttributes(found.inode)], session, operation, &progress)
@@ -286,7 +284,7 @@ extension NodeState {
             if case .failed(let failure) = first { throw .failure(failure.about(operation)) }
             guard case .attributes(var attributes) = first else { throw .failure(unexpected(operation)) }
             if attributes.type == .symlink {
-                let target = try resolve(path, followLast: true, session, operation, from: 1_000, &progress).inode
+                let target = try resolve(path, followLast: true, session, operation, in: .linkTarget, &progress).inode
                 let again = try compoundOrFail(Step(.call, 1), [.open(target, write: mode == .write)], session, operation, &progress)
                 guard case .attributes(let followed) = again.results[0] else { throw .failure(unexpected(operation)) }
                 attributes = followed
@@ -309,7 +307,7 @@ extension NodeState {
             }
             if attributes.type == .symlink {
                 // O_CREAT follows a symlink at the end; what it names is there, or this is refused.
-                let target = try resolve(path, followLast: true, session, operation, from: 1_000, &progress).inode
+                let target = try resolve(path, followLast: true, session, operation, in: .linkTarget, &progress).inode
                 let request: FileRequest =
                     truncate ? .setAttributes(target, AttributeChanges(size: 0)) : .open(target, write: true)
                 let again = try compoundOrFail(Step(.call, 1), [request], session, operation, change: truncate, &progress)
@@ -369,15 +367,15 @@ extension NodeState {
         _ = sessions.update(session.id) { $0.nfs?.holdsLocks = true }
         // A waiting lock asks again, as NFS clients do: after 0.1 s, then less often (RFC 8881 §9.6
         // lets the client poll). Each attempt is a change of its own.
-        let attempt = progress.attempt
+        let attempt = progress.remote.lockAttempt
         let answer = try compound(
             Step(.call, attempt), [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)], session, change: true,
             &progress)
         if case .failed(let failure)? = answer.results.last {
             guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
             let pause = Duration.milliseconds(100 * min(attempt, 10))
-            _ = try step(Step(.wait, attempt), &progress) { node, token in node.pauses.append((node.now + pause, token)) }
-            progress.attempt += 1
+            try backOff(Step(.wait, attempt), for: pause, &progress)
+            progress.remote.lockAttempt += 1
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         }
         // Who takes a lock sees what its last holder has written, as Linux's client does.

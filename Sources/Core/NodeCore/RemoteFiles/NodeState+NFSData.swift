@@ -17,7 +17,7 @@ extension NodeState {
         }
         if let failure = handle.failure { throw .failure(failure.about(operation)) }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
-        guard !handle.isFlushing, handle.writesInFlight < NFSWindows.dirtyLimit else { try waitForHandle(id, session, &progress) }
+        guard !handle.isFlushing, handle.writesInFlight < NFSWindows.dirtyLimit else { try requests.wait(for: .handle(id)) }
         let position = offset == .max ? handle.size : offset
         let overwrites = position < handle.size
         dropReads(session.id, handle.inode)
@@ -55,10 +55,10 @@ extension NodeState {
     ) throws(Interrupt) {
         guard let client = sessions[session]?.context else { return }
         let place = Step(.write)
-        if progress.begun[place] == nil {
+        if !progress.hasBegun(place) {
             let sending = handleSends[handle] ?? 0
             let mayGo = sessions[session]?.nfs?.handles[handle]?.maySend(payload.buffer) ?? true
-            guard mayGo, sending < NFSWindows.writesInFlight else { try waitForHandle(handle, client, &progress) }
+            guard mayGo, sending < NFSWindows.writesInFlight else { try requests.wait(for: .handle(handle)) }
             handleSends[handle] = sending + 1
         }
         let key = StageKey(session: session, handle: handle)
@@ -79,7 +79,7 @@ extension NodeState {
             $0.behind = $0.behind + progress.cost
             if let failure, $0.failure == nil { $0.failure = failure }
         }
-        wakeHandle(handle, after: progress.account)
+        requests.signal(.handle(handle), after: progress.account, now: now)
     }
 
     mutating func nfsSync(_ id: HandleID, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress)
@@ -99,7 +99,7 @@ extension NodeState {
         if abandon {
             let key = StageKey(session: session.id, handle: id)
             // Writes under way would begin the stage anew behind its end.
-            guard handle.writesInFlight == 0 else { try waitForHandle(id, session, &progress) }
+            guard handle.writesInFlight == 0 else { try requests.wait(for: .handle(id)) }
             if handle.writes > 0 { _ = try compound(Step(.call, 1), [.dropStage(key)], session, &progress) }
             removeHandle(session.id, id, into: &effects)
             return .done
@@ -131,7 +131,7 @@ extension NodeState {
         let removed = sessions.update(session) { $0.nfs?.handles.remove(handle) } ?? nil
         if let held = removed?.held { effects.append(.dropBuffer(held.payload)) }
         handleSends[handle] = nil
-        wakeHandle(handle)
+        requests.signal(.handle(handle), now: now)
     }
 
     func unpublished(_ operation: FileOperation) -> FileFailure {
@@ -146,11 +146,11 @@ extension NodeState {
         _ session: SessionID, _ operation: FileOperation, _ progress: RequestProgress, failed: Bool, into effects: inout [Effect]
     ) {
         releaseRead(progress, into: &effects)
-        if let handle = progress.reading {
+        if let handle = progress.remote.reading {
             updateHandle(session, handle) { $0.readsInFlight -= 1 }
-            wakeHandle(handle, after: progress.account)
+            requests.signal(.handle(handle), after: progress.account, now: now)
         }
-        if let handle = progress.committing {
+        if let handle = progress.remote.committing {
             if let inode = sessions[session]?.nfs?.handles[handle]?.inode { dropReads(session, inode) }
             updateHandle(session, handle) {
                 $0.isFlushing = false
@@ -160,7 +160,7 @@ extension NodeState {
                     .ioError, operation: operation.name, object: operation.object, cause: "an earlier commit of the file got no reply",
                     hint: "reopen the file and write it again")
             }
-            wakeHandle(handle, after: progress.account)
+            requests.signal(.handle(handle), after: progress.account, now: now)
         }
         guard failed, case .close(let handle, _) = operation else { return }
         if sessions[session]?.nfs != nil {
@@ -176,15 +176,15 @@ extension NodeState {
     mutating func flush(
         _ handle: NFSHandle, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileAttributes? {
-        if let committed = progress.committed { return committed }
+        if let committed = progress.remote.committed { return committed }
         let place = Step(.call, 2)
         let key = StageKey(session: session.id, handle: handle.id)
-        if progress.begun[place] == nil {
-            guard !handle.isFlushing, handle.writesInFlight == 0 else { try waitForHandle(handle.id, session, &progress) }
+        if !progress.hasBegun(place) {
+            guard !handle.isFlushing, handle.writesInFlight == 0 else { try self.requests.wait(for: .handle(handle.id)) }
             if let failure = handle.failure { throw .failure(failure.about(operation)) }
             if handle.held == nil, handle.writes == 0, !handle.replaces { return nil }
             updateHandle(session.id, handle.id) { $0.isFlushing = true }
-            progress.committing = handle.id
+            progress.remote.committing = handle.id
         }
         var requests: [FileRequest] = []
         var payload: Payload?
@@ -204,8 +204,8 @@ extension NodeState {
         if let held = handle.held { droppable.append(held.payload) }
         // The window lets two writes wait at the same time.
         progress.cost = progress.cost + handle.behind.perWindow
-        progress.committing = nil
-        progress.committed = attributes
+        progress.remote.committing = nil
+        progress.remote.committed = attributes
         updateHandle(session.id, handle.id) {
             $0.isFlushing = false
             $0.behind = OperationCost()
@@ -220,23 +220,10 @@ extension NodeState {
             if handle.replaces { caches.forget(handle.inode) }
             caches.learn(attributes, now: now)
         }
-        wakeHandle(handle.id, after: progress.account)
+        self.requests.signal(.handle(handle.id), after: progress.account, now: now)
         return attributes
     }
 
-    /// Leaves the request until something of this open file has ended.
-    mutating func waitForHandle(_ handle: HandleID, _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt)
-        -> Never
-    {
-        handleWaiters[handle, default: []].append(currentKey)
-        throw .waiting
-    }
-
-    /// `account` is that of the request that has ended.
-    mutating func wakeHandle(_ handle: HandleID, after account: TimeAccount? = nil) {
-        guard let waiting = handleWaiters.removeValue(forKey: handle) else { return }
-        wake(waiting, after: account)
-    }
 }
 
 extension OperationCost {

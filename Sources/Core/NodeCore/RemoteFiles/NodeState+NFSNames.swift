@@ -37,7 +37,7 @@ extension NodeState {
             return .done
         case .rename(let from, let to, let noReplace):
             let source = try target(from, session, operation, &progress)
-            let destination = try target(to, session, operation, from: 400, &progress)
+            let destination = try target(to, session, operation, in: .secondPath, &progress)
             _ = try lookUpFirst(source, session, operation, &progress)
             _ = try compoundOrFail(
                 Step(.call),
@@ -54,7 +54,7 @@ extension NodeState {
             return .done
         case .exchange(let one, let other):
             let first = try target(one, session, operation, &progress)
-            let second = try target(other, session, operation, from: 400, &progress)
+            let second = try target(other, session, operation, in: .secondPath, &progress)
             _ = try compoundOrFail(
                 Step(.call),
                 [.exchange(directory: first.directory, name: first.name, otherDirectory: second.directory, otherName: second.name)],
@@ -89,7 +89,7 @@ extension NodeState {
             return opened(path, .write, attributes, session)
         case .link(let existing, let new):
             let inode = try resolve(existing, followLast: false, session, operation, &progress).inode
-            let place = try target(new, session, operation, from: 400, &progress)
+            let place = try target(new, session, operation, in: .secondPath, &progress)
             let answer = try compoundOrFail(
                 Step(.call), [.link(inode, directory: place.directory, name: place.name)], session, operation, change: true, &progress)
             updateCaches(session.id) { caches, _ in
@@ -140,7 +140,7 @@ extension NodeState {
             return .done
         case .copyRange(let from, let to, let copy):
             let source = try resolve(from, followLast: true, session, operation, &progress).inode
-            let target = try resolve(to, followLast: true, session, operation, from: 400, &progress).inode
+            let target = try resolve(to, followLast: true, session, operation, in: .secondPath, &progress).inode
             let answer = try compoundOrFail(
                 Step(.call), [.copyRange(source: source, target: target, copy)], session, operation, change: true, &progress)
             guard case .copied(let length) = answer.results[0] else { throw .failure(unexpected(operation)) }
@@ -196,19 +196,20 @@ extension NodeState {
     ) throws(Interrupt) -> InodeID? {
         guard !session.options.asksOnce else { return nil }
         let answer = try compoundOrFail(
-            Step(.lookup, 900), [.lookup(directory: place.directory, name: place.name)], session, operation, &progress)
+            Step(.lookup, in: .existingName), [.lookup(directory: place.directory, name: place.name)], session, operation, &progress)
         guard case .attributes(let found) = answer.results[0] else { throw .failure(unexpected(operation)) }
         return found.inode
     }
 
     /// The directory and the name that an operation is about; the directory is walked to.
     private mutating func target(
-        _ path: FilePath, _ session: SessionContext, _ operation: FileOperation, from base: Int = 0, _ progress: inout RequestProgress
+        _ path: FilePath, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope = .main,
+        _ progress: inout RequestProgress
     ) throws(Interrupt) -> (directory: InodeID, name: [UInt8]) {
         guard let name = path.name else {
             throw .failure(FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "it is the root"))
         }
-        let directory = try resolve(path.parent, followLast: true, session, operation, from: base, &progress).inode
+        let directory = try resolve(path.parent, followLast: true, session, operation, in: scope, &progress).inode
         return (directory, name)
     }
 }

@@ -17,9 +17,9 @@ extension NodeState {
                 FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "the read size exceeds the 4 MiB limit"))
         }
         guard !handle.replaces else { throw .failure(unpublished(operation)) }
-        if let slice = progress.slice { return try sliced(slice, id, offset, session, &progress) }
+        if let slice = progress.remote.slice { return try sliced(slice, id, offset, session, &progress) }
         let place = Step(.call)
-        let isRead = progress.begun[place] != nil
+        let isRead = progress.hasBegun(place)
         if !isRead {
             // What was written and not yet sent must be seen by one's own reads.
             if handle.isFlushing || handle.writes > 0 || handle.held != nil || handle.writesInFlight > 0 {
@@ -31,10 +31,10 @@ extension NodeState {
                 return try sliced(hit, id, offset, session, &progress)
             }
             let window = session.options.asksOnce ? NFSWindows.readsAskedAtOnce : NFSWindows.readsInFlight
-            guard handle.readsInFlight < window else { try waitForHandle(id, session, &progress) }
+            guard handle.readsInFlight < window else { try requests.wait(for: .handle(id)) }
             updateHandle(session.id, id) { $0.readsInFlight += 1 }
-            progress.reading = id
-            progress.ticket = readCache.begin(file, change: handle.change)
+            progress.remote.reading = id
+            progress.remote.cacheTicket = readCache.begin(file, change: handle.change)
         }
         let asked = isRead ? length : withReadahead(id, offset, length, session)
         let answer = try compound(place, [.read(handle.inode, offset: offset, length: asked)], session, &progress)
@@ -57,11 +57,11 @@ extension NodeState {
         _ data: Payload?, _ count: UInt32, endOfFile: Bool, _ id: HandleID, _ offset: UInt64, _ length: UInt32,
         _ session: SessionContext, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        progress.takesData = true
+        progress.remote.hasConsumedData = true
         let given = min(length, count)
         let isKept: Bool
         // An answer without a buffer has no bytes, wherever the file ends.
-        if let ticket = progress.ticket, session.options.attributeCache > .zero, (data?.length ?? 0) == count {
+        if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count {
             isKept = readCache.keep(
                 ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: now,
                 dropped: &droppable)
@@ -84,7 +84,7 @@ extension NodeState {
     private mutating func sliced(
         _ hit: NFSReadCache.Hit, _ id: HandleID, _ offset: UInt64, _ session: SessionContext, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        progress.slice = hit
+        progress.remote.slice = hit
         if let buffer = hit.buffer, hit.length > 0 {
             let value = try step(Step(.buffer), &progress) { node, token in
                 node.laterEffects.append(.sliceBuffer(buffer, offset: hit.offset, length: hit.length, token))
@@ -98,11 +98,12 @@ extension NodeState {
 
     /// A read is over, however it ended; what came for it and went nowhere is dropped.
     mutating func releaseRead(_ progress: RequestProgress, into effects: inout [Effect]) {
-        if let ticket = progress.ticket { readCache.end(ticket) }
-        if progress.reading != nil, !progress.takesData, case .results(_, let data?)? = progress.ended[Step(.call)] {
+        if let ticket = progress.remote.cacheTicket { readCache.end(ticket) }
+        if progress.remote.reading != nil, !progress.remote.hasConsumedData, case .results(_, let data?)? = progress.result(of: Step(.call))
+        {
             effects.append(.dropBuffer(data.buffer))
         }
-        if progress.slice != nil, progress.attachment == nil, case .bytes(let payload)? = progress.ended[Step(.buffer)] {
+        if progress.remote.slice != nil, progress.attachment == nil, case .bytes(let payload)? = progress.result(of: Step(.buffer)) {
             effects.append(.dropBuffer(payload.buffer))
         }
     }

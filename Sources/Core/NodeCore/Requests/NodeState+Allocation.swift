@@ -37,18 +37,17 @@ extension NodeState {
         var session = session
         session.stamp = nil
         for attempt in 0..<Self.allocationAttempts {
-            let place = number + attempt * Compound.maximumRequests
             // What is under way was looked at before. Where it has to be proposed once more, for a delegation, it is refused and looked at
             // again: no file has this change counter.
             var change = NamespaceOperation.setAttributes(inode: inode, patch: AttributePatch(ifChangeID: 0))
-            if progress.begun[Step(.propose, place)] == nil {
+            if !progress.hasBegun(Step(.propose, number, attempt: attempt)) {
                 let state = groups.with(session.group) { $0.machine.files?.namespace } ?? nil
                 guard let found = try growth(of: inode, offset, length, extend: extend, in: state) else {
                     return .attributes(try served(session) { (tree) throws(FileFailure) in try tree.file(inode) })
                 }
                 change = found
             }
-            do throws(Interrupt) { return try self.change(change, place, session, &progress) } catch {
+            do throws(Interrupt) { return try self.change(change, number, attempt: attempt, session, &progress) } catch {
                 guard case .failure(let failure) = error, failure.code == .conflict else { throw error }
             }
         }

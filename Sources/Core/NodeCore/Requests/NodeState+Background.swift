@@ -35,7 +35,7 @@ extension NodeState {
         case .tellCatalog(let action): try performTelling(action, &progress, into: &effects)
         case .bring(let group, let node, let chunks):
             let value = try step(Step(.fetch), &progress) { state, token in state.call(group, .bring(chunks), fixed: node, token: token) }
-            if case .missing(let ids) = value { progress.lacking = ids }
+            if case .missing(let ids) = value { progress.background.unavailableChunks = ids }
         case .brought(_, _, let group, let chunks): try fetchMissing(chunks, of: group, &progress)
         case .readAhead(let group, let chunks): try performReadahead(group, chunks, &progress)
         }
@@ -59,9 +59,9 @@ extension NodeState {
         case .awaitChunks(let group, let version, let chunks): finishAwaitChunks(group, version, chunks, failure, into: &effects)
         case .admit(let token, _):
             if let failure { effects.append(.answerJoin(token, .later(failure.cause))) }
-        case .bring(let group, _, _): bringEnded(group, failure, lacking: progress.lacking, into: &effects)
+        case .bring(let group, _, _): bringEnded(group, failure, lacking: progress.background.unavailableChunks, into: &effects)
         case .brought(let node, let call, _, _):
-            let done = progress.lacking.isEmpty ? Answer.done : .lacking(progress.lacking)
+            let done = progress.background.unavailableChunks.isEmpty ? Answer.done : .lacking(progress.background.unavailableChunks)
             answer(call, to: node, failure.map { .failed($0) } ?? done, into: &effects)
         case .readAhead: readaheadsUnderWay -= 1
         case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break

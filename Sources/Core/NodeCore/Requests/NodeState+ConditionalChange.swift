@@ -17,8 +17,7 @@ extension NodeState {
         var results = answer.results
         if case .failed(let failure)? = results.first, failure.code == .noData {
             // The leader runs an older version and has changed nothing. Only the caller's own check applies.
-            let again = Step(place.place, place.number + 500_000)
-            return try compound(again, requests, session, payload: payload, change: change, &progress)
+            return try compound(place.unconditional, requests, session, payload: payload, change: change, &progress)
         }
         if case .done? = results.first { results.removeFirst() }
         if case .failed(let failure)? = results.last, failure.code == .stale, failure.object == "\(expected.inode)" {

@@ -26,7 +26,9 @@ extension NodeState {
             // One wait, not two.
             if progress.cost.wideAreaRoundTrips > 1 { progress.cost.wideAreaRoundTrips -= 1 }
             if case .attributes(let attributes)? = made.first {
-                guard let parent = progress.told.first ?? looked.first?.attributes else { throw .failure(unexpected(operation)) }
+                guard let parent = progress.remote.queriedAttributes.first ?? looked.first?.attributes else {
+                    throw .failure(unexpected(operation))
+                }
                 updateCaches(session.id) { caches, now in
                     caches.forget(directory)
                     caches.learn(name, in: directory, attributes, now: now)
@@ -57,9 +59,9 @@ extension NodeState {
         _ object: NewObject, _ directory: InodeID, _ name: [UInt8], _ user: ActingUser, _ session: SessionContext,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> [FileResult] {
-        progress.checked = CheckedChange(user: user, telling: [FilePath(base: directory, components: [])])
+        progress.remote.checked = CheckedChange(user: user, telling: [FilePath(base: directory, components: [])])
         var object = object
-        if progress.begun[Step(.call)] == nil { object.verifier = max(1, generator.next()) }
+        if !progress.hasBegun(Step(.call)) { object.verifier = max(1, generator.next()) }
         return try compound(
             Step(.call), [.make(directory: directory, name: name, object)], session, change: true, &progress
         ).results

@@ -12,7 +12,8 @@ extension NodeState {
     ) {
         guard !requests.isFull else {
             let failure = FileFailure(
-                .overloaded, operation: "request", object: "node \(settings.id)", cause: "\(RequestTable.capacity) requests are in flight",
+                .overloaded, operation: "request", object: "node \(settings.id)",
+                cause: "\(RequestScheduler.capacity) requests are in flight",
                 hint: "try again")
             finish(kind, progress: RequestProgress(), with: .failure(failure), into: &effects)
             return
@@ -23,10 +24,9 @@ extension NodeState {
             return
         }
         var record = RequestRecord(kind: kind, began: now, deadline: deadline)
-        record.progress.client = client
+        record.progress.remote.client = client
         if isTold || self.isTold(kind) { record.progress.account = TimeAccount(from: now) }
-        let key = requests.insert(record)
-        runnable.append(key)
+        requests.admit(record)
     }
 
     /// Runs what became runnable, and what that makes runnable, until nothing is.
@@ -34,18 +34,15 @@ extension NodeState {
         repeat {
             flushCalls(into: &effects)
             // Most events leave nothing to run, and an array that is emptied while its copy lives is allocated anew.
-            if !runnable.isEmpty {
-                let batch = runnable
-                runnable.removeAll(keepingCapacity: true)
+            if requests.hasRunnable {
+                let batch = requests.takeRunnable()
                 // Several waits of one request that end together run it once.
                 for (place, key) in batch.enumerated() where place == 0 || batch[place - 1] != key { run(key, into: &effects) }
             }
-            if !laterEnds.isEmpty {
-                let ends = laterEnds
-                laterEnds.removeAll(keepingCapacity: true)
-                for end in ends { resolve(end.token, end.value) }
+            if requests.hasDeferredResults {
+                for end in requests.takeDeferredResults() { resolve(end.token, end.value) }
             }
-        } while !runnable.isEmpty || !freshCalls.isEmpty
+        } while requests.hasRunnable || !freshCalls.isEmpty
         if !laterEffects.isEmpty {
             effects.append(contentsOf: laterEffects)
             laterEffects.removeAll(keepingCapacity: true)
@@ -56,25 +53,17 @@ extension NodeState {
         }
     }
 
-    private mutating func run(_ key: RequestTable.Key, into effects: inout [Effect]) {
-        guard var record = requests.take(key) else { return }
-        currentKey = key
-        currentDeadline = record.deadline
-        if record.progress.account != nil {
-            // Run again by something else than the end of a step: an entry of the log, or another request.
-            let isServed = if case .compound = record.kind { true } else { false }
-            record.progress.account?.pass(to: now, EndedWait(rest: isServed ? .delegation : .turn, region: settings.region))
-        }
-        currentIsTold = record.progress.account != nil
+    private mutating func run(_ key: RequestScheduler.Key, into effects: inout [Effect]) {
+        guard var record = requests.resume(key, now: now) else { return }
         do throws(Interrupt) {
             let outcome = try execute(record.kind, &record.progress, into: &effects)
-            requests.forget(record)
+            requests.retire(record)
             finish(record.kind, progress: record.progress, with: .success(outcome), into: &effects)
         } catch {
             switch error {
-            case .waiting: requests.putBack(key, record)
+            case .waiting: requests.suspend(key, record)
             case .failure(let failure):
-                requests.forget(record)
+                requests.retire(record)
                 finish(record.kind, progress: record.progress, with: .failure(failure), into: &effects)
             }
         }
@@ -106,17 +95,21 @@ extension NodeState {
     mutating func step(
         _ step: Step, _ progress: inout RequestProgress, begin: (inout NodeState, WaitToken) -> Void
     ) throws(Interrupt) -> StepValue {
-        if let value = progress.ended[step] {
+        if let value = progress.result(of: step) {
             if case .failed(let failure) = value { throw .failure(failure) }
             return value
         }
-        if progress.begun[step] == nil {
-            let token = requests.makeToken()
-            progress.begun[step] = token
-            requests.expect(token, request: currentKey, step: step)
+        if !progress.hasBegun(step) {
+            let token = requests.begin(step, &progress)
             begin(&self, token)
         }
         throw .waiting
+    }
+
+    /// A step that waits for `duration`.
+    mutating func backOff(_ step: Step, for duration: Duration, _ progress: inout RequestProgress) throws(Interrupt) {
+        requests.startTimer(step, until: now + duration, &progress)
+        guard progress.hasEnded(step) else { throw .waiting }
     }
 
     /// The end of a step: its request is run again. False where nobody waits any more.
@@ -125,16 +118,7 @@ extension NodeState {
         _ token: WaitToken, _ value: StepValue, cost: OperationCost = OperationCost(), wait: EndedWait? = nil
     ) -> Bool {
         endStamp(token, wasApplied: value.wasApplied)
-        guard let (key, step) = requests.resolve(token), var record = requests.take(key) else { return false }
-        record.progress.ended[step] = value
-        record.progress.cost = record.progress.cost + cost
-        if record.progress.account != nil {
-            let ended = wait ?? endedWait(step, of: record)
-            record.progress.account?.pass(to: now, ended)
-        }
-        requests.putBack(key, record)
-        runnable.append(key)
-        return true
+        return requests.resolve(token, value, cost: cost, wait: wait, now: now)
     }
 
     private mutating func endStamp(_ token: WaitToken, wasApplied: Bool) {
@@ -163,7 +147,7 @@ extension NodeState {
             case .failure(let failure): effects.append(.reply(request, .failed(failure)))
             }
         case .compound(let from, let call, _, let stamp, let payload):
-            var results = progress.results
+            var results = progress.compound.results
             let key = ServedCall(node: from, call: call)
             // The bytes of our own call stay with the call: it may have to be sent again.
             if let payload, from != settings.id { effects.append(.dropBuffer(payload.buffer)) }
@@ -200,13 +184,13 @@ extension NodeState {
         var failed = false
         if case .failure = outcome { failed = true }
         releaseHandle(session, operation, progress, failed: failed, into: &effects)
-        if failed, progress.holdsVersion, updateVolume(session, { $0.hasUpload }) == true, let group = sessions[session]?.group {
+        if failed, progress.session.holdsVersion, updateVolume(session, { $0.hasUpload }) == true, let group = sessions[session]?.group {
             _ = updateVolume(session) { $0.hasUpload = false }
             dropUploads(of: session, group, into: &effects)
         }
-        if progress.holdsVersion {
+        if progress.session.holdsVersion {
             _ = updateVolume(session) { $0.isChangingVersion = false }
-            wake(versionWaiters.removeValue(forKey: session) ?? [], after: progress.account)
+            requests.signal(.version(session), after: progress.account, now: now)
         }
         switch outcome {
         case .success(.value(let value)):
@@ -233,11 +217,10 @@ extension NodeState {
         }
     }
 
-    private mutating func expire(_ key: RequestTable.Key, _ record: RequestRecord, into effects: inout [Effect]) {
-        _ = requests.take(key)
-        requests.forget(record)
-        // Nobody asks for the results any more; in any order: each takes a stamp of its own from a table.
-        for (_, token) in record.progress.begun { endStamp(token, wasApplied: false) }
+    private mutating func expire(_ key: RequestScheduler.Key, _ record: RequestRecord, into effects: inout [Effect]) {
+        requests.cancel(key, record)
+        // No request waits for the results any more.
+        record.progress.forEachToken { endStamp($0, wasApplied: false) }
         let failure = FileFailure(
             .timedOut, operation: record.kind.name, object: object(of: record.kind),
             cause: "timed out waiting for \(waitingFor(record))",
@@ -252,12 +235,12 @@ extension NodeState {
         }
         if operation.changesNothing { return "nothing was changed; try again" }
         let progress = record.progress
-        if case .commit = operation, let version = progress.published, let group = sessions[session]?.group {
+        if case .commit = operation, let version = progress.commit.published, let group = sessions[session]?.group {
             let whole = regionsWhole(version, group)
             let place = whole.isEmpty ? "" : ", and complete in \(whole.map(\.name).joined(separator: ", "))"
             return "\(version) is published\(place); replication continues, see `atoll volume status`"
         }
-        if case .commit = operation, progress.begun[Step(.propose)] == nil, progress.publication == nil, progress.pending == nil,
+        if case .commit = operation, !progress.hasBegun(Step(.propose)), progress.commit.publication == nil, progress.commit.pending == nil,
             sessions[session]?.volume?.pending == nil
         {
             return "nothing was published; commit again"
@@ -267,24 +250,20 @@ extension NodeState {
 
     /// Every 50 ms while anything waits: deadlines, and calls that are due again.
     mutating func sweep(into effects: inout [Effect]) {
-        sweepArmed = false
         for key in requests.order {
             guard let record = requests.peek(key) else { continue }
             if record.deadline <= now { expire(key, record, into: &effects) }
         }
-        requests.compactOrder()
-        let due = pauses.filter { $0.until <= now }
-        pauses.removeAll { $0.until <= now }
-        for pause in due { resolve(pause.token, .done) }
+        requests.sweep(now: now)
         resendDueCalls(into: &effects)
         retryPushes(into: &effects)
     }
 
     mutating func armSweep(into effects: inout [Effect]) {
-        guard !sweepArmed, requests.count > 0 || calls.calls.count > 0 || !remoteWaits.isEmpty || !pushRetries.isEmpty || !pushes.isEmpty
+        guard requests.needsSweepTimer,
+            !requests.isEmpty || calls.calls.count > 0 || !remoteWaits.isEmpty || !pushRetries.isEmpty || !pushes.isEmpty
         else { return }
-        sweepArmed = true
-        effects.append(.startTimer(.sweep, generation: 0, at: now + .milliseconds(50)))
+        requests.armSweep(now: now, into: &effects)
     }
 }
 

@@ -59,10 +59,10 @@ extension NodeState {
             try waitApplied(.catalog, index, Step(.applied), &progress)
         }
         if filesystem.kind == .volume, options.version == nil, let group = group(of: filesystem), groups[group] != nil {
-            progress.isUnconfirmed = try !catchUp(group, &progress, into: &effects)
+            progress.session.isUnconfirmed = try !catchUp(group, &progress, into: &effects)
         }
         if filesystem.kind == .nfs, let before = options.succeeds { try endPredecessor(before, filesystem, &progress) }
-        do throws(FileFailure) { return try makeSession(filesystem, options, isConfirmed: !progress.isUnconfirmed) } catch {
+        do throws(FileFailure) { return try makeSession(filesystem, options, isConfirmed: !progress.session.isUnconfirmed) } catch {
             throw .failure(error)
         }
     }
@@ -85,19 +85,14 @@ extension NodeState {
         -> Bool
     {
         if isCutOff(from: group) { return false }
-        let limit = Step(.wait, 10)
-        if progress.begun[limit] == nil {
-            let token = requests.makeToken()
-            progress.begun[limit] = token
-            requests.expect(token, request: currentKey, step: limit)
-            pauses.append((now + .seconds(5), token))
-        }
+        let limit = Step(.wait, in: .catchUp)
+        requests.startTimer(limit, until: now + .seconds(5), &progress)
         do throws(Interrupt) {
             let index = try patientReadIndex(group, &progress, into: &effects)
             try waitApplied(group, index, Step(.applied, 1), &progress)
             return true
         } catch {
-            if case .waiting = error, progress.ended[limit] == nil { throw .waiting }
+            if case .waiting = error, !progress.hasEnded(limit) { throw .waiting }
             return false
         }
     }
@@ -209,8 +204,8 @@ extension NodeState {
                     cause: "the \(session.filesystem.kind.noun) has been deleted",
                     hint: "open a new session if it was recreated with the same name"))
         }
-        if progress.begun.isEmpty && progress.attempt == 0 {
-            progress.attempt = 1
+        if !progress.session.isAdmitted {
+            progress.session.isAdmitted = true
             let time = now
             _ = sessions.update(id) {
                 $0.active += 1
@@ -227,7 +222,7 @@ extension NodeState {
                         cause: "a read-only session cannot take an exclusive lock", hint: "take a shared lock, or use a writable session"))
             }
             if let failure = operation.tooLongName { throw .failure(failure) }
-            if progress.client != nil, !knowsWriteDelegations(session.group) { progress.client = nil }
+            if progress.remote.client != nil, !knowsWriteDelegations(session.group) { progress.remote.client = nil }
             if operation.isForVolumes, session.volume == nil {
                 throw .failure(
                     FileFailure(

@@ -83,10 +83,9 @@ extension NodeState {
 
     /// What a request waits for: the first of its steps that have begun and not ended.
     func waitingFor(_ record: RequestRecord) -> String {
-        if record.progress.waitsForRecall { return "an NFS client to return its delegation (`atoll nfs delegations` shows which)" }
-        let open = record.progress.begun.filter { record.progress.ended[$0.key] == nil }
-        // In any order: no two steps have the same place and number.
-        guard let first = open.min(by: { ($0.key.place.rawValue, $0.key.number) < ($1.key.place.rawValue, $1.key.number) }) else {
+        if record.progress.remote.waitsForRecall { return "an NFS client to return its delegation (`atoll nfs delegations` shows which)" }
+        let open = record.progress.pendingSteps
+        guard let first = open.first else {
             return "an earlier operation of the same session"
         }
         let place = first.key.place
@@ -94,7 +93,7 @@ extension NodeState {
         case .lookup, .call, .write, .readIndex, .propose, .window: return "\(place.words): \(leaderWords(record.kind))"
         case .wait:
             if case .operation(_, _, .lock, _) = record.kind { return "a lock held by another owner" }
-            if let version = record.progress.published { return "regions to fully replicate \(version)" }
+            if let version = record.progress.commit.published { return "regions to fully replicate \(version)" }
             return "\(Step.Place.readIndex.words): \(leaderWords(record.kind))"
         case .place: return "\(place.words): \(placementWords(first.value))"
         case .fetch: return "\(place.words)\(fetchWords(first.value))"

@@ -66,31 +66,6 @@ extension NodeState {
         }
     }
 
-    /// A step of which no more is known than where it stands in its request.
-    func endedWait(_ step: Step, of record: RequestRecord) -> EndedWait {
-        let cause: TimePart.Cause =
-            switch step.place {
-            case .write, .store, .read, .buffer: .store
-            case .place: .copies
-            case .fetch: .chunks
-            case .applied: .replica
-            case .readIndex: .quorum
-            case .lookup, .call, .propose: .leader
-            case .window: .turn
-            case .wait:
-                if case .compound = record.kind {
-                    .delegation
-                } else if record.progress.waitsForRecall {
-                    .delegation
-                } else if case .operation(_, _, .lock, _) = record.kind {
-                    .lock
-                } else {
-                    record.progress.published == nil ? .leader : .replica
-                }
-            }
-        return EndedWait(rest: cause, region: settings.region)
-    }
-
     /// A call was answered. `told` is what the node that answered says of its time; nil where it says nothing.
     func endedWait(_ call: OutgoingCall, told: [TimePart]?, by node: NodeID) -> EndedWait {
         let region = region(of: node) ?? settings.region
@@ -122,15 +97,4 @@ extension NodeState {
             count: UInt32(clamping: costs.chunksFromRegion + costs.chunksFromAfar))
     }
 
-    /// Requests that waited for another one go on: what that one waited for, they did.
-    mutating func wake(_ keys: [RequestTable.Key], after account: TimeAccount?) {
-        runnable.append(contentsOf: keys)
-        guard let account else { return }
-        let wait = EndedWait(known: account.parts, rest: .turn, region: settings.region)
-        for key in keys {
-            guard var record = requests.take(key) else { continue }
-            record.progress.account?.pass(to: now, wait)
-            requests.putBack(key, record)
-        }
-    }
 }

@@ -28,8 +28,8 @@ extension NodeState {
         throws(Interrupt)
     {
         guard let session = sessions[id], session.volume != nil else { return }
-        progress.leavesOutOpenFiles = true
-        progress.isBackgroundCommit = true
+        progress.commit.leavesOutOpenFiles = true
+        progress.commit.isBackground = true
         let options = CommitOptions(message: "background commit")
         _ = try volumeCommit(options, session.context, .commit(options), &progress, into: &effects)
     }
@@ -42,6 +42,6 @@ extension NodeState {
             dropUploads(of: id, group, into: &effects)
         }
         _ = updateVolume(id) { $0.isChangingVersion = false }
-        runnable.append(contentsOf: versionWaiters.removeValue(forKey: id) ?? [])
+        requests.signal(.version(id), now: now)
     }
 }

@@ -72,7 +72,7 @@ extension NodeState {
 
     /// Has the leader of the source do it.
     mutating func performClone(_ order: CloneOrder, _ group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
-        _ = try step(Step(.call, 77), &progress) { node, token in node.call(group, .clone(order), token: token) }
+        _ = try step(Step(.call), &progress) { node, token in node.call(group, .clone(order), token: token) }
     }
 
     // MARK: The leader of the source
@@ -155,14 +155,14 @@ extension NodeState {
         var underWay = 0
         for (number, batch) in work.batches.enumerated() {
             let place = Step(.place, number)
-            if let ended = progress.ended[place] {
+            if let ended = progress.result(of: place) {
                 guard case .done = ended else { continue }
                 if work.counted.insert(number).inserted { for index in batch.indices { work.copies[index].append(batch.region) } }
                 continue
             }
             guard underWay < Self.gathersInFlight else { break }
             underWay += 1
-            guard progress.begun[place] == nil else { continue }
+            guard !progress.hasBegun(place) else { continue }
             let wanted = batch.indices.map { work.chunks[$0] }
             do throws(Interrupt) {
                 _ = try step(place, &progress) { node, token in

@@ -64,7 +64,7 @@ extension NodeState {
             guard let replica = region == settings.region ? settings.id : nearestReplica(record, in: region) else { continue }
             do throws(Interrupt) {
                 // All are asked at the same time.
-                _ = try step(Step(.applied, 1 + number), &progress) { node, token in
+                _ = try step(Step(.applied, number, in: .region), &progress) { node, token in
                     node.call(session.group, .awaitApplied(index: index), fixed: replica, token: token)
                 }
                 applied.append(region)
@@ -78,14 +78,14 @@ extension NodeState {
         }
         let have = applied
         func isComplete(_ entry: Placement) -> Bool { isReached(entry.completeRegions(of: have)) }
-        try waitForPlacement(placed, number: 1, &progress, until: isComplete)
+        try waitForPlacement(placed, &progress, until: isComplete)
         for id in placed where placements[id].map({ !isComplete($0) }) ?? false {
             if isWaiting { throw .waiting }
             throw .failure(notEverywhere(session))
         }
         // They were asked side by side: one wait for the farthest.
         let far = UInt32(applied.count { $0 != settings.region })
-        if far > 1, progress.charged.insert(Step(.applied, 1)).inserted { progress.cost.wideAreaRoundTrips -= far - 1 }
+        if far > 1, progress.chargeOnce(.parallelRegions) { progress.cost.wideAreaRoundTrips -= far - 1 }
     }
 
     /// Nothing was staged: waits until the regions that the client named have the newest version whole, as they told last.
@@ -96,8 +96,8 @@ extension NodeState {
         var round = 0
         while !isReached(regionsWhole(version, session.group)) {
             // What has been waited for is over; each run begins one wait more.
-            while progress.ended[Step(.wait, round)] != nil { round += 1 }
-            _ = try step(Step(.wait, round), &progress) { node, token in node.pauses.append((node.now + .milliseconds(200), token)) }
+            while progress.hasEnded(Step(.wait, round)) { round += 1 }
+            try backOff(Step(.wait, round), for: .milliseconds(200), &progress)
         }
     }
 

@@ -107,7 +107,7 @@ extension NodeState {
             for start in stride(from: 0, to: left.count, by: Self.checkedAtOnce) {
                 let part = Array(left[start..<min(start + Self.checkedAtOnce, left.count)])
                 do throws(Interrupt) {
-                    let value = try step(Step(.fetch, round * 4_096 + start / Self.checkedAtOnce), &progress) { node, token in
+                    let value = try step(Step(.fetch, start / Self.checkedAtOnce, attempt: round), &progress) { node, token in
                         node.laterEffects.append(.chunks(.audit(part, token)))
                     }
                     guard case .missing(let absent) = value else { continue }
@@ -127,7 +127,7 @@ extension NodeState {
             _ = groups.update(group) { if $0.lag.incoming[version] != nil { $0.lag.incoming[version] = bytes } }
             guard !left.isEmpty else { return }
             let pause = Duration.milliseconds(min(5_000, 50 << min(round, 7)))
-            _ = try step(Step(.wait, round), &progress) { node, token in node.pauses.append((node.now + pause, token)) }
+            try backOff(Step(.wait, round), for: pause, &progress)
             round += 1
         }
     }

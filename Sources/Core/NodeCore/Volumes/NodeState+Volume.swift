@@ -120,22 +120,19 @@ extension NodeState {
     private mutating func takeTurn(_ operation: FileOperation, _ session: SessionContext, _ progress: inout RequestProgress)
         throws(Interrupt)
     {
-        guard !progress.holdsVersion, let volume = sessions[session.id]?.volume else { return }
+        guard !progress.session.holdsVersion, let volume = sessions[session.id]?.volume else { return }
         switch operation {
         case .commit, .reload, .rollback:
-            guard !volume.isChangingVersion else { try waitForVersion(session) }
-            progress.holdsVersion = true
+            guard !volume.isChangingVersion else { try requests.wait(for: .version(session.id)) }
+            progress.session.holdsVersion = true
             _ = updateVolume(session.id) { $0.isChangingVersion = true }
         case .sync, .flush, .close:
-            guard !volume.isChangingVersion || !progress.begun.isEmpty else { try waitForVersion(session) }
+            guard !volume.isChangingVersion || progress.hasSteps else { try requests.wait(for: .version(session.id)) }
         default:
-            guard !volume.isChangingVersion || !operation.isChange || !progress.begun.isEmpty else { try waitForVersion(session) }
+            guard !volume.isChangingVersion || !operation.isChange || progress.hasSteps else {
+                try requests.wait(for: .version(session.id))
+            }
         }
-    }
-
-    private mutating func waitForVersion(_ session: SessionContext) throws(Interrupt) -> Never {
-        versionWaiters[session.id, default: []].append(currentKey)
-        throw .waiting
     }
 
     /// The newest state of the volume that this node has applied.
@@ -196,7 +193,7 @@ extension NodeState {
             try followLeader(session.group, &progress, into: &effects)
         case .latest: try followLeader(session.group, &progress, into: &effects)
         case .maxStaleness(let age):
-            let known = progress.askedAt == nil ? groups[session.group]?.freshAsOf : nil
+            let known = progress.session.leaderQueriedAt == nil ? groups[session.group]?.freshAsOf : nil
             if let known, known + age >= now { break }
             try followLeader(session.group, &progress, into: &effects)
         case .minimum(let version):
@@ -220,8 +217,8 @@ extension NodeState {
 
     /// Applies everything that was committed when this began, and notes when that was.
     mutating func followLeader(_ group: GroupID, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
-        let asked = progress.askedAt ?? now
-        progress.askedAt = asked
+        let asked = progress.session.leaderQueriedAt ?? now
+        progress.session.leaderQueriedAt = asked
         let index = try patientReadIndex(group, &progress, into: &effects)
         countReadIndex(group, &progress)
         try waitApplied(group, index, Step(.applied), &progress)
@@ -230,7 +227,7 @@ extension NodeState {
 
     /// A read index that a leader in another region confirmed cost one round trip.
     private func countReadIndex(_ group: GroupID, _ progress: inout RequestProgress) {
-        guard progress.charged.insert(Step(.readIndex)).inserted, let leader = groups[group]?.leader, isWideArea(leader) else { return }
+        guard progress.chargeOnce(.readIndex), let leader = groups[group]?.leader, isWideArea(leader) else { return }
         progress.cost.wideAreaRoundTrips += 1
         progress.cost.wideAreaBytes += 128
     }

@@ -16,21 +16,21 @@ extension NodeState {
         guard let volume = sessions[session.id]?.volume else {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
         }
-        if let pending = volume.pending, progress.pending == nil, progress.settled == nil {
+        if let pending = volume.pending, progress.commit.pending == nil, progress.commit.earlier == nil {
             try offerAgain(pending, volume, session, operation, &progress, into: &effects)
-            progress.settled = try settleEarlier(pending, session, operation, &progress)
+            progress.commit.earlier = try settleEarlier(pending, session, operation, &progress)
             return try volumeCommit(options, session, operation, &progress, into: &effects)
         }
         // Every chunk that the commit names is durable where the volume's rule wants it, before the
         // commit is proposed: whoever sees the version can read it.
-        let placed = progress.placed ?? freshPlacements(session, volume, into: &effects)
-        progress.placed = placed
-        if progress.begun[Step(.propose)] == nil, progress.publication == nil, settings.mutant != .commitBeforeChunks {
+        let placed = progress.commit.placements ?? freshPlacements(session, volume, into: &effects)
+        progress.commit.placements = placed
+        if !progress.hasBegun(Step(.propose)), progress.commit.publication == nil, settings.mutant != .commitBeforeChunks {
             try requireRegions(options.wait, session)
             // An earlier commit that this one settled is published whatever becomes of this one.
-            if progress.settled == nil, volume.changes > 0 { try requireAllRegions(session) }
+            if progress.commit.earlier == nil, volume.changes > 0 { try requireAllRegions(session) }
             try requireBoundedLag(session)
-            try waitForPlacement(placed, number: 0, &progress) { $0.isSatisfied }
+            try waitForPlacement(placed, &progress) { $0.isSatisfied }
             for id in placed where placements[id].map({ !$0.isSatisfied }) ?? false {
                 throw .failure(
                     FileFailure(
@@ -39,23 +39,23 @@ extension NodeState {
                         hint: "nothing was published; commit again when more regions are up"))
             }
             if haveAged(placed) {
-                progress.placed = nil
+                progress.commit.placements = nil
                 return try volumeCommit(options, session, operation, &progress, into: &effects)
             }
         }
-        if progress.publication == nil {
+        if progress.commit.publication == nil {
             if settings.mutant == .changesDropped {
                 _ = updateVolume(session.id) { $0.staged = $0.staged.session(after: $0.staged, on: $0.base) }
                 return .receipt(try nothingToCommit(options, session, operation, &progress))
             }
-            if options.leavesOutOpenFiles { progress.leavesOutOpenFiles = true }
+            if options.leavesOutOpenFiles { progress.commit.leavesOutOpenFiles = true }
             let tree =
-                progress.leavesOutOpenFiles
+                progress.commit.leavesOutOpenFiles
                 ? volume.staged.tree(leavingOut: volume.unfinished, base: volume.base, time: civil) : volume.staged.tree
             let changes = volume.changeSet(to: tree, latest: latestTree(session))
             if changes.isEmpty { return .receipt(try nothingToCommit(options, session, operation, &progress)) }
             try refuseOvertaken(options, volume, session, operation)
-            progress.publication = publication(
+            progress.commit.publication = publication(
                 changes, tree,
                 CommitInfo(
                     ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: options.message))
@@ -64,19 +64,19 @@ extension NodeState {
         let (outcome, index) = try settle(pending, session, operation, Step(.propose), applied: Step(.applied), &progress)
         countMajority(session.group, &progress)
         // Published: whatever becomes of the waiting, it must not be published again.
-        if !progress.hasMoved {
-            progress.overtaken = volume.overtaken
+        if progress.commit.earlierConflicts == nil {
+            progress.commit.earlierConflicts = volume.overtaken
             _ = updateVolume(session.id) { $0.overtaken = [] }
-            finishCommit(pending, session, outcome, inBackground: progress.isBackgroundCommit)
+            finishCommit(pending, session, outcome, inBackground: progress.commit.isBackground)
         }
-        progress.hasMoved = true
-        progress.published = outcome.version
+        progress.commit.published = outcome.version
         try waitForRegions(options.wait, session, placed, index, &progress)
+        let conflicts = (progress.commit.earlierConflicts ?? []) + outcome.conflicts
         let complete = completeRegions(session, placed, index, progress)
         return .receipt(
             CommitReceipt(
                 version: outcome.version, digest: outcome.digest,
-                conflicts: (progress.overtaken + outcome.conflicts).map(ConflictSummary.init), completeRegions: complete,
+                conflicts: conflicts.map(ConflictSummary.init), completeRegions: complete,
                 changes: max(1, outcome.filesChanged)))
     }
 
@@ -86,14 +86,14 @@ extension NodeState {
         _ pending: PendingCommit, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
         _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) {
-        if progress.offered == nil {
+        if progress.commit.earlierPlacements == nil {
             var seen: Set<ChunkID> = []
             let changes = volume.changeSet(to: pending.tree, latest: latestTree(session))
             let chunks = changes.chunks.filter { seen.insert($0.id).inserted }
-            progress.offered = place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
+            progress.commit.earlierPlacements = place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
         }
-        let offered = progress.offered ?? []
-        try waitForPlacement(offered, number: 1, &progress) { $0.isSatisfied }
+        let offered = progress.commit.earlierPlacements ?? []
+        try waitForPlacement(offered, &progress) { $0.isSatisfied }
         guard offered.allSatisfy({ placements[$0]?.isSatisfied ?? true }) else {
             throw .failure(
                 FileFailure(
@@ -109,9 +109,9 @@ extension NodeState {
         _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) -> SettledCommit? {
         do throws(Interrupt) {
-            let place = Step(.propose, 9_000)
-            let earlier = try settle(pending, session, operation, place, applied: Step(.applied, 9_000), &progress)
-            finishCommit(pending, session, earlier.commit, inBackground: progress.isBackgroundCommit)
+            let place = Step(.propose, in: .earlierCommit)
+            let earlier = try settle(pending, session, operation, place, applied: Step(.applied, in: .earlierCommit), &progress)
+            finishCommit(pending, session, earlier.commit, inBackground: progress.commit.isBackground)
             return SettledCommit(commit: earlier.commit, index: earlier.index, placed: pending.placed)
         } catch {
             guard case .failure(let failure) = error, failure.code != .stale, sessions[session.id]?.volume?.pending == nil else {
@@ -125,9 +125,9 @@ extension NodeState {
     private mutating func nothingToCommit(
         _ options: CommitOptions, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) -> CommitReceipt {
-        if !progress.leavesOutOpenFiles { _ = updateVolume(session.id) { $0.changes = 0 } }
-        if let earlier = progress.settled {
-            progress.published = earlier.commit.version
+        if !progress.commit.leavesOutOpenFiles { _ = updateVolume(session.id) { $0.changes = 0 } }
+        if let earlier = progress.commit.earlier {
+            progress.commit.published = earlier.commit.version
             countMajority(session.group, &progress)
             try waitForRegions(options.wait, session, earlier.placed, earlier.index, &progress)
             return CommitReceipt(
@@ -137,7 +137,7 @@ extension NodeState {
                 changes: max(1, earlier.commit.filesChanged))
         }
         let files = try latest(session, operation)
-        progress.published = files.version
+        progress.commit.published = files.version
         try waitForWhole(files.version, options.wait, session, &progress)
         return CommitReceipt(
             version: files.version, digest: files.history.latest.digest, conflicts: [],
@@ -161,14 +161,14 @@ extension NodeState {
     private mutating func publish(
         _ session: SessionContext, _ operation: FileOperation, _ placed: [UInt64], _ progress: inout RequestProgress
     ) throws(Interrupt) -> PendingCommit {
-        if let pending = progress.pending { return pending }
-        guard var work = progress.publication else { preconditionFailure("nothing to publish") }
+        if let pending = progress.commit.pending { return pending }
+        guard var work = progress.commit.publication else { preconditionFailure("nothing to publish") }
         let parts = work.parts
-        defer { progress.publication = work }
+        defer { progress.commit.publication = work }
         try stageParts(&work, session, operation, &progress)
         if let failure = tooManyProposals(session.group, operation.name, operation.object) { throw .failure(failure) }
         let pending = beginPublishing(work, parts: parts, session, placed: placed)
-        progress.pending = pending
+        progress.commit.pending = pending
         return pending
     }
 
@@ -185,7 +185,7 @@ extension NodeState {
         for (number, region) in record.plan.regions.enumerated() {
             let hasMetadata =
                 region == settings.region || groups[session.group]?.leader.flatMap { self.region(of: $0) } == region
-                || progress.ended[Step(.applied, 1 + number)] != nil
+                || progress.hasEnded(Step(.applied, number, in: .region))
                 || matched.contains { self.region(of: $0.id) == region && $0.match >= index }
             let hasChunks = placed.allSatisfy { id in placements[id].map { $0.completeRegions(of: [region]) == [region] } ?? true }
             if hasMetadata && hasChunks { out.append(region) }
@@ -195,7 +195,7 @@ extension NodeState {
 
     /// A leader whose own region holds no majority waited for another region before it answered.
     private mutating func countMajority(_ group: GroupID, _ progress: inout RequestProgress) {
-        guard progress.charged.insert(Step(.propose)).inserted, let hosted = groups[group], let leader = hosted.leader else { return }
+        guard progress.chargeOnce(.majority), let hosted = groups[group], let leader = hosted.leader else { return }
         let voters = hosted.configuration.voters
         let atHome = voters.filter { region(of: $0) == region(of: leader) }.count
         if atHome <= voters.count / 2 { progress.cost.wideAreaRoundTrips += 1 }
@@ -211,7 +211,7 @@ extension NodeState {
                     .conflict, operation: operation.name, object: version.description, cause: "the session has staged changes",
                     hint: "commit or discard them first"))
         }
-        if progress.begun[Step(.propose)] == nil { try requireAllRegions(session) }
+        if !progress.hasBegun(Step(.propose)) { try requireAllRegions(session) }
         let applied = try proposeChange(
             .rollback(to: version, CommitInfo(author: settings.region.name, message: "rollback to \(version)")), session, operation,
             Step(.propose),
@@ -232,7 +232,7 @@ extension NodeState {
         _ change: NamespaceOperation, _ session: SessionContext, _ operation: FileOperation, _ place: Step,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> (result: FilesResult, index: UInt64) {
-        if progress.begun[place] == nil, let failure = tooManyProposals(session.group, operation.name, operation.object) {
+        if !progress.hasBegun(place), let failure = tooManyProposals(session.group, operation.name, operation.object) {
             throw .failure(failure)
         }
         let value = try step(place, &progress) { node, token in

@@ -171,12 +171,12 @@ extension NodeState {
                 FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "the read size exceeds the 4 MiB limit"))
         }
         guard !handle.replaces else { throw .failure(unpublished(operation)) }
-        if handle.stage != nil || progress.begun[Step(.store)] != nil {
+        if handle.stage != nil || progress.hasBegun(Step(.store)) {
             try volumeFlush(handle, session, operation, &progress, into: &effects)
         }
         guard let inode = handle.inode else { return .data(length: 0, endOfFile: true) }
-        if !progress.hasReadAhead {
-            progress.hasReadAhead = true
+        if !progress.session.hasReadAhead {
+            progress.session.hasReadAhead = true
             readAhead(id, inode, offset: offset, length: length, session, into: &effects)
         }
         let content: ReadContent
@@ -220,7 +220,7 @@ extension NodeState {
             throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is open read-only"))
         }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
-        if progress.begun[Step(.write)] == nil {
+        if !progress.hasBegun(Step(.write)) {
             let position = offset == .max ? handle.size : offset
             let overwrites = position < handle.size
             let stage: StageID
@@ -253,8 +253,8 @@ extension NodeState {
         into effects: inout [Effect]
     ) throws(Interrupt) {
         let place = Step(.store)
-        if let done = progress.flushed, done == handle.id { return }
-        if progress.begun[place] == nil {
+        if let done = progress.session.flushedHandle, done == handle.id { return }
+        if !progress.hasBegun(place) {
             guard let stage = handle.stage else { return }
             var limit: UInt32 = settings.inlineLimit
             if let inode = handle.inode,
@@ -271,7 +271,7 @@ extension NodeState {
         guard case .stored(let content) = try step(place, &progress, begin: { _, _ in }) else {
             preconditionFailure("a stage was not stored")
         }
-        progress.flushed = handle.id
+        progress.session.flushedHandle = handle.id
         if case .extents(let extents, _) = content { placeEarly(extents.map(\.chunk), session, into: &effects) }
         if case .replace(let mode, let refuseExisting) = handle.mode {
             try stage(.putting(handle.path, content, mode: mode, refuseExisting: refuseExisting), session, operation)
@@ -297,7 +297,7 @@ extension NodeState {
         } else {
             do {
                 try volumeFlush(handle, session, operation, &progress, into: &effects)
-                if case .replace(let mode, let refuseExisting) = handle.mode, progress.flushed == nil {
+                if case .replace(let mode, let refuseExisting) = handle.mode, progress.session.flushedHandle == nil {
                     // Nothing was written: an empty file.
                     try stage(.putting(handle.path, .inline([]), mode: mode, refuseExisting: refuseExisting), session, operation)
                 }

@@ -78,14 +78,14 @@ extension NodeState {
         guard let upload = work.upload else { return }
         var underWay = 0
         for number in 0..<work.parts {
-            let place = Step(.propose, 1 + Int(number))
-            if let ended = progress.ended[place] {
+            let place = Step(.propose, Int(number), in: .uploadPart)
+            if let ended = progress.result(of: place) {
                 try requireStaged(ended, session, operation)
                 continue
             }
             guard underWay < Self.partsInFlight else { break }
             underWay += 1
-            guard progress.begun[place] == nil else { continue }
+            guard !progress.hasBegun(place) else { continue }
             if let failure = tooManyProposals(session.group, operation.name, operation.object) { throw .failure(failure) }
             let bytes = work.part(number)
             do throws(Interrupt) {
