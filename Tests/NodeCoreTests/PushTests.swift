@@ -35,7 +35,7 @@ import Testing
         var effects: [Effect] = []
         _ = cluster.hosts[0].state.place(chunks(0..<48, length: 1_000_000), of: group, into: &effects)
         let first = try #require(pushes(effects).first)
-        cluster.hosts[0].state.pushed(first.token, ok: true, into: &effects)
+        cluster.hosts[0].state.acknowledge(first.token, into: &effects)
         #expect(pushes(effects).map(\.chunks.count) == Array(repeating: 4, count: PushOutbox.limit + 1))
     }
 
@@ -54,10 +54,10 @@ import Testing
         for push in pushes(effects) {
             host.state.now = host.state.now + .seconds(16)
             host.state.retryPushes(into: &effects)
-            host.state.pushed(push.token, ok: true, into: &effects)
+            host.state.acknowledge(push.token, into: &effects)
         }
         #expect(pushes(effects).count == 8, "none is sent again")
-        #expect(host.state.outboxes[NodeID(3)]?.bytesUnderWay == 0)
+        #expect(host.state.pusher.outboxes[NodeID(3)]?.bytesUnderWay == 0)
     }
 
     /// As if the last node had applied a commit of them. Nobody pushes: they come by hand, or are fetched.
@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test func whatIsBehindTheFirstLookIsWaitedFor() throws {
-        let all = chunks(0..<UInt64(ChunkUpkeep.lookedAtOnce + 1))
+        let all = chunks(0..<UInt64(AdoptionQueue.auditSize + 1))
         try name(all)
         bring(all.dropLast())
         cluster.run(for: .seconds(4))
@@ -98,5 +98,11 @@ import Testing
             bring([chunk])
         }
         #expect(cluster.hosts[2].chunks.count == 5)
+    }
+}
+
+extension NodeState {
+    fileprivate mutating func acknowledge(_ push: WaitToken, into effects: inout [Effect]) {
+        pusher.pushed(push, ok: true, now: now, &requests, into: &effects)
     }
 }

@@ -35,74 +35,145 @@ struct OutgoingCall {
     }
 }
 
-/// Calls awaiting their answers, in order of their ids.
+/// This node's unanswered calls, and what it knows of the leaders that they go to.
 struct CallTable {
-    static let capacity = 16_384
-    var calls = OrderedTable<CallID, OutgoingCall>()
+    private static let capacity = 16_384
+
+    private(set) var pending = OrderedTable<CallID, OutgoingCall>()
+    /// Calls to be sent before the current event ends.
+    private var unsent: [CallID] = []
+    /// The last known leader of each group that has no replica here.
+    private var hints = OrderedTable<GroupID, NodeID>()
+    private var queries = OrderedTable<GroupID, LeaderQuery>()
     private var nextID: UInt64
 
     init(first: UInt64) { nextID = first }
 
-    mutating func insert(_ call: OutgoingCall) -> CallID {
-        let id = newID()
-        calls[id] = call
-        return id
+    var hasUnsent: Bool { !unsent.isEmpty }
+
+    /// Queues a call for sending. Returns false if the table is full.
+    mutating func add(_ call: OutgoingCall) -> Bool {
+        guard pending.count < Self.capacity else { return false }
+        let id = makeID()
+        pending[id] = call
+        unsent.append(id)
+        return true
     }
 
-    /// For a call that is not kept.
-    mutating func newID() -> CallID {
+    mutating func takeUnsent() -> [CallID] {
+        defer { unsent.removeAll(keepingCapacity: true) }
+        return unsent
+    }
+
+    /// Stores a call after an attempt to send it.
+    mutating func recordAttempt(_ id: CallID, _ call: OutgoingCall) { pending[id] = call }
+    mutating func remove(_ id: CallID) { _ = pending.remove(id) }
+
+    private mutating func makeID() -> CallID {
         defer { nextID += 1 }
         return CallID(nextID)
     }
 
-    var isFull: Bool { calls.count >= Self.capacity }
+    /// Stops waiting for the call's destination. The call is sent again at `due`.
+    private mutating func reschedule(_ id: CallID, at due: Instant) {
+        _ = pending.update(id) {
+            $0.destination = nil
+            $0.due = due
+        }
+    }
+
+    // MARK: Following leaders
+
+    func leaderHint(_ group: GroupID) -> NodeID? { hints[group] }
+    mutating func noteLeader(_ node: NodeID, of group: GroupID) { hints[group] = node }
+    mutating func doubtLeader(_ node: NodeID, of group: GroupID) { if hints[group] == node { hints[group] = nil } }
+
+    mutating func peerLost(_ peer: NodeID, now: Instant) {
+        for (id, call) in pending where call.destination == peer {
+            doubtLeader(peer, of: call.group)
+            reschedule(id, at: now + .milliseconds(100))
+        }
+    }
+
+    /// Handles the answer that `node` is not the leader. Returns true if the call is to be sent again at once.
+    mutating func refused(_ id: CallID, by node: NodeID, leader: NodeID?, now: Instant) -> Bool {
+        // An answer from an earlier destination is obsolete.
+        guard let call = pending[id], call.destination == nil || call.destination == node else { return false }
+        hints[call.group] = leader == node ? nil : leader
+        // The first redirection is followed at once; after that an election may be in progress.
+        let isImmediate = leader != nil && call.attempts <= 2
+        reschedule(id, at: isImmediate ? now : now + .milliseconds(50))
+        return isImmediate
+    }
+
+    /// Resends the group's calls that have no destination, then those that went to another node than `leader`.
+    mutating func leaderElected(_ leader: NodeID, of group: GroupID, now: Instant) {
+        for (id, call) in pending where call.group == group && call.destination == nil {
+            reschedule(id, at: now)
+            unsent.append(id)
+        }
+        redirect(group, now: now) { $0 != leader }
+    }
+
+    /// Resends calls that went to a former leader. If both leaders execute a change, its stamp makes it apply once.
+    private mutating func redirect(_ group: GroupID, now: Instant, from isFormer: (NodeID) -> Bool) {
+        for (id, call) in pending where call.group == group && call.fixed == nil {
+            guard let destination = call.destination, isFormer(destination) else { continue }
+            reschedule(id, at: now)
+            unsent.append(id)
+        }
+    }
+
+    // MARK: Leader queries
+
+    /// Ends the queries whose node is no longer the silent one of its group.
+    mutating func endQueries(except silent: OrderedTable<GroupID, NodeID>) {
+        for group in queries.keys where silent[group] != queries[group]?.silent { _ = queries.remove(group) }
+    }
+
+    /// The number of voters queried so far; nil if the next query is not due.
+    func attemptsOfDueQuery(_ group: GroupID, now: Instant) -> Int? {
+        guard let query = queries[group] else { return 0 }
+        return query.due <= now ? query.attempts : nil
+    }
+
+    /// Returns the id with which to query a voter that is `roundTrip` away.
+    mutating func beginQuery(_ group: GroupID, silent: NodeID, roundTrip: Duration, now: Instant) -> CallID {
+        let id = makeID()
+        var query = queries[group] ?? LeaderQuery(silent: silent, due: now)
+        query.call = id
+        query.attempts += 1
+        query.due = now + query.pause + roundTrip
+        query.pause = min(query.pause * 2, LeaderQuery.pauseMax)
+        queries[group] = query
+        return id
+    }
+
+    /// Handles an answer to a leader query. Returns false if `id` is not that of a query.
+    mutating func acceptQueryAnswer(_ id: CallID, _ answer: Answer, now: Instant) -> Bool {
+        guard let (group, query) = queries.first(where: { $0.value.call == id }) else { return false }
+        guard case .notLeader(let leader?) = answer, leader != query.silent else {
+            // The voter knows no leader: an election may be in progress.
+            if case .notLeader(nil) = answer { _ = queries.update(group) { $0.due = min($0.due, now + .milliseconds(100)) } }
+            return true
+        }
+        _ = queries.remove(group)
+        hints[group] = leader
+        redirect(group, now: now) { $0 == query.silent }
+        return true
+    }
 }
 
-/// The proposals of this node to one log: their stamps (see `ClientTable`).
-struct Proposer {
-    /// After so long without a proposal a new client begins: the table forgets idle ones after an hour.
-    static let idleLimit: Duration = .seconds(1_800)
-    /// Proposals whose results are not all here (`ClientTableLimits.window`).
-    static let window: UInt64 = 1_024
-    /// By the time that proposals carry, which may be stepped, and which the table goes by.
-    private var lastUse: WallTime
-    private var client: ClientID
-    private var opened: UInt64
-    private var next: UInt64 = 1
-    /// A result came out of the log. Until then nothing is acknowledged: an unknown client that has
-    /// acknowledged something counts as one that was forgotten, though it may just have begun with
-    /// proposals that never reached the log.
-    private var isKnown = false
-    private var outstanding = OrderedTable<UInt64, Bool>()
+/// Of one group: whom calls wait for, and when a voter is asked next.
+private struct LeaderQuery {
+    /// The node that has not answered.
+    let silent: NodeID
+    /// Under which a voter's answer comes; nil before the first question.
+    var call: CallID?
+    var due: Instant
+    var pause: Duration = .milliseconds(200)
+    var attempts = 0
 
-    init(client: ClientID, opened: UInt64, at time: WallTime) {
-        lastUse = time
-        self.client = client
-        self.opened = opened
-    }
-
-    /// A stamp for one more proposal; `end` it when its result is here.
-    mutating func begin(at time: WallTime) -> ClientStamp {
-        lastUse = time
-        let acknowledged = isKnown ? (outstanding.first?.key ?? next) - 1 : 0
-        let stamp = ClientStamp(client: client, sequence: next, acknowledged: acknowledged, opened: opened)
-        outstanding[next] = true
-        next += 1
-        return stamp
-    }
-
-    /// A proposal more would have to wait for the results of earlier ones.
-    var isFull: Bool { next - (outstanding.first?.key ?? next) >= Self.window }
-
-    /// Whether a new client is to begin: the table may have forgotten this one, or would not take one
-    /// that begins with so late a number.
-    func isWorn(at time: WallTime) -> Bool {
-        lastUse.nanoseconds + Self.idleLimit.inNanoseconds < time.nanoseconds || !isKnown && next > Self.window
-    }
-
-    mutating func end(_ stamp: ClientStamp, wasApplied: Bool) {
-        guard stamp.client == client else { return }
-        _ = outstanding.remove(stamp.sequence)
-        if wasApplied { isKnown = true }
-    }
+    /// Pauses between questions grow up to this: calls may take long for good reasons, such as a lock that is waited for.
+    static let pauseMax: Duration = .seconds(5)
 }

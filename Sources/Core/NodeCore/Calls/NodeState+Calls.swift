@@ -12,21 +12,18 @@ extension NodeState {
         let entry = OutgoingCall(
             group: group, body: body, token: token, deadline: requests.current.deadline, fixed: fixed, isTold: requests.current.isTimed,
             due: now)
-        guard !calls.isFull else {
+        guard calls.add(entry) else {
             let failure = FileFailure(
                 .overloaded, operation: "call", object: "group \(group)", cause: "too many calls in flight", hint: "try again")
             requests.resolveLater(token, .failed(failure))
             return
         }
-        freshCalls.append(calls.insert(entry))
     }
 
     /// Sends the calls that were just made; kept apart because a step has no effects at hand.
     mutating func flushCalls(into effects: inout [Effect]) {
-        while !freshCalls.isEmpty {
-            let batch = freshCalls
-            freshCalls.removeAll(keepingCapacity: true)
-            for id in batch { transmit(id, into: &effects) }
+        while calls.hasUnsent {
+            for id in calls.takeUnsent() { transmit(id, into: &effects) }
         }
     }
 
@@ -35,7 +32,7 @@ extension NodeState {
         if let fixed = call.fixed { return fixed }
         if let known = groups.with(call.group, { $0.leader }) {
             if let known { return known }
-        } else if let hint = leaderHints[call.group] {
+        } else if let hint = calls.leaderHint(call.group) {
             return hint
         }
         let voters = knownVoters(of: call.group)
@@ -44,11 +41,11 @@ extension NodeState {
     }
 
     private mutating func transmit(_ id: CallID, into effects: inout [Effect]) {
-        guard var call = calls.calls[id] else { return }
+        guard var call = calls.pending[id] else { return }
         call.attempts += 1
         guard let destination = destination(of: call) else {
             call.due = now + .milliseconds(50)
-            calls.calls[id] = call
+            calls.recordAttempt(id, call)
             return
         }
         if call.attempts > 1 { counters.callRetries += 1 }
@@ -56,7 +53,7 @@ extension NodeState {
         call.sentAt = now
         call.due = now + answerPatience(destination, call)
         if destination == settings.id {
-            calls.calls[id] = call
+            calls.recordAttempt(id, call)
             serveLocally(id, call, into: &effects)
             return
         }
@@ -77,7 +74,7 @@ extension NodeState {
         if isWideArea(destination) {
             call.sentBytes += UInt64(message.xdrBytes.count) + UInt64(attachment?.length ?? 0)
         }
-        calls.calls[id] = call
+        calls.recordAttempt(id, call)
         effects.append(.send(to: destination, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
     }
 
@@ -103,21 +100,21 @@ extension NodeState {
 
     /// Sends what is due again, and gives up what nobody waits for any more.
     mutating func resendDueCalls(into effects: inout [Effect]) {
-        for (id, call) in calls.calls {
+        for (id, call) in calls.pending {
             if call.deadline <= now {
-                _ = calls.calls.remove(id)
+                calls.remove(id)
             } else if call.due <= now {
-                if call.fixed == nil, let asked = call.destination, leaderHints[call.group] == asked { leaderHints[call.group] = nil }
+                if call.fixed == nil, let asked = call.destination { calls.doubtLeader(asked, of: call.group) }
                 transmit(id, into: &effects)
             }
         }
         queryLeaders(into: &effects)
-        remoteWaits.removeAll { $0.deadline <= now }
+        incoming.expireWaits(now: now)
     }
 
     mutating func peerConnected(_ peer: NodeID, into effects: inout [Effect]) {
         driveRaft(.reachable(peer), into: &effects)
-        hastenFills()
+        rebalancer.hastenFills(now: now)
         tellProgress(to: peer, into: &effects)
     }
 
@@ -126,13 +123,7 @@ extension NodeState {
         driveRaft(.unreachable(peer), into: &effects)
         driveSWIM(.doubt(peer), into: &effects)
         failBrings(to: peer)
-        for (id, call) in calls.calls where call.destination == peer {
-            if leaderHints[call.group] == peer { leaderHints[call.group] = nil }
-            _ = calls.calls.update(id) {
-                $0.destination = nil
-                $0.due = now + .milliseconds(100)
-            }
-        }
+        calls.peerLost(peer, now: now)
     }
 
     // MARK: Answers to our calls
@@ -141,35 +132,27 @@ extension NodeState {
     mutating func received(
         _ answer: Answer, to id: CallID, from: NodeID, attachment: Payload?, told: [TimePart]? = nil, into effects: inout [Effect]
     ) {
-        if answersQuery(id, answer) { return }
-        guard let call = calls.calls[id], call.destination == from || call.fixed == nil else {
+        if calls.acceptQueryAnswer(id, answer, now: now) { return }
+        guard let call = calls.pending[id], call.destination == from || call.fixed == nil else {
             if let attachment { effects.append(.dropBuffer(attachment.buffer)) }
             return
         }
         switch answer {
         case .notLeader(let leader):
             guard call.fixed == nil else {
-                _ = calls.calls.remove(id)
+                calls.remove(id)
                 resolve(
                     call.token,
                     .failed(FileFailure(.unavailable, operation: "call", object: "group \(call.group)", cause: "\(from) is not the leader"))
                 )
                 return
             }
-            // It lies elsewhere by now.
-            if let asked = call.destination, asked != from { return }
-            if let leader, leader != from { leaderHints[call.group] = leader } else { leaderHints[call.group] = nil }
-            _ = calls.calls.update(id) {
-                $0.destination = nil
-                // The first redirection is followed at once; after that an election may be under way.
-                $0.due = leader != nil && $0.attempts <= 2 ? now : now + .milliseconds(50)
-            }
-            if calls.calls[id]!.due <= now { transmit(id, into: &effects) }
+            if calls.refused(id, by: from, leader: leader, now: now) { transmit(id, into: &effects) }
             return
         case .compound, .applied, .done, .lacking, .failed: break
         }
-        _ = calls.calls.remove(id)
-        if !groups.contains(call.group), from != settings.id { leaderHints[call.group] = from }
+        calls.remove(id)
+        if !groups.contains(call.group), from != settings.id { calls.noteLeader(from, of: call.group) }
         var cost = OperationCost()
         if isWideArea(from) {
             cost.wideAreaRoundTrips = 1
@@ -227,9 +210,9 @@ extension NodeState {
             // A call that is sent again while it is being executed is answered when that ends; one that
             // was answered gets the same answer (RFC 8881 §2.10.6.1, the reply cache).
             let key = ServedCall(node: from, call: id)
-            if let known = served[key] {
+            if let known = incoming.state(of: key) {
                 if let attachment, from != settings.id { effects.append(.dropBuffer(attachment.buffer)) }
-                if let results = known { answer(id, to: from, .compound(results), into: &effects) }
+                if case .answered(let results) = known { answer(id, to: from, .compound(results), into: &effects) }
                 return
             }
             counters.compoundsServed += 1
@@ -243,7 +226,7 @@ extension NodeState {
                 answer(id, to: from, .notLeader(groups.with(group) { $0.leader } ?? nil), into: &effects)
                 return
             }
-            served[key] = .some(nil)
+            incoming.begin(key)
             begin(.compound(from: from, id, compound, stamp, attachment), deadline: now + .seconds(60), isTold: isTold, into: &effects)
         case .awaitApplied(let group, let index):
             guard groups.contains(group) else {
@@ -255,14 +238,16 @@ extension NodeState {
             }
             if holds(group, index) {
                 answer(id, to: from, .done, into: &effects)
-            } else if remoteWaits.count < 65_536 {
-                remoteWaits.append(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + .seconds(120)))
+            } else {
+                incoming.add(RemoteWait(group: group, index: index, node: from, call: id, deadline: now + .seconds(120)))
             }
         case .bring(let group, let chunks):
             begin(.background(.brought(from: from, id, group, chunks)), deadline: now + .seconds(50), into: &effects)
         case .renew(let renewed):
             for lease in renewed {
-                for session in lease.sessions { leases[ServerSessionKey(group: lease.group, node: from, session: session)] = now }
+                for session in lease.sessions {
+                    server.leases.renew(ServerSessionKey(group: lease.group, node: from, session: session), now: now)
+                }
             }
             answer(id, to: from, .done, into: &effects)
         case .progress(let news): heard(news, from: from)
@@ -275,21 +260,10 @@ extension NodeState {
                 return
             }
             let key = ServedCall(node: from, call: id)
-            guard served[key] == nil else { return }
-            served[key] = .some(nil)
+            guard incoming.state(of: key) == nil else { return }
+            incoming.begin(key)
             begin(.clone(from: from, id, order), deadline: now + .seconds(900), into: &effects)
         }
-    }
-
-    /// Keeps the answer of a compound that changed something; what only read is executed again.
-    mutating func remember(_ call: ServedCall, _ results: [FileResult], isChange: Bool) {
-        guard isChange else {
-            served[call] = nil
-            return
-        }
-        served[call] = .some(results)
-        if servedOrder.isFull, let oldest = servedOrder.pop() { served[oldest] = nil }
-        _ = servedOrder.push(call)
     }
 
     /// `told` is where the time went, for those who have asked for that.
@@ -310,40 +284,4 @@ extension NodeState {
         effects.append(.send(to: node, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
         if let attachment { effects.append(.dropBuffer(attachment.buffer)) }
     }
-}
-
-/// A peer that waits for this node to have applied a group's log up to `index`.
-struct RemoteWait {
-    let group: GroupID
-    let index: UInt64
-    let node: NodeID
-    let call: CallID
-    let deadline: Instant
-}
-
-/// A call of a peer for a compound.
-struct ServedCall: Hashable {
-    let node: NodeID
-    let call: CallID
-}
-
-/// A session of a client node, as the leader of a group knows it.
-struct ServerSessionKey: Hashable, Comparable {
-    let group: GroupID
-    let node: NodeID
-    let session: SessionID
-    static func < (a: Self, b: Self) -> Bool { (a.group, a.node, a.session) < (b.group, b.node, b.session) }
-}
-
-struct ServerStageKey: Hashable, Comparable {
-    let group: GroupID
-    let node: NodeID
-    let stage: StageKey
-    static func < (a: Self, b: Self) -> Bool { (a.group, a.node, a.stage) < (b.group, b.node, b.stage) }
-}
-
-struct ServerStage {
-    let id: StageID
-    var writes: UInt64 = 0
-    var lastUse: Instant
 }

@@ -1,3 +1,4 @@
+import Membership
 import Namespace
 import Placement
 import Primitives
@@ -53,51 +54,20 @@ struct ChunkUpkeep {
         }
     }
 
-    struct Missing {
-        let group: GroupID
-        let chunk: ChunkReference
-    }
-
-    /// Chunks that a command named, and that whoever made them pushes here. They are looked at after a while, and again as long as some of
-    /// them, or of those named before, have come between: a link takes its time, and what is fetched beside a push crosses it twice.
-    struct Adoption {
-        /// In the order in which they were named.
-        let number: UInt64
-        let group: GroupID
-        /// When they were named, or last found worth waiting for.
-        var since: Instant
-        var chunks: [ChunkReference]
-
-        /// Of the next look.
-        var at: Instant { since + ChunkUpkeep.adoptionPause }
-    }
-
-    /// Between two looks.
-    static var adoptionPause: Duration { .seconds(5) }
-    /// Adoptions that are looked at at one time, and chunks of one of them.
-    static let (looksLimit, lookedAtOnce) = (64, 1_024)
     /// Look-ups in the store at one time.
     static let auditLimit = 4
-    /// Repairs at one time: on a long way they wait for round trips, not for bytes.
-    static let repairLimit = 4
-    /// Chunks that wait for repair; what does not fit is found again in the next round.
-    static let missingLimit = 65_536
-    /// Stored names looked at in one turn of the sweep.
-    static let page = 1_024
 
     var phase = Phase.idle
     /// When the next round begins; nil until the node knows the cluster.
     var due: Instant?
     var marks: GarbageMarks
     /// Names beyond what can be marked at once are done in passes over parts of the name space.
-    var ranges = ChunkRange.everything
+    private(set) var ranges = ChunkRange.everything
     /// Whether what is not named may be swept in this round.
     var maySweep = false
-    /// The groups of this round.
-    var groups: [GroupID] = []
-    /// When the catalog was confirmed as current in this round; nil until then.
-    var catalogConfirmed: Instant?
-    /// The same of the last round that confirmed the catalog.
+    /// The groups of this round, and when it confirmed the catalog as current; nil until then.
+    private(set) var confirmation: (groups: [GroupID], at: Instant)?
+    /// When the last round before this one confirmed the catalog.
     var previousConfirmation: Instant?
     /// The groups whose replicas this round has confirmed as current.
     var confirmedGroups = OrderedTable<GroupID, Bool>()
@@ -111,46 +81,75 @@ struct ChunkUpkeep {
     /// The sweep keeps the chunks touched since this time.
     var horizon = Instant.zero
     /// A round that an operator requested and that has not begun, with the time that replaces the grace period.
-    var requested: (id: UInt64, horizon: Instant?)?
+    private var requested: (id: UInt64, horizon: Instant?)?
     /// Set while this round is a requested one.
     var serving: (outcome: CollectionOutcome, horizon: Instant?)?
-    var lastOutcome: CollectionOutcome?
+    private(set) var lastOutcome: CollectionOutcome?
     var scans: [Scan] = []
     var audits = OrderedTable<WaitToken, GroupID>()
-    var missing = BoundedQueue<Missing>(capacity: Self.missingLimit)
+    var repairs = RepairQueue()
     var foundMissing = false
-    /// The sweep: the answer that is waited for, and where it goes on.
-    var waiting: WaitToken?
-    var cursor: ChunkID?
-    var isLastPage = false
-    var candidates: [ChunkID] = []
+    var sweep = SweepCursor()
     /// States that were marked in the round before: requests under way may still read what they name.
     var earlier = OrderedTable<GroupID, NamespaceState>()
-    /// Commands whose chunks are to be looked for.
-    var adoptions = BoundedQueue<Adoption>(capacity: 4_096)
-    /// Those of which the store is asked for the first chunks.
-    var looks = OrderedTable<WaitToken, Adoption>()
-    /// The number of the last one.
-    var adopted: UInt64 = 0
-    /// Adoptions of which something was found to have come: no more than are looked at in three pauses.
-    private var moves: [(number: UInt64, at: Instant)] = []
-    /// Repairs under way; the next begins no sooner than this.
-    var repairs = 0
-    var repairAt = Instant.zero
+    var adoptions = AdoptionQueue()
     /// Since when nodes have been away.
-    var absentSince = OrderedTable<NodeID, Instant>()
-    var isTicking = false
+    private(set) var absentSince = OrderedTable<NodeID, Instant>()
+    private var isTicking = false
 
     init(_ settings: GarbageSettings) { marks = GarbageMarks(settings: settings) }
 
-    mutating func noteMove(of adoption: Adoption, _ now: Instant) {
-        moves.removeAll { $0.number >= adoption.number || $0.at + Self.adoptionPause * 3 < now }
-        moves.append((adoption.number, now))
+    /// Queues a round that an operator requested. `horizon` replaces the grace period.
+    mutating func request(_ id: UInt64, horizon: Instant?) { requested = (id, horizon) }
+
+    /// Begins a round if one is requested or due. A requested round does not wait for repairs: on a full disk they fail until it has run.
+    mutating func beginRoundIfDue(now: Instant) -> Bool {
+        guard phase == .idle else { return false }
+        if let request = requested {
+            requested = nil
+            serving = (outcome: CollectionOutcome(id: request.id), horizon: request.horizon)
+        } else {
+            guard let due, due <= now, repairs.isIdle else { return false }
+        }
+        phase = .confirming
+        maySweep = false
+        foundMissing = false
+        confirmation = nil
+        confirmedGroups = OrderedTable()
+        marks.begin(ranges: ranges, groups: [], now: now)
+        return true
     }
 
-    /// Whether something has come, while it waited, of this adoption or of one behind whose pushes its own may stand. Later ones do not
-    /// count: a push that was lost would be waited for as long as anybody writes.
-    func hasMoved(upTo adoption: Adoption) -> Bool { moves.contains { $0.number <= adoption.number && $0.at > adoption.since } }
+    /// The groups of this round; empty until the catalog is confirmed.
+    var groups: [GroupID] { confirmation?.groups ?? [] }
+
+    mutating func confirmCatalog(groups: [GroupID], now: Instant) {
+        confirmation = (groups, now)
+        marks.begin(ranges: ranges, groups: groups, now: now)
+    }
+
+    mutating func beginSweep() {
+        phase = .sweeping
+        sweep = SweepCursor()
+    }
+
+    /// Brings the next round forward to `time` at the latest.
+    mutating func hasten(to time: Instant) { if let due { self.due = min(due, time) } }
+
+    mutating func noteAbsences(_ swim: SWIMState, now: Instant) {
+        let absent = swim.absentMembers
+        guard !absent.isEmpty || !absentSince.isEmpty else { return }
+        for id in absentSince.keys where !absent.contains(id) && swim.member(id) != nil { _ = absentSince.remove(id) }
+        for id in absent where !absentSince.contains(id) { absentSince[id] = now }
+    }
+
+    mutating func armTimer(now: Instant, into effects: inout [Effect]) {
+        guard !isTicking else { return }
+        isTicking = true
+        effects.append(.startTimer(.upkeep, generation: 0, at: now + .milliseconds(20)))
+    }
+
+    mutating func timerFired() { isTicking = false }
 
     /// Moves the horizon back for each unconfirmed group whose record of touches has overflowed.
     mutating func coverOverflows(grace: Duration) {

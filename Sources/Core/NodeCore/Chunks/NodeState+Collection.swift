@@ -8,7 +8,7 @@ package import Primitives
 extension NodeState {
     package var lastCollection: CollectionOutcome? { upkeep.lastOutcome }
 
-    package var timeSinceStart: Duration { now - startedAt }
+    package var timeSinceStart: Duration { now - clock.startedAt }
 
     /// The requests in flight that may read or commit chunks which no session references.
     package var chunkRequests: [UInt64] {
@@ -19,13 +19,13 @@ extension NodeState {
 
     /// The proposals to file systems that await an answer. A commit is still sent, and can succeed, after its session has closed.
     package var proposalsInFlight: [CallID] {
-        calls.calls.keys(where: { (call: OutgoingCall) -> Bool in
+        calls.pending.keys(where: { (call: OutgoingCall) -> Bool in
             guard case .propose = call.body else { return false }
             return call.group != GroupID.catalog
         })
     }
 
-    package func haveEnded(proposals: [CallID]) -> Bool { proposals.allSatisfy { !calls.calls.contains($0) } }
+    package func haveEnded(proposals: [CallID]) -> Bool { proposals.allSatisfy { !calls.pending.contains($0) } }
 
     /// The volumes for which a session holds the contents of the NFS server's journal.
     package var journaledVolumes: [FilesystemID] { sessions.values.filter { $0.volume?.journal != nil }.map(\.filesystem) }
@@ -61,7 +61,7 @@ extension NodeState {
             let current = groups[session.group]?.machine.files?.namespace.tree
             for tree in volume.trees { chunks.scans.append(ChunkScan(tree, besides: current)) }
         }
-        for (_, tree) in openFiles.trees { chunks.scans.append(ChunkScan(tree, besides: nil)) }
+        for (_, tree) in server.openFiles.trees { chunks.scans.append(ChunkScan(tree, besides: nil)) }
         return chunks
     }
 }

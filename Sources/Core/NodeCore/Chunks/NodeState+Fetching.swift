@@ -19,7 +19,7 @@ extension NodeState {
         while true {
             let place = Step(.read, number, attempt: attempt)
             let value = try step(place, &progress) { node, token in
-                node.laterEffects.append(.readExtents(extents, under: under, offset: offset, length: length, token))
+                node.deferred.append(.readExtents(extents, under: under, offset: offset, length: length, token))
             }
             switch value {
             case .bytes(let payload): return payload
@@ -92,20 +92,15 @@ extension NodeState {
     }
 
     private mutating func driveFetches(_ event: FetchEvent, end: (inout NodeState, WaitToken, StepValue, FetchCosts) -> Void) {
-        var out: [FetchEffect] = []
-        fetches.handle(event, now: now, into: &out)
-        haveFetchesChanged = true
-        for effect in out {
+        for effect in fetcher.handle(event, now: now) {
             switch effect {
             case .fetch(let id, let node, let chunks, let isBackground):
                 let token = requests.makeToken()
-                transfers[token] = id
-                transferTokens[id] = token
-                laterEffects.append(.fetchChunks(chunks, from: node, token, isBackground: isBackground))
+                fetcher.beginTransfer(id, token: token)
+                deferred.append(.fetchChunks(chunks, from: node, token, isBackground: isBackground))
             case .cancel(let id):
-                guard let token = transferTokens.remove(id) else { continue }
-                _ = transfers.remove(token)
-                laterEffects.append(.chunks(.cancelFetch(token)))
+                guard let token = fetcher.cancelTransfer(id) else { continue }
+                deferred.append(.chunks(.cancelFetch(token)))
             case .done(let waiter, let costs):
                 counters.chunksFetchedFromAfar += UInt64(costs.chunksFromAfar)
                 end(&self, WaitToken(waiter.rawValue), .done, costs)
@@ -117,7 +112,7 @@ extension NodeState {
 
     /// A part of a transfer is here. One that was cancelled may go on bringing something.
     mutating func chunksArrived(_ token: WaitToken, _ chunks: [FetchedChunk]) {
-        guard let id = transfers[token] else {
+        guard let id = fetcher.transfer(token) else {
             driveFetches(.present(chunks.map(\.id)))
             return
         }
@@ -126,27 +121,14 @@ extension NodeState {
 
     /// A transfer is over; what it was asked for and is not missing is here.
     mutating func fetchEnded(_ token: WaitToken, missing: [ChunkID]) {
-        guard let id = transfers.remove(token) else { return }
-        _ = transferTokens.remove(id)
+        guard let id = fetcher.endTransfer(token) else { return }
         let lacking = Set(missing)
-        let here = fetches.pending(id).filter { !lacking.contains($0) }
+        let here = fetcher.fetches.pending(id).filter { !lacking.contains($0) }
         if !here.isEmpty { driveFetches(.arrived(id, here.map { FetchedChunk($0, sentBytes: 0) })) }
         if !missing.isEmpty { driveFetches(.missing(id, missing, reason: "it returned no intact copy")) }
         driveFetches(.ended(id, failure: nil))
     }
 
-    mutating func armFetches(into effects: inout [Effect]) {
-        guard haveFetchesChanged else { return }
-        haveFetchesChanged = false
-        let wakeup = fetches.nextWakeup
-        guard wakeup != fetchesArmed else { return }
-        fetchesArmed = wakeup
-        if let wakeup {
-            effects.append(.startTimer(.fetches, generation: 0, at: wakeup))
-        } else {
-            effects.append(.cancelTimer(.fetches))
-        }
-    }
 }
 
 extension OperationCost {

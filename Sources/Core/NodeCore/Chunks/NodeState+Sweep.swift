@@ -7,46 +7,28 @@ import Primitives
 // file systems, whose names are the first that nobody names any more.
 
 extension NodeState {
-    /// Chunks deleted at once: whoever stores a chunk waits for it.
-    private static let sweepBatch = 256
-
-    mutating func beginSweep() {
-        upkeep.phase = .sweeping
-        upkeep.waiting = nil
-        upkeep.candidates = []
-        upkeep.cursor = nil
-        upkeep.isLastPage = false
-    }
 
     /// One turn: the next page of stored names, or the next batch of those to be deleted.
     mutating func sweepTurn(into effects: inout [Effect]) {
-        guard upkeep.waiting == nil, upkeep.marks.isMarking else { return }
+        guard upkeep.sweep.pending == nil, upkeep.marks.isMarking else { return }
         upkeep.coverOverflows(grace: settings.garbage.grace)
         let idle: Duration = now - upkeep.horizon
-        upkeep.candidates = upkeep.touches.untouched(upkeep.candidates, by: upkeep.staleSince.keys)
+        upkeep.sweep.spare(upkeep.touches, for: upkeep.staleSince.keys)
         if hasHaltedGroup {
             // Entries that a halted replica has not applied may reference any of the candidates.
             counters.sweepsHeldBack += 1
-            upkeep.candidates = []
-            upkeep.isLastPage = true
+            upkeep.sweep.abort()
         }
-        if upkeep.candidates.isEmpty, upkeep.isLastPage {
+        if upkeep.sweep.isFinished {
             endSweep()
             return
         }
         let token = requests.makeToken()
-        upkeep.waiting = token
-        guard upkeep.candidates.isEmpty else {
-            let batch = Array(upkeep.candidates.prefix(Self.sweepBatch))
-            upkeep.candidates.removeFirst(batch.count)
-            effects.append(.chunks(.sweep(batch, idle: idle, token)))
-            return
-        }
         // A requested round lists touched chunks too. The sweep keeps them, and the store counts their bytes for the report.
         // So does a round with an unconfirmed group: the store then retains its older touches, which an overflow would need.
         let listsIdleOnly = upkeep.serving == nil && upkeep.staleSince.isEmpty
         let listed: Duration = listsIdleOnly ? idle : Duration.zero - settings.garbage.grace
-        effects.append(.chunks(.listIdle(after: upkeep.cursor, limit: ChunkUpkeep.page, idle: listed, token)))
+        effects.append(.chunks(upkeep.sweep.nextRequest(idle: idle, listing: listed, token: token)))
     }
 
     private mutating func endSweep() {
@@ -62,25 +44,21 @@ extension NodeState {
         case .arrived(let token, let chunks): chunksArrived(token, chunks)
         case .audited(let token, let missing): audited(token, missing, into: &effects)
         case .idle(let token, let ids, let next):
-            guard upkeep.waiting == token else { return }
-            upkeep.waiting = nil
-            upkeep.cursor = next
-            upkeep.isLastPage = next == nil
-            upkeep.candidates = (try? upkeep.marks.sweepable(ids)) ?? []
+            guard upkeep.sweep.pending == token else { return }
+            let unreferenced = (try? upkeep.marks.sweepable(ids)) ?? []
+            upkeep.sweep.listed(unreferenced, next: next)
         case .swept(let token, let chunks, let bytes):
             counters.chunksSwept += chunks
             counters.bytesSwept += bytes
-            if upkeep.waiting == token { upkeep.waiting = nil }
+            upkeep.sweep.deleted(token)
         case .failed(let token):
             // The store cannot be asked now: the round ends here, the next one begins anew.
             if upkeep.audits.remove(token) != nil { upkeep.maySweep = false }
-            if upkeep.looks.remove(token) != nil { hastenUpkeep() }
+            if upkeep.adoptions.endAudit(token) != nil { hastenUpkeep() }
             resolve(
                 token, .failed(FileFailure(.ioError, operation: "look for", object: "chunks", cause: "the chunk store cannot be queried")))
-            guard upkeep.waiting == token else { return }
-            upkeep.waiting = nil
-            upkeep.candidates = []
-            upkeep.isLastPage = true
+            guard upkeep.sweep.pending == token else { return }
+            upkeep.sweep.abort()
             upkeep.maySweep = false
         case .touched(let chunks, let group): upkeep.touches.record(chunks, for: group, now: now)
         case .decayed:
@@ -91,7 +69,7 @@ extension NodeState {
         case .collect(let request):
             var horizon: Instant?
             if let idle = request.idle { horizon = now - idle }
-            upkeep.requested = (id: request.id, horizon: horizon)
+            upkeep.request(request.id, horizon: horizon)
             beginRoundIfDue(into: &effects)
         }
     }
@@ -107,7 +85,7 @@ extension NodeState {
             } else if id.rawValue >= state.nextGroup {
                 continue
             }
-            _ = restoredRaft.remove(id)
+            _ = groupHost.takeRestored(id)
             removeGroup(id, into: &effects)
         }
     }

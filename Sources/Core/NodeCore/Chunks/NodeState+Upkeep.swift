@@ -8,11 +8,9 @@ import Primitives
 // Rounds of upkeep (`ChunkUpkeep`): confirm, walk over all names, repair what is missing.
 
 extension NodeState {
-    private static let turn: Duration = .milliseconds(20)
-
     /// Every second: whether a round is due.
     mutating func upkeepDue(into effects: inout [Effect]) {
-        noteAbsences()
+        upkeep.noteAbsences(swim, now: now)
         vouchForSessions(into: &effects)
         purgeDeleted(into: &effects)
         beginAdoptions(into: &effects)
@@ -20,37 +18,14 @@ extension NodeState {
         beginRoundIfDue(into: &effects)
     }
 
-    /// A requested round does not wait for repairs: on a full disk they fail until it has run.
     mutating func beginRoundIfDue(into effects: inout [Effect]) {
-        guard upkeep.phase == .idle else { return }
-        if let request = upkeep.requested {
-            upkeep.requested = nil
-            upkeep.serving = (outcome: CollectionOutcome(id: request.id), horizon: request.horizon)
-        } else {
-            guard let due = upkeep.due, due <= now, upkeep.missing.isEmpty, upkeep.repairs == 0 else { return }
-        }
-        upkeep.phase = .confirming
-        upkeep.maySweep = false
-        upkeep.foundMissing = false
-        upkeep.groups = []
-        upkeep.catalogConfirmed = nil
-        upkeep.confirmedGroups = OrderedTable()
-        upkeep.marks.begin(ranges: upkeep.ranges, groups: [], now: now)
+        guard upkeep.beginRoundIfDue(now: now) else { return }
         let limit: Duration = upkeep.serving == nil ? .seconds(60) : .seconds(10)
         begin(.background(.confirmNames), deadline: now + limit, into: &effects)
     }
 
-    private mutating func noteAbsences() {
-        let absent = swim.absentMembers
-        guard !absent.isEmpty || !upkeep.absentSince.isEmpty else { return }
-        for id in upkeep.absentSince.keys where !absent.contains(id) && swim.member(id) != nil { _ = upkeep.absentSince.remove(id) }
-        for id in absent where !upkeep.absentSince.contains(id) { upkeep.absentSince[id] = now }
-    }
-
     /// Something is known to be missing: the next round is soon.
-    mutating func hastenUpkeep() {
-        if let due = upkeep.due { upkeep.due = min(due, now + .seconds(1)) }
-    }
+    mutating func hastenUpkeep() { upkeep.hasten(to: now + .seconds(1)) }
 
     // MARK: Confirming
 
@@ -61,9 +36,8 @@ extension NodeState {
         try waitApplied(.catalog, index, Step(.applied), &progress)
         if progress.background.groupsQueried == nil {
             progress.background.groupsQueried = 0
-            upkeep.catalogConfirmed = now
-            upkeep.groups = catalog.filesystems.values.filter { $0.isActive && hasFiles($0.group) }.map(\.group)
-            upkeep.marks.begin(ranges: upkeep.ranges, groups: upkeep.groups, now: now)
+            let active = catalog.filesystems.values.filter { $0.isActive && hasFiles($0.group) }.map(\.group)
+            upkeep.confirmCatalog(groups: active, now: now)
         }
         // Many are asked at the same time, and all of those looked at again with each answer: so not all of thousands.
         while let first = progress.background.groupsQueried, first < upkeep.groups.count {
@@ -97,19 +71,19 @@ extension NodeState {
     /// Sets how far back the sweep keeps touched chunks. Returns false if there is no safe horizon: the catalog is not confirmed,
     /// or a replica has not been current since this node started.
     private mutating func chooseHorizon() -> Bool {
-        guard let confirmed = upkeep.catalogConfirmed, let idle = try? upkeep.marks.idle(now: now) else { return false }
+        guard let confirmed = upkeep.confirmation?.at, let idle = try? upkeep.marks.idle(now: now) else { return false }
         var horizon: Instant = upkeep.serving?.horizon ?? (now - idle)
         var stale = OrderedTable<GroupID, Instant>()
         var isKnown = true
         for record in catalog.filesystems.values where record.isActive && !upkeep.confirmedGroups.contains(record.group) {
             // A planned replica that has not begun receives chunks too.
             guard hasFiles(record.group) || record.plan.contains(settings.id) else { continue }
-            let since: Instant = upkeep.staleSince[record.group] ?? upkeep.previousConfirmation ?? startedAt
+            let since: Instant = upkeep.staleSince[record.group] ?? upkeep.previousConfirmation ?? clock.startedAt
             stale[record.group] = since
             let cutoff: Instant = since - settings.garbage.grace
             // `upkeep.touches` lacks the touches before a restart, and those for a clone.
-            if cutoff <= startedAt || isUnfinishedClone(record) { horizon = min(horizon, cutoff) }
-            if since == startedAt { isKnown = false }
+            if cutoff <= clock.startedAt || isUnfinishedClone(record) { horizon = min(horizon, cutoff) }
+            if since == clock.startedAt { isKnown = false }
             let name: String = record.name ?? record.id.description
             upkeep.serving?.outcome.unconfirmed.append(name)
         }
@@ -147,9 +121,9 @@ extension NodeState {
             // Where the replica has left this node, nothing else here names what the session sees.
             for tree in volume.trees { markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
         }
-        for (group, tree) in openFiles.trees where groups.contains(group) { markOnly(.scan(ChunkScan(tree, besides: nil))) }
-        for (_, placement) in placements where placement.pushesLeft > 0 { markOnly(.list(placement.chunks)) }
-        armUpkeep(into: &effects)
+        for (group, tree) in server.openFiles.trees where groups.contains(group) { markOnly(.scan(ChunkScan(tree, besides: nil))) }
+        for (_, placement) in pusher.placements where placement.pushesLeft > 0 { markOnly(.list(placement.chunks)) }
+        upkeep.armTimer(now: now, into: &effects)
     }
 
     /// After one grace period, sessions have pinned their chunks again and the states can be released.
@@ -184,22 +158,16 @@ extension NodeState {
 
     // MARK: Walking
 
-    mutating func armUpkeep(into effects: inout [Effect]) {
-        guard !upkeep.isTicking else { return }
-        upkeep.isTicking = true
-        effects.append(.startTimer(.upkeep, generation: 0, at: now + Self.turn))
-    }
-
     mutating func upkeepTurn(into effects: inout [Effect]) {
-        upkeep.isTicking = false
+        upkeep.timerFired()
         switch upkeep.phase {
         case .idle, .confirming: break
         case .scanning: if upkeep.audits.count < ChunkUpkeep.auditLimit { scan(into: &effects) }
         case .sweeping: sweepTurn(into: &effects)
         }
         repair(into: &effects)
-        let isBusy = upkeep.phase == .scanning || upkeep.phase == .sweeping || !upkeep.missing.isEmpty
-        if isBusy { armUpkeep(into: &effects) }
+        let isBusy = upkeep.phase == .scanning || upkeep.phase == .sweeping || upkeep.repairs.hasWaiting
+        if isBusy { upkeep.armTimer(now: now, into: &effects) }
     }
 
     private mutating func scan(into effects: inout [Effect]) {
@@ -243,48 +211,38 @@ extension NodeState {
             upkeep.endRound(hasSwept: false, next: next)
             return
         }
-        beginSweep()
+        upkeep.beginSweep()
     }
 
     // MARK: Repair
 
-    /// Too many at once are left to the next round over all names.
-    mutating func awaitPushes(_ adoption: ChunkUpkeep.Adoption) {
-        if !upkeep.adoptions.push(adoption) { hastenUpkeep() }
-    }
-
     /// Looks for what commands named a few seconds ago.
     private mutating func beginAdoptions(into effects: inout [Effect]) {
-        while !upkeep.adoptions.isEmpty, upkeep.looks.count < ChunkUpkeep.looksLimit, let first = upkeep.adoptions.first, first.at <= now {
-            _ = upkeep.adoptions.pop()
-            look(for: first, into: &effects)
+        while let adoption = upkeep.adoptions.takeDue(now: now) {
+            upkeep.adoptions.beginAudit(adoption, token: requests.makeToken(), into: &effects)
         }
-    }
-
-    private mutating func look(for adoption: ChunkUpkeep.Adoption, into effects: inout [Effect]) {
-        let token = requests.makeToken()
-        upkeep.looks[token] = adoption
-        effects.append(.chunks(.audit(Array(adoption.chunks.prefix(ChunkUpkeep.lookedAtOnce)), token)))
     }
 
     /// The first chunks of an adoption: what is missing is waited for while pushes move, and fetched when they do not.
-    private mutating func looked(_ adoption: ChunkUpkeep.Adoption, _ missing: [ChunkReference], into effects: inout [Effect]) {
+    private mutating func looked(_ adoption: AdoptionQueue.Adoption, _ missing: [ChunkReference], into effects: inout [Effect]) {
         // What is missing of a file system that was deleted meanwhile has been swept.
         guard groups.contains(adoption.group) else { return }
         var rest = adoption
-        rest.chunks = Array(adoption.chunks.dropFirst(ChunkUpkeep.lookedAtOnce))
-        if missing.count < adoption.chunks.count - rest.chunks.count { upkeep.noteMove(of: adoption, now) }
-        if !missing.isEmpty, upkeep.hasMoved(upTo: adoption) {
+        rest.chunks = Array(adoption.chunks.dropFirst(AdoptionQueue.auditSize))
+        if missing.count < adoption.chunks.count - rest.chunks.count { upkeep.adoptions.noteArrival(for: adoption, now: now) }
+        if !missing.isEmpty, upkeep.adoptions.isAdvancing(adoption) {
             (rest.since, rest.chunks) = (now, missing + rest.chunks)
-            return awaitPushes(rest)
+            // What does not fit is left to the next round.
+            if !upkeep.adoptions.requeue(rest) { hastenUpkeep() }
+            return
         }
         repairLater(missing, of: adoption.group, into: &effects)
-        if !rest.chunks.isEmpty { look(for: rest, into: &effects) }
+        if !rest.chunks.isEmpty { upkeep.adoptions.beginAudit(rest, token: requests.makeToken(), into: &effects) }
     }
 
     /// What the store lacks of what it was asked for.
     mutating func audited(_ token: WaitToken, _ missing: [ChunkReference], into effects: inout [Effect]) {
-        if let adoption = upkeep.looks.remove(token) { return looked(adoption, missing, into: &effects) }
+        if let adoption = upkeep.adoptions.endAudit(token) { return looked(adoption, missing, into: &effects) }
         guard let group = upkeep.audits.remove(token) else {
             // A request asked.
             resolve(token, missing.isEmpty ? .done : .missing(missing.map(\.id)))
@@ -296,33 +254,25 @@ extension NodeState {
     private mutating func repairLater(_ missing: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
         counters.chunksMissing += UInt64(missing.count)
         if !missing.isEmpty { upkeep.foundMissing = true }
-        for chunk in missing where !upkeep.missing.push(ChunkUpkeep.Missing(group: group, chunk: chunk)) { break }
-        armUpkeep(into: &effects)
+        upkeep.repairs.add(missing, of: group)
+        upkeep.armTimer(now: now, into: &effects)
     }
 
     /// Fetches the next of what is missing: one batch of a group at a time, and no more bytes a second than is set.
     private mutating func repair(into effects: inout [Effect]) {
-        guard upkeep.repairs < ChunkUpkeep.repairLimit, upkeep.repairAt <= now, let first = upkeep.missing.first else { return }
-        var batch: [ChunkReference] = []
-        var bytes: UInt64 = 0
-        while batch.count < 64, let next = upkeep.missing.first, next.group == first.group, bytes < 8 << 20 {
-            _ = upkeep.missing.pop()
-            batch.append(next.chunk)
-            bytes += UInt64(next.chunk.length)
-        }
-        upkeep.repairs += 1
-        upkeep.repairAt = now + .microseconds(Int64(bytes * 1_000_000 / max(1, settings.upkeep.repairBytesPerSecond)))
-        begin(.background(.repairChunks(first.group, batch)), deadline: now + .seconds(120), into: &effects)
+        let rate = settings.upkeep.repairBytesPerSecond
+        guard let batch = upkeep.repairs.beginBatch(bytesPerSecond: rate, now: now) else { return }
+        begin(.background(.repairChunks(batch.group, batch.chunks)), deadline: now + .seconds(120), into: &effects)
     }
 
     mutating func finishRepair(_ chunks: [ChunkReference], _ failure: FileFailure?, into effects: inout [Effect]) {
-        upkeep.repairs -= 1
+        upkeep.repairs.endBatch()
         if failure == nil {
             counters.chunksRepaired += UInt64(chunks.count)
         } else {
             counters.adoptionsFailed += 1
-            if let due = upkeep.due { upkeep.due = min(due, now + settings.upkeep.interval / 10) }
+            upkeep.hasten(to: now + settings.upkeep.interval / 10)
         }
-        if !upkeep.missing.isEmpty { armUpkeep(into: &effects) }
+        if upkeep.repairs.hasWaiting { upkeep.armTimer(now: now, into: &effects) }
     }
 }

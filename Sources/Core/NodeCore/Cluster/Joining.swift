@@ -69,14 +69,3 @@ package enum JoinReply: Hashable, Sendable, XDRCodable {
         }
     }
 }
-
-/// A node that has not been let in yet.
-struct Joining {
-    var nextSeed = 0
-    /// How often it has asked.
-    var rounds = 0
-    /// Whether a seed has the question.
-    var isAsking = false
-    /// What was said last of why it takes long.
-    var said = ""
-}

@@ -147,7 +147,7 @@ extension NodeState {
         throws(Interrupt) -> CatalogResult
     {
         let value = try step(Step(.propose), &progress) { node, token in
-            if let stamp = (try? CatalogCommand(xdr: envelope))?.stamp { node.stampsInUse[token] = (.catalog, stamp) }
+            if let stamp = (try? CatalogCommand(xdr: envelope))?.stamp { node.proposers.track(stamp, of: .catalog, until: token) }
             node.call(.catalog, .propose(envelope: envelope), token: token)
         }
         guard case .applied(let index, let bytes) = value else { preconditionFailure("a proposal ended as \(value)") }
@@ -155,29 +155,30 @@ extension NodeState {
         guard let result = try? CatalogResult(xdr: bytes) else {
             throw .failure(FileFailure(.ioError, operation: operation, object: "catalog", cause: "the reply cannot be decoded"))
         }
-        if case .failure(let error) = result, error.code == .sessionExpired { proposers[.catalog] = nil }
+        if case .failure(let error) = result, error.code == .sessionExpired { proposers.forgetClient(of: .catalog) }
         return result
     }
 
     mutating func makeStamp(_ group: GroupID) -> ClientStamp {
         let time = civil
-        if proposers[group].map({ $0.isWorn(at: time) }) ?? true {
+        if proposers.needsClient(group, at: time) {
             let client = ClientID(high: generator.next(), low: generator.next())
             // A client of a log that is not kept here cannot know its index. It never asks again after the
             // table has forgotten it, because it is renewed long before; so it may claim to be new.
-            proposers[group] = Proposer(client: client, opened: groups.with(group) { $0.applied } ?? .max, at: time)
+            let opened = groups.with(group) { $0.applied } ?? .max
+            proposers.beginClient(client, of: group, opened: opened, at: time)
         }
-        return proposers.update(group) { $0.begin(at: time) }!
+        return proposers.makeStamp(group, at: time)
     }
 
     /// The log has forgotten this node as a client: a new one begins with its next change.
     mutating func renewIfForgotten(_ group: GroupID, _ failure: FileFailure) {
-        if failure.code == .stale, failure.operation == "apply" { proposers[group] = nil }
+        if failure.code == .stale, failure.operation == "apply" { proposers.forgetClient(of: group) }
     }
 
     /// Refused here rather than by every replica: results of this node's earlier changes are missing.
     func tooManyProposals(_ group: GroupID, _ operation: String, _ object: @autoclosure () -> String) -> FileFailure? {
-        guard proposers[group]?.isFull == true else { return nil }
+        guard proposers.isFull(group) else { return nil }
         return FileFailure(
             .overloaded, operation: operation, object: object(), cause: "\(Proposer.window) changes from this node are already in flight",
             hint: "try again")
@@ -207,16 +208,15 @@ extension NodeState {
         if isWhole || touches.hasNodes {
             for (id, record) in state.nodes where directory[id] != record { directory[id] = record }
         }
+        let postponed = groupHost.takePostponedRemovals()
         if isWhole {
-            keptReplicas = []
             for (_, record) in state.filesystems { follow(record, into: &effects) }
             // A group of which the catalog has not spoken is kept: after a restart the end of the catalog's log is
             // applied only when a leader is known. A group goes when the catalog says that it is deleted.
             removeDeletedGroups(among: groups.keys, state, into: &effects)
             endSessionsOfDeleted(state)
-        } else if !touches.groups.isEmpty || !keptReplicas.isEmpty {
-            let touched = Set(touches.groups + keptReplicas).sorted()
-            keptReplicas = []
+        } else if !touches.groups.isEmpty || !postponed.isEmpty {
+            let touched = Set(touches.groups + postponed).sorted()
             // In the order of a whole walk, so that what is known does not depend on how it was learnt.
             let records = touched.compactMap { state.filesystem(of: $0) }.sorted { $0.id < $1.id }
             for record in records { follow(record, into: &effects) }
@@ -233,15 +233,15 @@ extension NodeState {
         let planned = record.isActive && record.plan.contains(settings.id)
         // A replica that the plan no longer names stays until the group does without it: its vote, and what
         // only it holds, may be needed until then.
-        let leaving = record.isActive && !record.isSettled && (running || restoredRaft.contains(record.group))
+        let leaving = record.isActive && !record.isSettled && (running || groupHost.hasRestored(record.group))
         if (planned || leaving) && !running { startGroup(record, into: &effects) }
         // One that was found on the disk and never began goes too: nobody would hear of it otherwise.
         if !planned && !leaving && (running || groups.contains(record.group)) {
             if mayRemove(record) {
-                _ = restoredRaft.remove(record.group)
+                _ = groupHost.takeRestored(record.group)
                 removeGroup(record.group, into: &effects)
             } else {
-                keptReplicas.append(record.group)
+                groupHost.postponeRemoval(of: record.group)
             }
         }
         if running { followPlan(record, into: &effects) }
@@ -258,7 +258,7 @@ extension NodeState {
     mutating func housekeeping(into effects: inout [Effect]) {
         let seconds = now.nanoseconds / 1_000_000_000
         // Medians of many samples move slowly; the first ones are what timers wait for.
-        if seconds % 5 == 0 || startedAt + .seconds(30) > now { shareRoundTrips(into: &effects) }
+        if seconds % 5 == 0 || clock.startedAt + .seconds(30) > now { shareRoundTrips(into: &effects) }
         presentMyself(into: &effects)
         followWriters(into: &effects)
         planMoves(into: &effects)
@@ -267,10 +267,10 @@ extension NodeState {
         expireIdleSessions(into: &effects)
         renewLocks(into: &effects)
         expireLeases(into: &effects)
-        expireStages(into: &effects)
-        if seconds % 5 == 0 { openFiles.expire(now: now) }
+        server.stages.expire(now: now, into: &effects)
+        if seconds % 5 == 0 { server.openFiles.expire(now: now) }
         forgetPlacements()
-        tendRecalls()
+        server.recalls.tick(now: now, &requests)
         endHolds(into: &effects)
         expireUploads(into: &effects)
         tellAllProgress(into: &effects)
@@ -311,9 +311,9 @@ extension NodeState {
             byGroup[session.group] = (byGroup[session.group] ?? []) + [id]
         }
         for (group, ids) in byGroup {
-            guard let leader = groups[group]?.leader ?? leaderHints[group] ?? knownVoters(of: group).first else { continue }
+            guard let leader = groups[group]?.leader ?? calls.leaderHint(group) ?? knownVoters(of: group).first else { continue }
             if leader == settings.id {
-                for id in ids { leases[ServerSessionKey(group: group, node: leader, session: id)] = now }
+                for id in ids { server.leases.renew(ServerSessionKey(group: group, node: leader, session: id), now: now) }
             } else {
                 effects.append(
                     .send(to: leader, .control, .call(CallID(0), .renew([SessionLease(group: group, sessions: ids)])), attachment: nil))
@@ -322,12 +322,7 @@ extension NodeState {
     }
 
     private mutating func expireLeases(into effects: inout [Effect]) {
-        for (key, renewed) in leases where renewed + settings.sessionLease < now {
-            if NFSClientTable.isClient(key.session) {
-                guard renewed + NFSClientTable.courtesy < now else { continue }
-                endingClients[key] = now
-            }
-            _ = leases.remove(key)
+        for key in server.leases.expire(term: settings.sessionLease, now: now) {
             guard groups.with(key.group, { $0.isLeader }) == true else { continue }
             begin(.background(.expireSession(key.group, key.node, key.session)), deadline: now + .seconds(30), into: &effects)
         }
@@ -349,11 +344,4 @@ extension NodeState {
         }
     }
 
-    /// Stages of clients that are gone: ten minutes without a write.
-    private mutating func expireStages(into effects: inout [Effect]) {
-        for (key, stage) in serverStages where stage.lastUse + .seconds(600) < now {
-            effects.append(.dropStage(stage.id))
-            _ = serverStages.remove(key)
-        }
-    }
 }

@@ -25,18 +25,14 @@ extension NodeState {
 
     /// Asks the first voters, and one seed more: a joiner may know the cluster when founders do not.
     mutating func askFounders(into effects: inout [Effect]) {
-        guard let introduction = settings.introduction, var state = joining else { return }
+        guard let introduction = settings.introduction, admission.isJoining else { return }
         var asked: [Endpoint] = []
         for voter in firstVoters where voter != settings.id {
             let founder = cluster.founders[Int(voter.rawValue) - 1]
             guard let peer = founder.endpoints.first(where: { $0.key == "peer" }) else { continue }
             asked.append(Endpoint(host: peer.host, port: peer.port))
         }
-        let seeds = swim.seedsToAsk
-        if !seeds.isEmpty, !asked.contains(seeds[state.nextSeed % seeds.count]) { asked.append(seeds[state.nextSeed % seeds.count]) }
-        state.nextSeed += 1
-        state.rounds += 1
-        joining = state
+        if let seed = admission.nextSeed(of: swim.seedsToAsk), !asked.contains(seed) { asked.append(seed) }
         let request = JoinRequest(node: settings.id, introduction: introduction, isNew: true)
         for endpoint in asked { effects.append(.join(with: endpoint, request)) }
     }
@@ -47,7 +43,7 @@ extension NodeState {
             effects.append(.answerJoin(token, .later("\(settings.id) has not joined the cluster yet")))
             return
         }
-        newFounders[from] = request.introduction.store
+        admission.noteNewFounder(from, store: request.introduction.store)
         effects.append(.answerJoin(token, .beginning(settings.id, store: store)))
         beginIfFounded(into: &effects)
     }
@@ -59,15 +55,17 @@ extension NodeState {
     }
 
     mutating func beginIfFounded(into effects: inout [Effect]) {
-        guard joining != nil, !cluster.founders.isEmpty else { return }
-        let heard = firstVoters.count { $0 != settings.id && newFounders.contains($0) }
+        guard admission.isJoining, !cluster.founders.isEmpty else { return }
+        let heard = firstVoters.count { $0 != settings.id && admission.store(ofNewFounder: $0) != nil }
         if heard >= foundersWanted { joined(into: &effects) }
     }
 
     /// What a node that has begun, and knows no cluster yet, tells one that asks. Whom it knew as new when it
     /// was new itself still is, as far as this node is concerned, if it comes with the same directory.
     func replyBeforeTheCluster(_ request: JoinRequest) -> JoinReply {
-        if request.isNew, let store = settings.introduction?.store, newFounders[request.node] == request.introduction.store {
+        if request.isNew, let store = settings.introduction?.store,
+            admission.store(ofNewFounder: request.node) == request.introduction.store
+        {
             return .beginning(settings.id, store: store)
         }
         return .later(
@@ -80,7 +78,7 @@ extension NodeState {
         cluster.founders.enumerated().map { position, founder in
             let id = NodeID(UInt64(position) + 1)
             var copy = founder
-            copy.store = (id == settings.id ? settings.introduction?.store : newFounders[id]) ?? 0
+            copy.store = (id == settings.id ? settings.introduction?.store : admission.store(ofNewFounder: id)) ?? 0
             return copy
         }
     }

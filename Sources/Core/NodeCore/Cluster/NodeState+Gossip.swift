@@ -17,15 +17,14 @@ extension NodeState {
         case .syncReply(let id, let payload): driveSWIM(.syncReply(id, payload), into: &effects)
         case .syncFailed(let id): driveSWIM(.syncFailed(id), into: &effects)
         case .leave:
-            isLeaving = true
             driveSWIM(.leave, into: &effects)
         default: preconditionFailure("no event of gossip: \(event)")
         }
     }
 
     mutating func driveSWIM(_ event: SWIMEvent, into effects: inout [Effect]) {
-        var out = swimEffects
-        swimEffects = []
+        var out: [SWIMEffect] = []
+        deferred.swapSpare(&out)
         swim.handle(event, now: now, into: &out)
         out.drain { effect in
             switch effect {
@@ -44,7 +43,7 @@ extension NodeState {
             case .leaveFinished: effects.append(.publish(.left))
             }
         }
-        swimEffects = out
+        deferred.swapSpare(&out)
     }
 
     private mutating func memberChanged(_ record: MemberRecord, _ previous: MemberStatus?, into effects: inout [Effect]) {

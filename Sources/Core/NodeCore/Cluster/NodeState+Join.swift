@@ -16,15 +16,8 @@ extension NodeState {
     /// Asks the next seed; a founder, all those that vote first.
     mutating func askToJoin(into effects: inout [Effect]) {
         guard cluster.founders.isEmpty else { return askFounders(into: &effects) }
-        guard let introduction = settings.introduction, !swim.seedsToAsk.isEmpty else { return }
-        var state = joining ?? Joining()
-        guard !state.isAsking else { return }
-        let seeds = swim.seedsToAsk
-        effects.append(
-            .join(with: seeds[state.nextSeed % seeds.count], JoinRequest(node: settings.id, introduction: introduction, isNew: true)))
-        state.nextSeed += 1
-        state.isAsking = true
-        joining = state
+        guard let introduction = settings.introduction, let seed = admission.beginRequest(to: swim.seedsToAsk) else { return }
+        effects.append(.join(with: seed, JoinRequest(node: settings.id, introduction: introduction, isNew: true)))
     }
 
     /// Until it is let in, a node does nothing but ask.
@@ -49,16 +42,15 @@ extension NodeState {
     }
 
     private mutating func joinAnswered(_ reply: JoinReply?, into effects: inout [Effect]) {
-        joining?.isAsking = false
+        admission.endRequest()
         switch reply {
         case .admitted: joined(into: &effects)
         case .beginning(let node, let store):
-            newFounders[node] = store
+            admission.noteNewFounder(node, store: store)
             beginIfFounded(into: &effects)
         case .refused(let why):
             // Several may say so; it is one line.
-            guard joining?.said != why else { return }
-            joining?.said = why
+            guard admission.shouldReport(why) else { return }
             effects.append(.publish(.fault(why)))
         case .later(let why): delayed(why, into: &effects)
         case nil: delayed("no seed node responds", into: &effects)
@@ -66,16 +58,15 @@ extension NodeState {
     }
 
     mutating func joined(into effects: inout [Effect]) {
-        guard joining != nil else { return }
-        joining = nil
+        guard admission.isJoining else { return }
+        admission.endJoining()
         effects.append(.publish(.joined(settings.id)))
         begin(into: &effects)
     }
 
     /// Told once for each reason; of founders that are being started not at once.
     private mutating func delayed(_ why: String, into effects: inout [Effect]) {
-        guard let joining, joining.said != why, cluster.founders.isEmpty || joining.rounds > 5 else { return }
-        self.joining?.said = why
+        guard cluster.founders.isEmpty || admission.isPastFoundingGrace, admission.shouldReport(why) else { return }
         effects.append(.publish(.joinDelayed(why)))
     }
 
@@ -124,22 +115,22 @@ extension NodeState {
     /// name of its directory. Where no leader of the catalog is heard, a seed is asked whether this node
     /// still belongs: it may have been removed, or its number may be another's, while it was away.
     mutating func presentMyself(into effects: inout [Effect]) {
-        let isDue = presentedAt.map { $0 + .seconds(5) <= now } ?? true
-        guard isDue || !catalogWasKnown, let introduction = settings.introduction else { return }
-        if !catalogWasKnown, knowsCatalog {
-            catalogWasKnown = true
+        let isDue = admission.isCheckDue(now: now)
+        guard isDue || !groupHost.catalogWasKnown, let introduction = settings.introduction else { return }
+        if !groupHost.catalogWasKnown, knowsCatalog {
+            groupHost.noteCatalogKnown()
             catalogApplied(whole: true, into: &effects)
         }
         guard isDue else { return }
         if directory.with(settings.id, { $0.state == .removed }) == true {
-            presentedAt = now
+            admission.noteCheck(now: now)
             effects.append(
                 .publish(.fault("node \(settings.id) was removed from the cluster; its data directory may be deleted")))
             return
         }
         guard knowsCatalog else {
             if let seed = swim.seedsToAsk.isEmpty ? nil : swim.seedsToAsk[Int(now.nanoseconds / 5_000_000_000) % swim.seedsToAsk.count] {
-                presentedAt = now
+                admission.noteCheck(now: now)
                 effects.append(.join(with: seed, JoinRequest(node: settings.id, introduction: introduction, isNew: false)))
             }
             return
@@ -148,7 +139,7 @@ extension NodeState {
             $0.store == introduction.store && $0.weight == introduction.weight && $0.name == introduction.name
                 && $0.endpoints == introduction.endpoints.sorted()
         }
-        presentedAt = now
+        admission.noteCheck(now: now)
         guard isKnown != true else { return }
         tellCatalog(.registerNode(introduction, number: settings.id), into: &effects)
     }

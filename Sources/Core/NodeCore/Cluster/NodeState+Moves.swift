@@ -4,24 +4,6 @@ import Membership
 import Placement
 import Primitives
 
-/// What the leader of the catalog remembers of the nodes between two looks.
-struct Mover {
-    /// Nodes that do not answer, and since when as seen here: a new leader counts from its beginning.
-    var lostSince = OrderedTable<NodeID, Instant>()
-    /// The group that was looked at last.
-    var cursor = GroupID.catalog
-    var wasLeader = false
-    /// What the last whole look that changed nothing was taken at; while that is so, the next finds nothing either.
-    var quiet: Outlook?
-
-    /// All that a plan depends on, beside round trips: those alone move nothing.
-    struct Outlook: Equatable {
-        let applied: UInt64
-        let lost: [NodeID]
-        let absent: [NodeID]
-    }
-}
-
 // Where replicas shall be. The leader of the catalog looks once a second, at a bounded rate, and gives a
 // group another plan where the one in force names a node that is dead for too long, that drains or was
 // removed, or where the nodes as they are allow a better one: a region without a replica, too few of
@@ -36,16 +18,15 @@ extension NodeState {
         // An entry under way is no reason to forget since when nodes are lost, or to wait: the catalog of a large cluster is never
         // quiet. A plan that was made from an older one is refused by its revision.
         guard groups.with(.catalog, { $0.isLeader && $0.knowsCluster }) == true else {
-            if mover.wasLeader { mover = Mover() }
+            rebalancer.mover.reset()
             return
         }
-        mover.wasLeader = true
-        noteLost()
         let state = catalog
-        let lost = mover.lostSince.filter { $0.value + settings.replicaGrace <= now }.map(\.key)
+        rebalancer.mover.noteLost(among: state, swim, besides: settings.id, now: now)
+        let lost = rebalancer.mover.lost(for: settings.replicaGrace, now: now)
         let outlook = Mover.Outlook(
             applied: groups.with(.catalog) { $0.applied } ?? 0, lost: lost, absent: swim.absentMembers)
-        guard mover.quiet != outlook else { return }
+        guard !rebalancer.mover.isQuiet(outlook) else { return }
         let table = regionTable()
         var left = settings.movesPerSecond
         if let plan = state.catalogPlan, state.catalogSettledPlan > 0 {
@@ -54,8 +35,8 @@ extension NodeState {
             if let next { change(.catalog, to: next, state.catalogPlanRevision, &left, into: &effects) }
         }
         var looked = 0
-        var place = mover.cursor
-        for (id, _) in state.groupTable(after: mover.cursor) where left > 0 && looked < Self.lookedAt {
+        var place = rebalancer.mover.cursor
+        for (id, _) in state.groupTable(after: rebalancer.mover.cursor) where left > 0 && looked < Self.lookedAt {
             looked += 1
             place = id
             guard let record = state.filesystem(of: id), record.isActive, record.settledPlan > 0 else { continue }
@@ -64,9 +45,7 @@ extension NodeState {
             if let next { change(id, to: next, record.planRevision, &left, into: &effects) }
         }
         let isWhole = looked < Self.lookedAt && left > 0
-        // A look that began in the middle has seen the end of the table only.
-        mover.quiet = isWhole && left == settings.movesPerSecond && mover.cursor == .catalog ? outlook : nil
-        mover.cursor = isWhole ? .catalog : place
+        rebalancer.mover.endPass(stoppedAt: isWhole ? nil : place, hasMoved: left < settings.movesPerSecond, outlook)
     }
 
     private mutating func change(
@@ -76,17 +55,6 @@ extension NodeState {
         let command = CatalogCommand(
             at: civil, by: "node \(settings.id)", action: .changePlacement(group, plan, expectedRevision: revision))
         propose(.catalog, command.xdrBytes, answering: .nobody, into: &effects)
-    }
-
-    private mutating func noteLost() {
-        for (id, record) in catalog.nodes where id != settings.id {
-            let isHere = record.state == .removed || swim.isPresent(id)
-            if isHere {
-                if !mover.lostSince.isEmpty { _ = mover.lostSince.remove(id) }
-            } else if mover.lostSince[id] == nil {
-                mover.lostSince[id] = now
-            }
-        }
     }
 
     /// The plan that a group shall have instead of `plan`; nil where that one is right, or must be reached

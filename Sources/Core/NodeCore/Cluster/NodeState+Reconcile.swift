@@ -19,12 +19,12 @@ extension NodeState {
 
     mutating func reconcileGroups(into effects: inout [Effect]) {
         let led = groups.keys(where: { $0.isLeader })
-        guard !led.isEmpty || !fills.isEmpty, knowsCluster else { return }
+        guard !led.isEmpty || !rebalancer.fills.isEmpty, knowsCluster else { return }
         var open: [GroupID] = []
         for id in led {
-            if !isSettled(id) { open.append(id) } else if !fills.isEmpty { fills[id] = nil }
+            if !isSettled(id) { open.append(id) } else if !rebalancer.fills.isEmpty { rebalancer.endFill(id) }
         }
-        guard !open.isEmpty || !fills.isEmpty else { return }
+        guard !open.isEmpty || !rebalancer.fills.isEmpty else { return }
         let state = catalog
         for id in open {
             if id == .catalog {
@@ -34,7 +34,7 @@ extension NodeState {
                 reconcile(id, record.plan, record.planRevision, state, into: &effects)
             }
         }
-        for id in fills.keys where groups.with(id, { $0.isLeader }) != true { fills[id] = nil }
+        for id in rebalancer.fills.keys where groups.with(id, { $0.isLeader }) != true { rebalancer.endFill(id) }
     }
 
     /// Whether a group is as its plan says and the nodes are as they were when its content was last looked at: true of
@@ -83,7 +83,7 @@ extension NodeState {
         if !leaving.isEmpty { return change(id, voters: voters, learners: learners, into: &effects) }
         // Content may take long to arrive, and must not hold up the next move where a node is lost meanwhile.
         let isKnown = id != .catalog && state.filesystem(of: id)?.isSettled ?? false
-        if isFilled || !isKnown { settle(id, revision, nodes: isFilled ? fills[id]?.nodes ?? 0 : 0, state, into: &effects) }
+        if isFilled || !isKnown { settle(id, revision, nodes: isFilled ? rebalancer.fills[id]?.nodes ?? 0 : 0, state, into: &effects) }
     }
 
     private mutating func drive(_ id: GroupID, _ event: RaftEvent, into effects: inout [Effect]) {
@@ -130,8 +130,7 @@ extension NodeState {
         if id == .catalog {
             guard state.catalogSettledPlan != revision else { return }
         } else {
-            guard fills[id]?.toldAt.map({ $0 + .seconds(3) <= now }) ?? true else { return }
-            _ = fills.update(id) { $0.toldAt = now }
+            guard rebalancer.shouldReportFill(id, now: now) else { return }
         }
         tellCatalog(.settlePlacement(id, plan: revision, nodes: nodes), into: &effects)
     }
@@ -142,33 +141,23 @@ extension NodeState {
     /// nothing and is told by the log, where the group's first leader wrote it: with the first plan it
     /// might, together with others that begin anew, elect a leader without what was committed since.
     func foundingConfiguration(_ record: FilesystemRecord) -> RaftConfiguration {
-        guard record.planRevision == 1, !movedBefore.contains(record.group) else { return .empty }
+        guard record.planRevision == 1, !groupHost.wasReplanned(record.group) else { return .empty }
         return RaftConfiguration(voters: record.foundingPlan.voters.map(\.node), learners: record.foundingPlan.learners.map(\.node))
-    }
-
-    /// Changes of plans in the catalog's log as the disk held it, applied already or not.
-    mutating func noteMoves(in entries: [RaftEntry]) {
-        for entry in entries where entry.kind == .command {
-            if let command = try? CatalogCommand(xdr: entry.payload), case .changePlacement(let group, _, _) = command.action {
-                movedBefore.insert(group)
-            }
-        }
     }
 
     /// The end of the catalog's log is applied only when a leader is known: before that, what it says of a
     /// replica that is here may be long past.
     func mayRemove(_ record: FilesystemRecord) -> Bool {
-        !record.isActive || catalogWasKnown || settings.introduction == nil && knowsCatalog
+        !record.isActive || groupHost.catalogWasKnown || settings.introduction == nil && knowsCatalog
     }
 
     /// Leaders are wanted where most is written, else in the home region, on nodes that stay.
     mutating func followPlan(_ record: FilesystemRecord, into effects: inout [Effect]) {
-        let known = groups.with(record.group) { ($0.planRevision, $0.leaderRegion) }
-        guard let known, known.0 != record.planRevision || known.1 != record.leaderRegion else { return }
-        _ = groups.update(record.group) {
-            $0.planRevision = record.planRevision
-            $0.leaderRegion = record.leaderRegion
+        let isCurrent = groups.with(record.group) {
+            $0.preference?.revision == record.planRevision && $0.preference?.region == record.leaderRegion
         }
+        guard isCurrent == false else { return }
+        _ = groups.update(record.group) { $0.preference = (record.planRevision, record.leaderRegion) }
         func voters(in region: RegionID) -> [NodeID] { record.plan.voters.filter { $0.region == region }.map(\.node) }
         let wanted = voters(in: record.leaderRegion)
         let preferred = wanted.isEmpty ? voters(in: record.region) : wanted

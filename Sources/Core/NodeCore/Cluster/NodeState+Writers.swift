@@ -11,26 +11,19 @@ extension NodeState {
         guard (groups.with(group) { $0.filesystem?.kind } ?? nil) == .volume,
             let region = region(of: node)
         else { return }
-        if writers[group] == nil { writers[group] = WriterTally(at: now) }
-        _ = writers.update(group) { $0.note(region) }
+        rebalancer.noteWrite(to: group, from: region, now: now)
     }
 
     /// Once a second: forgets, and proposes where the leader shall be.
     mutating func followWriters(into effects: inout [Effect]) {
-        guard !writers.isEmpty else { return }
-        for id in writers.keys {
-            let time = now
-            _ = writers.update(id) { $0.forget(at: time) }
-            guard groups.with(id, { $0.isLeader }) == true, writers[id]?.isEmpty == false else {
-                writers[id] = nil
-                continue
-            }
+        for id in rebalancer.writtenVolumes {
+            let isLeader = groups.with(id) { $0.isLeader } ?? false
+            guard rebalancer.ageWriters(of: id, isLeader: isLeader, now: now) else { continue }
             guard let record = catalog.filesystem(of: id), record.isActive else { continue }
             // A majority at home commits without a wide-area round trip: from elsewhere the one to there is all that
             // there is to pay, wherever the leader is.
             guard record.plan.voters.count(where: { $0.region == record.region }) * 2 <= record.plan.voters.count else { continue }
-            let better = writers.update(id) { $0.better(than: record.leaderRegion, home: record.region, at: time) } ?? nil
-            if let better { tellCatalog(.noteWriters(id, better), into: &effects) }
+            if let better = rebalancer.betterLeaderRegion(for: record, now: now) { tellCatalog(.noteWriters(id, better), into: &effects) }
         }
     }
 }

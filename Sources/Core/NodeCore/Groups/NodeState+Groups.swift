@@ -21,8 +21,7 @@ extension NodeState {
             groups[id] = HostedGroup(
                 id: id, filesystem: machine?.filesystem, machine: machine ?? GroupMachine(), applied: raft.snapshot?.index ?? 0,
                 configuration: raft.snapshot?.configuration ?? raft.initialConfiguration, snapshotIndex: raft.snapshot?.index ?? 0)
-            restoredRaft[id] = raft
-            if id == .catalog { noteMoves(in: raft.entries) }
+            groupHost.restore(id, raft)
         }
     }
 
@@ -35,7 +34,7 @@ extension NodeState {
                 configuration: initialCatalogConfiguration(), snapshotIndex: 0)
         }
         let raft =
-            restoredRaft.remove(.catalog)?.starting(from: initialCatalogConfiguration())
+            groupHost.takeRestored(.catalog)?.starting(from: initialCatalogConfiguration())
             ?? RaftRestored(initialConfiguration: initialCatalogConfiguration())
         addToRaft(.catalog, raft, into: &effects)
         catalogApplied(whole: true, into: &effects)
@@ -57,7 +56,7 @@ extension NodeState {
                 snapshotIndex: 0)
         }
         let restored =
-            restoredRaft.remove(record.group)?.starting(from: configuration) ?? RaftRestored(initialConfiguration: configuration)
+            groupHost.takeRestored(record.group)?.starting(from: configuration) ?? RaftRestored(initialConfiguration: configuration)
         _ = groups.update(record.group) {
             $0.filesystem = record.id
             if restored.snapshot == nil { $0.machine = GroupMachine(files: record) }
@@ -77,11 +76,11 @@ extension NodeState {
         guard let group = groups.remove(id) else { return }
         leaveRaft(id, into: &effects)
         let isDeleted = group.filesystem.flatMap { catalogRecord($0) }?.isActive != true
-        for who in group.proposed.values + group.appended.values.map(\.who) {
+        for who in group.proposals.proposers {
             answerProposer(who, isDeleted ? .failed(gone(group)) : .notLeader(nil), into: &effects)
         }
         for wait in group.appliedWaits { resolve(wait.token, .failed(isDeleted ? gone(group) : moved(group))) }
-        fills[id] = nil
+        rebalancer.endFill(id)
         effects.append(.removeGroup(id))
         effects.append(.publish(.groupRemoved(id)))
     }
@@ -99,11 +98,11 @@ extension NodeState {
     }
 
     mutating func driveRaft(_ event: MultiRaftEvent, into effects: inout [Effect]) {
-        var out = raftEffects
-        raftEffects = []
+        var out: [MultiRaftEffect] = []
+        deferred.swapSpare(&out)
         raft.handle(event, now: now, into: &out)
         interpret(&out, into: &effects)
-        raftEffects = out
+        deferred.swapSpare(&out)
     }
 
     private mutating func interpret(_ out: inout [MultiRaftEffect], into effects: inout [Effect]) {
@@ -129,7 +128,7 @@ extension NodeState {
     // MARK: Proposals
 
     /// Gives a command to Raft, if this node leads; whoever asked is answered when it is applied.
-    mutating func propose(_ group: GroupID, _ envelope: [UInt8], answering who: HostedGroup.Proposer, into effects: inout [Effect]) {
+    mutating func propose(_ group: GroupID, _ envelope: [UInt8], answering who: ProposalTable.Proposer, into effects: inout [Effect]) {
         guard groups.with(group, { $0.isLeader }) == true else {
             answerProposer(who, .notLeader(groups.with(group) { $0.leader } ?? nil), into: &effects)
             return
@@ -137,36 +136,18 @@ extension NodeState {
         if let refusal = screen(envelope, for: group) { return answerProposer(who, refusal, into: &effects) }
         counters.proposals += 1
         if case .call(let node, _, _) = who { noteWriter(node, of: group) }
-        let id = nextProposal
-        nextProposal += 1
-        _ = groups.update(group) { $0.proposed[id] = who }
-        driveRaft(.group(group, .propose(ProposalID(id), payload: envelope)), into: &effects)
+        let id = identifiers.makeProposal()
+        _ = groups.update(group) { $0.proposals.add(id, by: who) }
+        driveRaft(.group(group, .propose(id, payload: envelope)), into: &effects)
     }
 
     private mutating func appended(_ group: GroupID, _ proposal: ProposalID, _ index: UInt64, _ term: UInt64) {
-        let isFirstUnsynced = groups.update(group) {
-            guard let who = $0.proposed.remove(proposal.rawValue) else { return false }
-            $0.appended[index] = HostedGroup.Appended(term: term, who: who)
-            guard case .call(_, _, since: _?) = who else { return false }
-            $0.unsynced.append(index)
-            return $0.unsynced.count == 1
-        }
-        if isFirstUnsynced == true { unsyncedGroups.append(group) }
-    }
-
-    /// This node's log has synced something: notes when it had what somebody wants to be told of.
-    private mutating func noteSynced() {
-        guard !unsyncedGroups.isEmpty else { return }
-        let (asked, time) = (unsyncedGroups, now)
-        unsyncedGroups.removeAll(keepingCapacity: true)
-        for id in asked {
-            let durable = raft.durableIndex(of: id)
-            if groups.update(id, { $0.noteSynced(through: durable, at: time) }) == true { unsyncedGroups.append(id) }
-        }
+        let isFirstUnsynced = groups.update(group) { $0.proposals.noteAppended(proposal, index: index, term: term) }
+        if isFirstUnsynced == true { groupHost.awaitSync(of: group) }
     }
 
     /// The time of an entry that is committed: until this node's log had it, and from then on until a majority had.
-    private func told(_ entry: HostedGroup.Appended, _ index: UInt64, of group: GroupID) -> [TimePart]? {
+    private func told(_ entry: ProposalTable.Appended, _ index: UInt64, of group: GroupID) -> [TimePart]? {
         guard case .call(_, _, let since?) = entry.who else { return nil }
         // What has become durable with this very event is not noted yet. Others may have it before this node does.
         let synced = entry.synced ?? (raft.durableIndex(of: group) >= index ? now : since)
@@ -179,7 +160,7 @@ extension NodeState {
     private mutating func dropped(
         _ group: GroupID, _ proposal: ProposalID, _ reason: ProposalRefusal, leader: NodeID?, into effects: inout [Effect]
     ) {
-        guard let who = groups.update(group, { $0.proposed.remove(proposal.rawValue) }) ?? nil else { return }
+        guard let who = groups.update(group, { $0.proposals.takeDropped(proposal) }) ?? nil else { return }
         guard reason != .tooLarge else {
             let failure = FileFailure(
                 .tooLarge, operation: "change", object: "group \(group)", cause: "the change exceeds the log entry size limit (8 MiB)",
@@ -191,7 +172,7 @@ extension NodeState {
     }
 
     private mutating func answerProposer(
-        _ who: HostedGroup.Proposer, _ reply: Answer, telling told: [TimePart]? = nil, into effects: inout [Effect]
+        _ who: ProposalTable.Proposer, _ reply: Answer, telling told: [TimePart]? = nil, into effects: inout [Effect]
     ) {
         switch who {
         case .call(let node, let call, _): answer(call, to: node, reply, telling: told, into: &effects)
@@ -211,27 +192,15 @@ extension NodeState {
         if wasLeader, role != .leader { lostLeadership(id, leader, into: &effects) }
         if role == .leader { gainedLeadership(id, into: &effects) }
         guard let leader else { return }
-        wakeCalls(to: id)
-        redirect(id, from: { $0 != leader })
+        calls.leaderElected(leader, of: id, now: now)
     }
 
     /// What is in the log may still be applied, and then its proposers are answered; but they are
     /// told now, so that they ask the new leader. The stamp makes the second proposal harmless.
     private mutating func lostLeadership(_ id: GroupID, _ leader: NodeID?, into effects: inout [Effect]) {
-        let waiting = groups.update(id) { group -> [HostedGroup.Proposer] in
-            let all = group.proposed.values + group.appended.values.map(\.who)
-            group.proposed = OrderedTable()
-            group.appended = OrderedTable()
-            group.unsynced = []
-            return all
-        }
+        let waiting = groups.update(id) { $0.proposals.abandon() }
         for who in waiting ?? [] { answerProposer(who, .notLeader(leader), into: &effects) }
-        for key in endingClients.keys where key.group == id { _ = endingClients.remove(key) }
-        dropRecalls(of: id)
-        for (key, stage) in serverStages where key.group == id {
-            effects.append(.dropStage(stage.id))
-            _ = serverStages.remove(key)
-        }
+        server.lostLeadership(of: id, &requests, into: &effects)
     }
 
     private mutating func gainedLeadership(_ id: GroupID, into effects: inout [Effect]) {
@@ -252,16 +221,11 @@ extension NodeState {
     /// themselves are in the replicated state).
     private mutating func leaseHolders(of id: GroupID) {
         if let locks = groups.with(id, { $0.machine.files?.locks }) ?? nil {
-            for holder in locks.holders { leases[ServerSessionKey(group: id, node: holder.node, session: holder.session)] = now }
+            for holder in locks.holders {
+                server.leases.renew(ServerSessionKey(group: id, node: holder.node, session: holder.session), now: now)
+            }
         }
         leaseClients(of: id)
-    }
-
-    private mutating func wakeCalls(to group: GroupID) {
-        for (id, call) in calls.calls where call.group == group && call.destination == nil {
-            _ = calls.calls.update(id) { $0.due = now }
-            freshCalls.append(id)
-        }
     }
 
     // MARK: Applying
@@ -273,7 +237,7 @@ extension NodeState {
             // was elected would have no lease, and hold its locks for ever, or count as silent.
             if entry.kind == .noop, groups.with(id, { $0.isLeader && $0.term == entry.term }) == true { leaseHolders(of: id) }
             var adopted: [ChunkReference] = []
-            let census = openFiles.hasAny(in: id) ? groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
+            let census = server.openFiles.hasAny(in: id) ? groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
             guard let outcome = groups.update(id, { $0.apply(entry, adopting: &adopted) }) else { return }
             var reply: Answer?
             switch outcome {
@@ -284,9 +248,9 @@ extension NodeState {
             }
             counters.entriesApplied += 1
             if let census, let state = groups.with(id, { $0.machine.files?.namespace }) ?? nil {
-                openFiles.keepRemoved(in: id, before: census, after: state)
+                server.openFiles.keepRemoved(in: id, before: census, after: state)
             }
-            if let waiting = groups.update(id, { $0.appended.remove(entry.index) }) ?? nil {
+            if let waiting = groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
                 if waiting.term == entry.term, let reply {
                     answerProposer(waiting.who, reply, telling: told(waiting, entry.index, of: id), into: &effects)
                 } else {
@@ -306,7 +270,7 @@ extension NodeState {
         guard let applied = groups.with(id, { $0.applied }) else { return }
         driveRaft(.group(id, .applied(index: applied)), into: &effects)
         wakeAppliedWaits(id)
-        wakeDelegationWaiters(of: id)
+        server.recalls.wakeWaiters(of: id, &requests)
         answerHolding(into: &effects)
         if id == .catalog { catalogApplied(whole: isReplaced, into: &effects) } else { tellProgress(id, into: &effects) }
         saveSnapshotIfDue(id, into: &effects)
@@ -320,10 +284,10 @@ extension NodeState {
 
     /// Answers those who wait until this node holds something, and now does.
     private mutating func answerHolding(into effects: inout [Effect]) {
-        guard !remoteWaits.isEmpty else { return }
-        let waits = remoteWaits
+        let waits = incoming.waits
         guard waits.contains(where: { holds($0.group, $0.index) }) else { return }
-        remoteWaits = waits.filter { !holds($0.group, $0.index) }
+        let remaining = waits.filter { !holds($0.group, $0.index) }
+        incoming.keepWaits(remaining)
         for wait in waits where holds(wait.group, wait.index) { answer(wait.call, to: wait.node, .done, into: &effects) }
     }
 
@@ -355,17 +319,13 @@ extension NodeState {
     // MARK: Snapshots
 
     private mutating func saveSnapshotIfDue(_ id: GroupID, into effects: inout [Effect]) {
-        let isDue = groups.with(id) { group in
-            // Parts of a large commit are not written again and again while it is on its way.
-            let isLarge = group.bytesSinceSnapshot >= settings.snapshotBytes && !group.hasUploads
-            return !group.snapshotInProgress && (isLarge || group.applied >= group.snapshotIndex + settings.snapshotEntries)
+        let isDue = groups.with(id) {
+            $0.snapshots.isDue(
+                applied: $0.applied, hasUploads: $0.hasUploads, entryLimit: settings.snapshotEntries, byteLimit: settings.snapshotBytes)
         }
         guard isDue == true, let group = groups[id] else { return }
         guard let metadata = raft.snapshotMetadata(of: id, at: group.applied) else { return }
-        _ = groups.update(id) {
-            $0.snapshotInProgress = true
-            $0.bytesSinceSnapshot = 0
-        }
+        _ = groups.update(id) { $0.snapshots.beginSaving() }
         // Digests are cached in pages that the copy shares; they are computed here, so that encoding it
         // on another thread only reads them.
         _ = group.machine.digest
@@ -376,16 +336,13 @@ extension NodeState {
         switch event {
         case .logDurable(let token):
             driveRaft(.persisted(token: token), into: &effects)
-            noteSynced()
+            groupHost.noteSynced(&groups, raft, now: now)
             answerHolding(into: &effects)
         case .logFailed(_, let reason):
             // Nothing was acknowledged that is not durable; a node whose log fails must not go on.
             effects.append(.publish(.fault("the log cannot be written: \(reason)")))
         case .snapshotSaved(let id, let metadata, let ok):
-            _ = groups.update(id) {
-                $0.snapshotInProgress = false
-                if ok { $0.snapshotIndex = metadata.index }
-            }
+            _ = groups.update(id) { $0.snapshots.endSaving(index: metadata.index, ok: ok) }
             if ok {
                 counters.snapshotsSaved += 1
                 driveRaft(.group(id, .compact(metadata)), into: &effects)
@@ -395,7 +352,7 @@ extension NodeState {
             _ = groups.update(id) {
                 $0.machine = machine
                 $0.applied = metadata.index
-                $0.snapshotIndex = metadata.index
+                $0.snapshots.noteReceived(index: metadata.index)
                 $0.configuration = metadata.configuration
                 $0.lag.incoming = OrderedTable()
                 $0.lag.awaited = OrderedTable()

@@ -9,7 +9,7 @@ extension NodeState {
     /// Hands every group that is led here to a voter that has everything, nearest to home first, and looks
     /// again until none is left. The host bounds the wait.
     mutating func handOver(into effects: inout [Effect]) {
-        guard handingOver else { return }
+        guard groupHost.isHandingOver else { return }
         var isOver = true
         for (id, hosted) in groups where hosted.isLeader {
             guard let status = raft.status(id), status.role == .leader else { continue }
@@ -22,7 +22,7 @@ extension NodeState {
             driveRaft(.group(id, .transferLeadership(to: heir)), into: &effects)
         }
         if isOver {
-            handingOver = false
+            groupHost.endHandOver()
             effects.append(.publish(.handedOver))
         } else {
             effects.append(.startTimer(.handOver, generation: 0, at: now + .milliseconds(50)))

@@ -119,7 +119,7 @@ extension NodeState {
         case .write(let key, let offset, let length, let overwrites):
             return try serveWrite(key, offset, length, overwrites: overwrites, number: number, session, payload, &progress)
         case .dropStage(let key):
-            if let stage = serverStages.remove(ServerStageKey(group: session.group, node: session.node, stage: key)) {
+            if let stage = server.stages.take(ServerStageKey(group: session.group, node: session.node, stage: key)) {
                 effects.append(.dropStage(stage.id))
             }
             return .done
@@ -189,27 +189,15 @@ extension NodeState {
         let place = Step(.write, number)
         if !progress.hasBegun(place) {
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
-            if serverStages[name] == nil {
-                guard serverStages.count < 65_536 else {
-                    throw .failure(
-                        FileFailure(
-                            .overloaded, operation: "write", object: "server", cause: "too many files are being written", hint: "try again")
-                    )
-                }
-                serverStages[name] = ServerStage(id: StageID(nextStage), lastUse: now)
-                nextStage += 1
+            guard let stage = server.stages.noteWrite(name, now: now, &identifiers) else {
+                throw .failure(
+                    FileFailure(
+                        .overloaded, operation: "write", object: "server", cause: "too many files are being written", hint: "try again"))
             }
-            let time = now
-            _ = serverStages.update(name) {
-                $0.writes += 1
-                $0.lastUse = time
-            }
+            let token = requests.begin(place, &progress)
+            deferred.append(.stageWrite(stage, offset: offset, payload.buffer, overwrites: overwrites, token))
         }
-        _ = try step(place, &progress) { node, token in
-            let name = ServerStageKey(group: session.group, node: session.node, stage: key)
-            let stage = node.serverStages[name]!.id
-            node.laterEffects.append(.stageWrite(stage, offset: offset, payload.buffer, overwrites: overwrites, token))
-        }
+        _ = try step(place, &progress) { _, _ in }
         return .done
     }
 
@@ -226,7 +214,7 @@ extension NodeState {
                 throw .failure(
                     FileFailure(.unavailable, operation: "commit", object: "group \(session.group)", cause: "leadership has moved"))
             }
-            guard let stage = serverStages.remove(name), stage.writes == writes else {
+            guard let stage = server.stages.take(name), stage.writes == writes else {
                 // RFC 8881 §18.3.4: a changed write verifier; what was not committed must be sent again.
                 throw .failure(
                     FileFailure(
@@ -234,7 +222,7 @@ extension NodeState {
                         cause: "the server has changed and lost writes that were not committed", hint: "write the file again"))
             }
             _ = try? step(place, &progress) { node, token in
-                node.laterEffects.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, token))
+                node.deferred.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, token))
             }
             throw .waiting
         }
@@ -258,7 +246,7 @@ extension NodeState {
         }
         let placed = progress.compound.placements ?? []
         try waitForPlacement(placed, &progress) { $0.isSatisfied }
-        if !placed.allSatisfy({ placements[$0]?.isSatisfied ?? true }) {
+        if !pusher.areSatisfied(placed) {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: "commit", object: object, cause: "too few nodes of the primary region hold the content",
@@ -321,7 +309,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(.ioError, operation: "change", object: "group \(session.group)", cause: "the reply cannot be decoded"))
         }
-        progress.compound.changedDirectories += groups.update(session.group) { $0.takeChanges(of: index) } ?? []
+        progress.compound.changedDirectories += groups.update(session.group) { $0.proposals.takeChanges(of: index) } ?? []
         switch result {
         case .failed(let failure): throw .failure(failure)
         case .attributes(var attributes):
@@ -337,7 +325,8 @@ extension NodeState {
     private mutating func serveLock(
         _ request: FileRequest, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) -> FileResult {
-        leases[ServerSessionKey(group: session.group, node: session.node, session: session.id)] = now
+        let key = ServerSessionKey(group: session.group, node: session.node, session: session.id)
+        server.leases.renew(key, now: now)
         switch request {
         case .lock(let inode, let range, let exclusive, let owner):
             let holder = LockOwner(node: session.node, session: session.id, owner: owner)
@@ -347,12 +336,8 @@ extension NodeState {
             let holder = LockOwner(node: session.node, session: session.id, owner: owner)
             return try proposeServed(.unlock(inode, range, holder), number, session, &progress)
         case .endSession:
-            for (key, stage) in serverStages where key.group == session.group && key.node == session.node && key.stage.session == session.id
-            {
-                effects.append(.dropStage(stage.id))
-                _ = serverStages.remove(key)
-            }
-            _ = leases.remove(ServerSessionKey(group: session.group, node: session.node, session: session.id))
+            server.stages.drop(key, into: &effects)
+            server.leases.release(key)
             return try proposeServed(.endSession(session.node, session.id), number, session, &progress)
         default: preconditionFailure("no lock request: \(request)")
         }

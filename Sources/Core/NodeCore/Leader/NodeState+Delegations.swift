@@ -6,44 +6,13 @@ import Primitives
 // Delegations of NFS clients at the leader of their file system (RFC 8881 §10.4). They are in the replicated state; here is what
 // the leader knows of those that are wanted back. Another leader begins anew with the next request that they are in the way of.
 
-/// A file of a group.
-struct DelegatedFile: Hashable, Comparable {
-    let group: GroupID
-    let inode: InodeID
-    static func < (a: Self, b: Self) -> Bool { (a.group, a.inode) < (b.group, b.inode) }
-}
-
-/// A file that somebody waits for.
-struct DelegationRecall {
-    let began: Instant
-    /// When the servers of its holders were told, and the number of that telling.
-    var told: Instant
-    var number: UInt64
-    /// When somebody wanted it last.
-    var wanted: Instant
-}
-
-struct DelegationRecalls {
-    var files = OrderedTable<DelegatedFile, DelegationRecall>()
-    /// How often servers were told.
-    var count: UInt64 = 0
-    /// Requests that wait for a delegation to end: run again after each entry of the group.
-    var waiters = OrderedTable<GroupID, [RequestScheduler.Key]>()
-    /// Servers that wait to be told.
-    var watchers = OrderedTable<GroupID, [RequestScheduler.Key]>()
-}
-
 extension NodeState {
     /// How long a compound waits before it is answered that it may come again. Short: clients that wait for each other's
     /// delegations need free slots of their sessions to give them back.
     private static let recallPatience = Duration.seconds(2)
-    /// Servers are told again so often: what they missed they learn then.
-    private static let recallRepeat = Duration.seconds(1)
     /// A client that its server calls alive, and whose delegation has not come back after so long, ends: the server itself takes it
     /// after twice a lease.
     private static let recallLimit = Duration.seconds(240)
-    /// A file that was wanted back is not delegated for so long after.
-    private static let recallCoolness = Duration.seconds(30)
     /// How long a server's question is kept when there is nothing to tell. Below the time after which calls are sent again.
     private static let watchLimit = Duration.seconds(4)
 
@@ -85,28 +54,9 @@ extension NodeState {
 
     /// Wants a file back for the request that is being run.
     private mutating func recall(_ inode: InodeID, of group: GroupID) {
-        let file = DelegatedFile(group: group, inode: inode)
-        let known = recalls.files[file]
-        var recall = known ?? DelegationRecall(began: now, told: now, number: 0, wanted: now)
-        recall.wanted = now
-        if known == nil || recall.told + Self.recallRepeat <= now {
-            recalls.count += 1
-            recall.told = now
-            // A later leader has a greater term.
-            recall.number = (groups.with(group) { $0.term } ?? 0) << 32 | recalls.count & 0xffff_ffff
-            requests.schedule(recalls.watchers.remove(group) ?? [])
-        }
-        recalls.files[file] = recall
-        endSilentHolders(of: inode, group, askedSince: recall.began)
-        Self.enlist(requests.current.key, for: group, in: &recalls.waiters)
-    }
-
-    private static func enlist(
-        _ key: RequestScheduler.Key, for group: GroupID, in lists: inout OrderedTable<GroupID, [RequestScheduler.Key]>
-    ) {
-        var list = lists[group] ?? []
-        if !list.contains(key) { list.append(key) }
-        lists[group] = list
+        let term = groups.with(group) { $0.term } ?? 0
+        let began = server.recalls.recall(inode, in: group, term: term, now: now, &requests)
+        endSilentHolders(of: inode, group, askedSince: began)
     }
 
     /// Clients whose lease is over have nothing that others want (courtesy, RFC 8881 §8.4.3). Their registrations end with all that they
@@ -117,36 +67,11 @@ extension NodeState {
             let key = ServerSessionKey(group: group, node: holder.node, session: SessionID(holder.name.client))
             guard leaseLeft(key) == .zero || began + Self.recallLimit < now else { continue }
             // Under way already.
-            if let ending = endingClients[key], ending + .seconds(30) > now { continue }
-            endingClients[key] = now
-            _ = leases.remove(key)
+            if let ending = server.leases.revokedAt(key), ending + .seconds(30) > now { continue }
+            server.leases.revoke(key, now: now)
             var refused: [Effect] = []
             begin(.background(.expireSession(group, holder.node, key.session)), deadline: now + .seconds(30), into: &refused)
-            laterEffects += refused
-        }
-    }
-
-    /// Entries were applied: a delegation may have ended.
-    mutating func wakeDelegationWaiters(of group: GroupID) {
-        guard !recalls.waiters.isEmpty else { return }
-        requests.schedule(recalls.waiters.remove(group) ?? [])
-    }
-
-    /// Who waits here waits in vain.
-    mutating func dropRecalls(of group: GroupID) {
-        requests.schedule((recalls.waiters.remove(group) ?? []) + (recalls.watchers.remove(group) ?? []))
-        for file in recalls.files.keys where file.group == group { _ = recalls.files.remove(file) }
-    }
-
-    /// Once a second. What nobody has wanted for a while is forgotten; who waits looks again whether a holder has fallen silent.
-    mutating func tendRecalls() {
-        guard !recalls.files.isEmpty || !recalls.watchers.isEmpty else { return }
-        for file in recalls.files.keys(where: { $0.wanted + Self.recallCoolness < now }) { _ = recalls.files.remove(file) }
-        for group in recalls.waiters.keys { wakeDelegationWaiters(of: group) }
-        for group in recalls.watchers.keys {
-            // Those that are over.
-            let living = recalls.watchers[group]?.filter { requests.peek($0) != nil } ?? []
-            recalls.watchers[group] = living.isEmpty ? nil : living
+            for effect in refused { deferred.append(effect) }
         }
     }
 
@@ -176,7 +101,7 @@ extension NodeState {
         _ wanted: HeldDelegation, _ request: NFSClientRequest, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileResult {
         if !progress.hasBegun(Step(.propose, number)) {
-            guard recalls.files[DelegatedFile(group: session.group, inode: wanted.inode)] == nil else {
+            guard !server.recalls.isRecalled(wanted.inode, in: session.group) else {
                 throw .failure(
                     FileFailure(.busy, operation: "delegate", object: "\(wanted.inode)", cause: "other clients accessed it recently"))
             }
@@ -193,7 +118,7 @@ extension NodeState {
         let limit = Step(.wait, in: .recallPoll)
         if found.wanted.isEmpty, !progress.hasEnded(limit) {
             requests.startTimer(limit, until: now + Self.watchLimit, &progress)
-            Self.enlist(requests.current.key, for: session.group, in: &recalls.watchers)
+            server.recalls.watch(session.group, by: requests.current.key)
             throw .waiting
         }
         return .client(.recalls(found))
@@ -201,13 +126,7 @@ extension NodeState {
 
     private func wantedBack(after: UInt64, by node: NodeID, in group: GroupID) -> NFSRecalls {
         var found = NFSRecalls(wanted: [], last: after)
-        guard !recalls.files.isEmpty else { return found }
-        var asked: [(number: UInt64, inode: InodeID)] = []
-        for (file, recall) in recalls.files.entries(from: DelegatedFile(group: group, inode: InodeID(0))) {
-            guard file.group == group else { break }
-            if recall.number > after { asked.append((recall.number, file.inode)) }
-        }
-        for (number, inode) in asked.sorted(by: { $0.number < $1.number }) {
+        for (number, inode) in server.recalls.recalled(in: group, after: after) {
             // With the holders of one file more it is below what an answer may have.
             guard found.wanted.count < 1_024 else { break }
             let holders = groups.with(group) { Array($0.machine.files?.delegations.holders(of: inode) ?? []) } ?? []
@@ -219,6 +138,6 @@ extension NodeState {
 
     func delegations(of group: GroupID) -> [NFSDelegationStatus] {
         let all = groups.with(group) { $0.machine.files?.delegations.all ?? [] } ?? []
-        return all.map { NFSDelegationStatus(held: $0, isWanted: recalls.files.contains(DelegatedFile(group: group, inode: $0.inode))) }
+        return all.map { NFSDelegationStatus(held: $0, isWanted: server.recalls.isRecalled($0.inode, in: group)) }
     }
 }

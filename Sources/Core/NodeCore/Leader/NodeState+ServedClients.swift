@@ -9,11 +9,11 @@ extension NodeState {
     /// A new leader gives each client a whole lease.
     mutating func leaseClients(of group: GroupID) {
         let clients = groups.with(group) { $0.machine.files?.nfsClients.entries ?? [] } ?? []
-        for client in clients { leases[ServerSessionKey(group: group, node: client.node, session: client.session)] = now }
+        for client in clients { server.leases.renew(ServerSessionKey(group: group, node: client.node, session: client.session), now: now) }
     }
 
     func leaseLeft(_ key: ServerSessionKey) -> Duration {
-        guard let renewed = leases[key], endingClients[key] == nil else { return .zero }
+        guard let renewed = server.leases.lastRenewal(key) else { return .zero }
         let holds = groups.with(key.group) { $0.machine.files?.delegations.isHolder(key.session.rawValue) == true } ?? false
         return max(.zero, (holds ? NFSClientTable.delegationLease : NFSClientTable.lease) - (now - renewed))
     }
@@ -50,8 +50,7 @@ extension NodeState {
                 // From now on it is told that it is gone: a renewal that came behind this would be believed, and its locks granted
                 // to another.
                 let key = ServerSessionKey(group: group, node: holder.node, session: holder.session)
-                endingClients[key] = now
-                _ = leases.remove(key)
+                server.leases.revoke(key, now: now)
                 silent = holder
             }
             _ = try step(place, &progress) { [silent] node, token in
@@ -72,7 +71,7 @@ extension NodeState {
         case .register:
             let result = try proposeServed(.client(session.node, request), number, session, &progress)
             guard case .client(.registered(let registration)) = result else { return result }
-            leases[key(registration.number)] = now
+            server.leases.renew(key(registration.number), now: now)
             return tellingOfDeniers(.registered(registration), session)
         case .share(let share): return try serveShare(share, number, session, &progress)
         case .lock(let inode, let range, let exclusive, let name, reclaim: false):
@@ -89,11 +88,11 @@ extension NodeState {
             let known = groups.with(session.group) { $0.machine.files?.nfsClients } ?? nil
             var unknown: [UInt64] = []
             for number in numbers {
-                guard known?.entry(number, of: session.node) != nil, endingClients[key(number)] == nil else {
+                guard known?.entry(number, of: session.node) != nil, server.leases.revokedAt(key(number)) == nil else {
                     unknown.append(number)
                     continue
                 }
-                leases[key(number)] = now
+                server.leases.renew(key(number), now: now)
             }
             return tellingOfDeniers(.unknown(unknown), session)
         case .delegate(let inode, let name, let writes):

@@ -66,8 +66,8 @@ extension NodeState {
         switch (request, result) {
         case (.open, .attributes(let file)), (.openName, .attributes(let file)), (.make, .attributes(let file)),
             (.create, .attributes(let file)), (.commit, .attributes(let file)):
-            if file.type == .file { openFiles.renew(file.inode, in: group, now: now) }
-        case (.read(let inode, _, _), .data): openFiles.renew(inode, in: group, now: now)
+            if file.type == .file { server.openFiles.renew(file.inode, in: group, now: now) }
+        case (.read(let inode, _, _), .data): server.openFiles.renew(inode, in: group, now: now)
         default: break
         }
     }
@@ -76,7 +76,7 @@ extension NodeState {
     func served<Result>(
         contentOf inode: InodeID, _ session: ServedSession, _ body: (NamespaceTree) throws(FileFailure) -> Result
     ) throws(Interrupt) -> Result {
-        guard let copy = openFiles.removed(inode, in: session.group) else { return try served(session, body) }
+        guard let copy = server.openFiles.removed(inode, in: session.group) else { return try served(session, body) }
         do { return try body(copy) } catch { throw .failure(error) }
     }
 }

@@ -43,7 +43,7 @@ extension NodeState {
                 groupID: checked?.user.group ?? session.options.groupID,
                 requests: client + (checked?.around(requests) ?? requests))
             let stamp = change ? node.makeStamp(session.group) : nil
-            if let stamp { node.stampsInUse[token] = (session.group, stamp) }
+            if let stamp { node.proposers.track(stamp, of: session.group, until: token) }
             node.call(session.group, .compound(compound, stamp, payload), token: token)
         }
         guard case .results(var results, let data) = value else { preconditionFailure("a compound ended as \(value)") }
@@ -347,13 +347,12 @@ extension NodeState {
     }
 
     mutating func opened(_ path: FilePath, _ mode: OpenMode, _ attributes: FileAttributes, _ session: SessionContext) -> FileValue {
-        let id = HandleID(nextHandle)
-        nextHandle += 1
+        let id = identifiers.makeHandle()
         var handle = NFSHandle(id: id, path: path, mode: mode, inode: attributes.inode, size: attributes.size)
         handle.change = attributes.changeID
         if !handle.replaces {
             confirmReads(session.id, attributes)
-            handle.wasKnown = readCache.holds(NFSReadCache.File(session.id, attributes.inode))
+            handle.wasKnown = remoteFiles.readCache.holds(NFSReadCache.File(session.id, attributes.inode))
         }
         _ = sessions.update(session.id) { $0.nfs!.handles[id] = handle }
         return .opened(id, attributes)

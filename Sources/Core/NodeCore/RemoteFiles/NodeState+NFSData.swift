@@ -31,7 +31,6 @@ extension NodeState {
             let earlier = Payload(buffer: held.payload, length: held.length)
             sendBehind(session, id, held.offset, earlier, overwrites: held.overwrites, into: &effects)
         }
-        keptPayloads.insert(payload.buffer)
         sendBehind(session, id, position, payload, overwrites: overwrites, into: &effects)
         return .written(length: payload.length)
     }
@@ -43,7 +42,7 @@ extension NodeState {
             $0.underWay.append(WriteUnderWay(payload: payload.buffer, range: offset..<offset + UInt64(payload.length)))
             $0.writes += 1
         }
-        keptPayloads.insert(payload.buffer)
+        remoteFiles.keep(payload.buffer)
         begin(
             .background(.flush(session.id, handle, offset: offset, overwrites: overwrites, payload)), deadline: now + .seconds(120),
             into: &effects)
@@ -56,10 +55,8 @@ extension NodeState {
         guard let client = sessions[session]?.context else { return }
         let place = Step(.write)
         if !progress.hasBegun(place) {
-            let sending = handleSends[handle] ?? 0
             let mayGo = sessions[session]?.nfs?.handles[handle]?.maySend(payload.buffer) ?? true
-            guard mayGo, sending < NFSWindows.writesInFlight else { try requests.wait(for: .handle(handle)) }
-            handleSends[handle] = sending + 1
+            guard mayGo, remoteFiles.beginWrite(handle) else { try requests.wait(for: .handle(handle)) }
         }
         let key = StageKey(session: session, handle: handle)
         let write = FileRequest.write(key, offset: offset, length: payload.length, overwrites: overwrites)
@@ -71,9 +68,7 @@ extension NodeState {
         _ session: SessionID, _ handle: HandleID, _ payload: Payload, _ failure: FileFailure?, _ progress: RequestProgress,
         into effects: inout [Effect]
     ) {
-        keptPayloads.remove(payload.buffer)
-        effects.append(.dropBuffer(payload.buffer))
-        if let sending = handleSends[handle] { handleSends[handle] = sending > 1 ? sending - 1 : nil }
+        remoteFiles.endWrite(handle, payload.buffer, into: &effects)
         updateHandle(session, handle) {
             $0.underWay.removeAll { $0.payload == payload.buffer }
             $0.behind = $0.behind + progress.cost
@@ -130,7 +125,7 @@ extension NodeState {
     private mutating func removeHandle(_ session: SessionID, _ handle: HandleID, into effects: inout [Effect]) {
         let removed = sessions.update(session) { $0.nfs?.handles.remove(handle) } ?? nil
         if let held = removed?.held { effects.append(.dropBuffer(held.payload)) }
-        handleSends[handle] = nil
+        remoteFiles.close(handle)
         requests.signal(.handle(handle), now: now)
     }
 
@@ -201,7 +196,7 @@ extension NodeState {
         }
         let answer = try compoundOrFail(place, requests, session, operation, payload: payload, change: true, &progress)
         guard case .attributes(let attributes)? = answer.results.last else { throw .failure(unexpected(operation)) }
-        if let held = handle.held { droppable.append(held.payload) }
+        if let held = handle.held { deferred.droppedBuffers.append(held.payload) }
         // The window lets two writes wait at the same time.
         progress.cost = progress.cost + handle.behind.perWindow
         progress.remote.committing = nil

@@ -3,7 +3,7 @@ import FileServer
 import Primitives
 
 // Reading open files of a network file system: what is kept of earlier reads, readahead, and one READ in
-// flight. Buffers that the cache gives up go into `droppable`: they are dropped after the slices that
+// flight. Buffers that the cache gives up go into `droppedBuffers`: they are dropped after the slices that
 // the same event takes of them.
 
 extension NodeState {
@@ -27,14 +27,16 @@ extension NodeState {
                 handle = try nfsHandle(id, session, operation)
             }
             let file = NFSReadCache.File(session.id, handle.inode)
-            if let hit = readCache.find(file, offset: offset, length: length, now: now, lifetime: session.options.attributeCache) {
+            if let hit = remoteFiles.readCache.find(
+                file, offset: offset, length: length, now: now, lifetime: session.options.attributeCache)
+            {
                 return try sliced(hit, id, offset, session, &progress)
             }
             let window = session.options.asksOnce ? NFSWindows.readsAskedAtOnce : NFSWindows.readsInFlight
             guard handle.readsInFlight < window else { try requests.wait(for: .handle(id)) }
             updateHandle(session.id, id) { $0.readsInFlight += 1 }
             progress.remote.reading = id
-            progress.remote.cacheTicket = readCache.begin(file, change: handle.change)
+            progress.remote.cacheTicket = remoteFiles.readCache.begin(file, change: handle.change)
         }
         let asked = isRead ? length : withReadahead(id, offset, length, session)
         let answer = try compound(place, [.read(handle.inode, offset: offset, length: asked)], session, &progress)
@@ -62,10 +64,10 @@ extension NodeState {
         let isKept: Bool
         // An answer without a buffer has no bytes, wherever the file ends.
         if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count {
-            isKept = readCache.keep(
+            isKept = remoteFiles.readCache.keep(
                 ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: now,
-                dropped: &droppable)
-            if isKept, count == 0, let data { droppable.append(data.buffer) }
+                dropped: &deferred.droppedBuffers)
+            if isKept, count == 0, let data { deferred.droppedBuffers.append(data.buffer) }
         } else {
             isKept = false
         }
@@ -74,7 +76,7 @@ extension NodeState {
             progress.attachment = data
             return .data(length: count, endOfFile: endOfFile)
         }
-        if !isKept, let data { droppable.append(data.buffer) }
+        if !isKept, let data { deferred.droppedBuffers.append(data.buffer) }
         let hit = NFSReadCache.Hit(
             buffer: given > 0 ? data?.buffer : nil, offset: 0, length: given, endOfFile: endOfFile && given == count)
         return try sliced(hit, id, offset, session, &progress)
@@ -87,7 +89,7 @@ extension NodeState {
         progress.remote.slice = hit
         if let buffer = hit.buffer, hit.length > 0 {
             let value = try step(Step(.buffer), &progress) { node, token in
-                node.laterEffects.append(.sliceBuffer(buffer, offset: hit.offset, length: hit.length, token))
+                node.deferred.append(.sliceBuffer(buffer, offset: hit.offset, length: hit.length, token))
             }
             guard case .bytes(let payload) = value else { preconditionFailure("a slice ended as \(value)") }
             progress.attachment = payload
@@ -98,7 +100,7 @@ extension NodeState {
 
     /// A read is over, however it ended; what came for it and went nowhere is dropped.
     mutating func releaseRead(_ progress: RequestProgress, into effects: inout [Effect]) {
-        if let ticket = progress.remote.cacheTicket { readCache.end(ticket) }
+        if let ticket = progress.remote.cacheTicket { remoteFiles.readCache.end(ticket) }
         if progress.remote.reading != nil, !progress.remote.hasConsumedData, case .results(_, let data?)? = progress.result(of: Step(.call))
         {
             effects.append(.dropBuffer(data.buffer))
@@ -111,15 +113,17 @@ extension NodeState {
     /// Attributes came from the server: what is kept of the file is confirmed, or ended.
     mutating func confirmReads(_ session: SessionID, _ attributes: FileAttributes) {
         guard attributes.type == .file else { return }
-        readCache.confirm(
-            NFSReadCache.File(session, attributes.inode), change: attributes.changeID, now: now, dropped: &droppable)
+        remoteFiles.readCache.confirm(
+            NFSReadCache.File(session, attributes.inode), change: attributes.changeID, now: now, dropped: &deferred.droppedBuffers)
     }
 
     /// The session writes, locks or removes a file.
     mutating func dropReads(_ session: SessionID, _ inode: InodeID) {
-        readCache.drop(NFSReadCache.File(session, inode), dropped: &droppable)
+        remoteFiles.readCache.drop(NFSReadCache.File(session, inode), dropped: &deferred.droppedBuffers)
     }
 
     /// Ranges of files that are kept for later reads, their buffers, and their bytes.
-    package var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) { (readCache.count, readCache.buffers, readCache.bytes) }
+    package var keptReads: (ranges: Int, buffers: Int, bytes: UInt64) {
+        (remoteFiles.readCache.count, remoteFiles.readCache.buffers, remoteFiles.readCache.bytes)
+    }
 }

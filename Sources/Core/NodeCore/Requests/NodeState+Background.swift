@@ -63,7 +63,7 @@ extension NodeState {
         case .brought(let node, let call, _, _):
             let done = progress.background.unavailableChunks.isEmpty ? Answer.done : .lacking(progress.background.unavailableChunks)
             answer(call, to: node, failure.map { .failed($0) } ?? done, into: &effects)
-        case .readAhead: readaheadsUnderWay -= 1
+        case .readAhead: fetcher.endReadahead()
         case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break
         }
     }

@@ -76,7 +76,7 @@ extension NodeState {
             else { return nil }
             return (session.filesystem, session.group)
         }
-        guard joining == nil, let (filesystem, group) = found ?? nil,
+        guard !admission.isJoining, let (filesystem, group) = found ?? nil,
             self.group(of: filesystem) == group, !isClone(filesystem),
             let index = raft.leaseIndex(of: group, now: now),
             let replica = groups.with(group, { (isLeader: $0.isLeader, applied: $0.applied, machine: $0.boxedMachine) }),

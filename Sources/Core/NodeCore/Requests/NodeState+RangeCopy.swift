@@ -27,27 +27,26 @@ extension NodeState {
     private mutating func storeInlineCopy(_ number: Int, _ progress: inout RequestProgress) throws(Interrupt) -> InlineStandIn? {
         guard let copy = progress.inlineCopy, !copy.bytes.isEmpty else { return nil }
         let made = try step(Step(.buffer, number), &progress) { node, token in
-            node.laterEffects.append(.makeBuffer(copy.bytes, token))
+            node.deferred.append(.makeBuffer(copy.bytes, token))
         }
         guard case .bytes(let payload) = made else { preconditionFailure("a buffer ended as \(made)") }
         let stage: StageID
         if let known = copy.stage {
             stage = known
         } else {
-            stage = StageID(nextStage)
-            nextStage += 1
+            stage = identifiers.makeStage()
             progress.inlineCopy!.stage = stage
             progress.inlineCopy!.buffer = payload.buffer
         }
         _ = try step(Step(.write, number), &progress) { node, token in
-            node.laterEffects.append(.stageWrite(stage, offset: 0, payload.buffer, overwrites: false, token))
+            node.deferred.append(.stageWrite(stage, offset: 0, payload.buffer, overwrites: false, token))
         }
         if let buffer = progress.inlineCopy!.buffer {
-            droppable.append(buffer)
+            deferred.droppedBuffers.append(buffer)
             progress.inlineCopy!.buffer = nil
         }
         let stored = try step(Step(.store, number), &progress) { node, token in
-            node.laterEffects.append(.storeStage(stage, inPlace: false, inlineLimit: 0, token))
+            node.deferred.append(.storeStage(stage, inPlace: false, inlineLimit: 0, token))
         }
         guard case .stored(.extents(let extents, _)) = stored else { preconditionFailure("a stage was stored as \(stored)") }
         return InlineStandIn(extents: extents, change: copy.change)

@@ -42,15 +42,8 @@ extension NodeState {
             if requests.hasDeferredResults {
                 for end in requests.takeDeferredResults() { resolve(end.token, end.value) }
             }
-        } while requests.hasRunnable || !freshCalls.isEmpty
-        if !laterEffects.isEmpty {
-            effects.append(contentsOf: laterEffects)
-            laterEffects.removeAll(keepingCapacity: true)
-        }
-        if !droppable.isEmpty {
-            for buffer in droppable { effects.append(.dropBuffer(buffer)) }
-            droppable.removeAll(keepingCapacity: true)
-        }
+        } while requests.hasRunnable || calls.hasUnsent
+        deferred.flush(into: &effects)
     }
 
     private mutating func run(_ key: RequestScheduler.Key, into effects: inout [Effect]) {
@@ -117,13 +110,8 @@ extension NodeState {
     mutating func resolve(
         _ token: WaitToken, _ value: StepValue, cost: OperationCost = OperationCost(), wait: EndedWait? = nil
     ) -> Bool {
-        endStamp(token, wasApplied: value.wasApplied)
+        proposers.end(token, wasApplied: value.wasApplied)
         return requests.resolve(token, value, cost: cost, wait: wait, now: now)
-    }
-
-    private mutating func endStamp(_ token: WaitToken, wasApplied: Bool) {
-        guard let (group, stamp) = stampsInUse.removeValue(forKey: token) else { return }
-        _ = proposers.update(group) { $0.end(stamp, wasApplied: wasApplied) }
     }
 
     /// Answers whoever asked, once.
@@ -154,17 +142,17 @@ extension NodeState {
             if case .failure(let failure) = outcome {
                 if failure.code == .unavailable {
                     if let attachment = progress.attachment { effects.append(.dropBuffer(attachment.buffer)) }
-                    served[key] = nil
+                    incoming.forget(key)
                     answer(call, to: from, .notLeader(nil), into: &effects)
                     return
                 }
                 results.append(.failed(failure))
             }
             // Writes to a stage count too: a second one would be counted twice.
-            remember(key, results, isChange: stamp != nil || payload != nil)
+            incoming.finish(key, results, isChange: stamp != nil || payload != nil)
             answer(call, to: from, .compound(results), attachment: progress.attachment, telling: progress.account?.parts, into: &effects)
         case .clone(let from, let call, _):
-            served[ServedCall(node: from, call: call)] = nil
+            incoming.forget(ServedCall(node: from, call: call))
             if case .failure(let failure) = outcome {
                 answer(call, to: from, .failed(failure), into: &effects)
             } else {
@@ -220,7 +208,7 @@ extension NodeState {
     private mutating func expire(_ key: RequestScheduler.Key, _ record: RequestRecord, into effects: inout [Effect]) {
         requests.cancel(key, record)
         // No request waits for the results any more.
-        record.progress.forEachToken { endStamp($0, wasApplied: false) }
+        record.progress.forEachToken { proposers.end($0, wasApplied: false) }
         let failure = FileFailure(
             .timedOut, operation: record.kind.name, object: object(of: record.kind),
             cause: "timed out waiting for \(waitingFor(record))",
@@ -261,7 +249,7 @@ extension NodeState {
 
     mutating func armSweep(into effects: inout [Effect]) {
         guard requests.needsSweepTimer,
-            !requests.isEmpty || calls.calls.count > 0 || !remoteWaits.isEmpty || !pushRetries.isEmpty || !pushes.isEmpty
+            !requests.isEmpty || !calls.pending.isEmpty || !incoming.waits.isEmpty || pusher.isBusy
         else { return }
         requests.armSweep(now: now, into: &effects)
     }

@@ -120,8 +120,8 @@ extension NodeState {
             throw refuse(.notFound, "no such \(filesystem.kind.noun)", "it may have been deleted; list what exists")
         }
         // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
-        while sessions[SessionID(counter: nextSession, owner: options.owner)] != nil { nextSession += 1 }
-        let id = SessionID(counter: nextSession, owner: options.owner)
+        while sessions[identifiers.nextSession(owner: options.owner)] != nil { identifiers.advanceSession() }
+        let id = identifiers.nextSession(owner: options.owner)
         let journal = options.journal
         var options = options
         // It is in the session from here on.
@@ -156,7 +156,7 @@ extension NodeState {
             session.volume = volume
             session.volume?.lastCommit = now
         }
-        nextSession += 1
+        identifiers.advanceSession()
         sessions[id] = session
         return id
     }
@@ -164,7 +164,7 @@ extension NodeState {
     mutating func closeSession(_ id: SessionID, into effects: inout [Effect]) {
         guard let session = sessions.remove(id) else { return }
         if let nfs = session.nfs {
-            readCache.drop(id, dropped: &droppable)
+            remoteFiles.readCache.drop(id, dropped: &deferred.droppedBuffers)
             var dirty = nfs.holdsLocks
             for (_, handle) in nfs.handles {
                 if let held = handle.held { effects.append(.dropBuffer(held.payload)) }
@@ -176,7 +176,7 @@ extension NodeState {
         }
         if let volume = session.volume {
             if volume.hasUpload { dropUploads(of: session.id, session.group, into: &effects) }
-            if let pending = volume.pending { _ = proposers.update(session.group) { $0.end(pending.stamp, wasApplied: false) } }
+            if let pending = volume.pending { proposers.end(pending.stamp, of: session.group, wasApplied: false) }
             for (_, handle) in volume.handles { if let stage = handle.stage { effects.append(.dropStage(stage)) } }
         }
     }
@@ -254,7 +254,7 @@ extension NodeState {
     /// Whether an operation that is over has left its bytes with the session (a held first write).
     func payloadIsKept(_ operation: FileOperation, _ session: SessionID, _ payload: Payload) -> Bool {
         guard case .write(let handle, _) = operation else { return false }
-        return keptPayloads.contains(payload.buffer) || sessions[session]?.nfs?.handles[handle]?.held?.payload == payload.buffer
+        return remoteFiles.isKept(payload.buffer) || sessions[session]?.nfs?.handles[handle]?.held?.payload == payload.buffer
     }
 }
 

@@ -107,7 +107,7 @@ extension NodeState {
     }
 
     /// Who was asked by the call that ends this wait, where it is a call to one node.
-    private func fixedDestination(_ token: WaitToken) -> NodeID? { calls.calls.first { $0.value.token == token }?.value.fixed }
+    private func fixedDestination(_ token: WaitToken) -> NodeID? { calls.pending.first { $0.value.token == token }?.value.fixed }
 
     /// Who leads the group that a request needs, and which of its voters are alive.
     private func leaderWords(_ kind: RequestKind) -> String {
@@ -118,7 +118,7 @@ extension NodeState {
         let leader: String
         if groups[id]?.isLeader ?? false {
             leader = "this node is the leader of \(name)"
-        } else if let known = groups[id]?.leader ?? leaderHints[id] {
+        } else if let known = groups[id]?.leader ?? calls.leaderHint(id) {
             leader = "the leader of \(name) is \(placed(known))" + (isAlive(known) ? "" : ", which is unreachable")
         } else {
             leader = "\(name) has no known leader"
@@ -158,7 +158,7 @@ extension NodeState {
 
     /// Which regions hold what a commit names, and which do not answer.
     private func placementWords(_ token: WaitToken) -> String {
-        guard let entry = placements.first(where: { $0.value.waiting.contains(token) })?.value else { return "transfers are in flight" }
+        guard let entry = pusher.placement(awaitedBy: token) else { return "transfers are in flight" }
         // Each look is bounded; a region that is away lacks the first chunk already.
         let copies = entry.copies.prefix(16_384)
         let regions = entry.rule.commit.regions.map(\.id)
@@ -174,7 +174,7 @@ extension NodeState {
     }
 
     private func fetchWords(_ token: WaitToken) -> String {
-        guard let progress = fetches.progress(of: ChunkWaiterID(token.rawValue)) else { return "" }
+        guard let progress = fetcher.fetches.progress(of: ChunkWaiterID(token.rawValue)) else { return "" }
         var words = ": \(progress.missing) \(progress.missing == 1 ? "is" : "are") missing"
         if !progress.asked.isEmpty { words += "; requested from \(Self.list(progress.asked.map { placed($0) }))" }
         if !progress.failed.isEmpty {

@@ -79,7 +79,7 @@ extension NodeState {
         let have = applied
         func isComplete(_ entry: Placement) -> Bool { isReached(entry.completeRegions(of: have)) }
         try waitForPlacement(placed, &progress, until: isComplete)
-        for id in placed where placements[id].map({ !isComplete($0) }) ?? false {
+        for id in placed where pusher.placements[id].map({ !isComplete($0) }) ?? false {
             if isWaiting { throw .waiting }
             throw .failure(notEverywhere(session))
         }

@@ -108,7 +108,7 @@ extension NodeState {
                 let part = Array(left[start..<min(start + Self.checkedAtOnce, left.count)])
                 do throws(Interrupt) {
                     let value = try step(Step(.fetch, start / Self.checkedAtOnce, attempt: round), &progress) { node, token in
-                        node.laterEffects.append(.chunks(.audit(part, token)))
+                        node.deferred.append(.chunks(.audit(part, token)))
                     }
                     guard case .missing(let absent) = value else { continue }
                     let gone = Set(absent)

@@ -31,7 +31,7 @@ extension NodeState {
             if progress.commit.earlier == nil, volume.changes > 0 { try requireAllRegions(session) }
             try requireBoundedLag(session)
             try waitForPlacement(placed, &progress) { $0.isSatisfied }
-            for id in placed where placements[id].map({ !$0.isSatisfied }) ?? false {
+            guard pusher.areSatisfied(placed) else {
                 throw .failure(
                     FileFailure(
                         .unavailable, operation: operation.name, object: session.filesystem.description,
@@ -94,7 +94,7 @@ extension NodeState {
         }
         let offered = progress.commit.earlierPlacements ?? []
         try waitForPlacement(offered, &progress) { $0.isSatisfied }
-        guard offered.allSatisfy({ placements[$0]?.isSatisfied ?? true }) else {
+        guard pusher.areSatisfied(offered) else {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: operation.name, object: session.filesystem.description,
@@ -187,7 +187,7 @@ extension NodeState {
                 region == settings.region || groups[session.group]?.leader.flatMap { self.region(of: $0) } == region
                 || progress.hasEnded(Step(.applied, number, in: .region))
                 || matched.contains { self.region(of: $0.id) == region && $0.match >= index }
-            let hasChunks = placed.allSatisfy { id in placements[id].map { $0.completeRegions(of: [region]) == [region] } ?? true }
+            let hasChunks = placed.allSatisfy { id in pusher.placements[id].map { $0.completeRegions(of: [region]) == [region] } ?? true }
             if hasMetadata && hasChunks { out.append(region) }
         }
         return out
@@ -237,7 +237,7 @@ extension NodeState {
         }
         let value = try step(place, &progress) { node, token in
             let stamp = node.makeStamp(session.group)
-            node.stampsInUse[token] = (session.group, stamp)
+            node.proposers.track(stamp, of: session.group, until: token)
             let command = NamespaceCommand(change, context: node.commandContext(session))
             let envelope = FilesCommand(stamp: stamp, at: node.civil, body: .namespace(command)).xdrBytes
             node.call(session.group, .propose(envelope: envelope), token: token)

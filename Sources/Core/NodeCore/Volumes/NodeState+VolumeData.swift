@@ -113,8 +113,7 @@ extension NodeState {
         _ operation: FileOperation
     ) throws(Interrupt) -> FileValue {
         try refuseIfFull(session, operation)
-        let id = HandleID(nextHandle)
-        nextHandle += 1
+        let id = identifiers.makeHandle()
         var handle = VolumeHandle(id: id, path: path, mode: mode, inode: inode, size: attributes?.size ?? 0)
         _ = updateVolume(session.id) { volume in
             if let inode { handle.shown = volume.numbers?.first(inode) }
@@ -200,7 +199,7 @@ extension NodeState {
         switch content {
         case .nothing: return .data(length: 0, endOfFile: true)
         case .inline(let bytes, let end):
-            let value = try step(Step(.buffer, number), &progress) { node, token in node.laterEffects.append(.makeBuffer(bytes, token)) }
+            let value = try step(Step(.buffer, number), &progress) { node, token in node.deferred.append(.makeBuffer(bytes, token)) }
             guard case .bytes(let payload) = value else { preconditionFailure("a buffer ended as \(value)") }
             progress.attachment = payload
             return .data(length: payload.length, endOfFile: end)
@@ -223,13 +222,7 @@ extension NodeState {
         if !progress.hasBegun(Step(.write)) {
             let position = offset == .max ? handle.size : offset
             let overwrites = position < handle.size
-            let stage: StageID
-            if let open = handle.stage {
-                stage = open
-            } else {
-                stage = StageID(nextStage)
-                nextStage += 1
-            }
+            let stage = handle.stage ?? identifiers.makeStage()
             _ = updateVolume(session.id) { volume in
                 _ = volume.handles.update(id) {
                     $0.stage = stage
@@ -238,7 +231,7 @@ extension NodeState {
                 }
             }
             _ = try? step(Step(.write), &progress) { node, token in
-                node.laterEffects.append(.stageWrite(stage, offset: position, payload.buffer, overwrites: overwrites, token))
+                node.deferred.append(.stageWrite(stage, offset: position, payload.buffer, overwrites: overwrites, token))
             }
             throw .waiting
         }
@@ -263,7 +256,7 @@ extension NodeState {
                 limit = 0
             }
             _ = try? step(place, &progress) { [limit] node, token in
-                node.laterEffects.append(.storeStage(stage, inPlace: handle.inode != nil, inlineLimit: limit, token))
+                node.deferred.append(.storeStage(stage, inPlace: handle.inode != nil, inlineLimit: limit, token))
             }
             _ = updateVolume(session.id) { volume in _ = volume.handles.update(handle.id) { $0.stage = nil } }
             throw .waiting

@@ -71,8 +71,7 @@ extension NodeState {
                         cause: "the changes total \(work.bytes.count) bytes; the limit is \(CommitUploads.partLimit) MiB",
                         hint: "commit in smaller steps"))
             }
-            work.upload = UploadID(node: settings.id, session: session.id, number: nextUpload)
-            nextUpload += 1
+            work.upload = UploadID(node: settings.id, session: session.id, number: identifiers.makeUploadNumber())
             _ = updateVolume(session.id) { $0.hasUpload = true }
         }
         guard let upload = work.upload else { return }
@@ -91,7 +90,7 @@ extension NodeState {
             do throws(Interrupt) {
                 _ = try step(place, &progress) { node, token in
                     let stamp = node.makeStamp(session.group)
-                    node.stampsInUse[token] = (session.group, stamp)
+                    node.proposers.track(stamp, of: session.group, until: token)
                     let body = FilesCommand.Body.stagePart(upload, part: number, bytes)
                     node.call(
                         session.group, .propose(envelope: FilesCommand(stamp: stamp, at: node.civil, body: body).xdrBytes), token: token)
@@ -124,10 +123,10 @@ extension NodeState {
             guard let whole = work.whole else { preconditionFailure("a publication without a form") }
             body = .namespace(NamespaceCommand(whole, context: context))
         }
+        let number = identifiers.makeUploadNumber()
         let pending = PendingCommit(
-            number: nextUpload, stamp: stamp, envelope: FilesCommand(stamp: stamp, at: civil, body: body).xdrBytes, tree: work.tree,
+            number: number, stamp: stamp, envelope: FilesCommand(stamp: stamp, at: civil, body: body).xdrBytes, tree: work.tree,
             placed: placed)
-        nextUpload += 1
         _ = updateVolume(session.id) {
             $0.pending = pending
             $0.hasUpload = false
@@ -164,7 +163,7 @@ extension NodeState {
     }
 
     mutating func forget(_ pending: PendingCommit, _ session: SessionContext, wasApplied: Bool) {
-        _ = proposers.update(session.group) { $0.end(pending.stamp, wasApplied: wasApplied) }
+        proposers.end(pending.stamp, of: session.group, wasApplied: wasApplied)
         _ = updateVolume(session.id) { if $0.pending?.number == pending.number { $0.pending = nil } }
     }
 

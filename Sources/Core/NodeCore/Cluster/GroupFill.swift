@@ -1,0 +1,106 @@
+import Namespace
+import Primitives
+
+/// One round of copying a group's chunks to the nodes that its plan assigns them to.
+struct GroupFill {
+    private static let scanSize = 2_048
+    private static let requestSize = 64
+    private static let requestLimit = 4
+    private static let lackingLimit = 65_536
+
+    /// The revisions of the plan and of the node table that the round is for.
+    let plan: UInt64
+    let nodes: UInt64
+    /// Chunks that no reachable node has.
+    private(set) var lacking: Set<ChunkID> = []
+    private var scan: ChunkScan?
+    /// Chunks that each node has yet to be asked to fetch.
+    private var queued = OrderedTable<NodeID, [ChunkReference]>()
+    private var requestsInFlight = 0
+    private var hasFailed = false
+    private var retryAt: Instant?
+    private var failedRounds = 0
+    /// The number of lacking chunks at the last report of a loss.
+    private var reportedLosses = 0
+    /// When the catalog was last notified of the group's state.
+    private var reportedAt: Instant?
+
+    init(plan: UInt64, nodes: UInt64, _ namespace: NamespaceState, replacing old: GroupFill?) {
+        self.plan = plan
+        self.nodes = nodes
+        scan = ChunkScan(namespace)
+        guard let old else { return }
+        // Requests of the old round still end. Counting them with this one does no harm.
+        requestsInFlight = old.requestsInFlight
+        if old.plan == plan, old.nodes == nodes { (failedRounds, reportedLosses) = (old.failedRounds, old.reportedLosses) }
+    }
+
+    private var isOver: Bool { scan == nil && queued.isEmpty && requestsInFlight == 0 }
+    var isDone: Bool { isOver && !hasFailed }
+    var hasQueued: Bool { !queued.isEmpty }
+    var mayRequest: Bool { requestsInFlight < Self.requestLimit }
+    func isRetryDue(now: Instant) -> Bool { hasFailed && isOver && retryAt.map { $0 <= now } ?? true }
+
+    /// The next chunks that the file system references; nil at the end.
+    mutating func scanNext() -> [ChunkReference]? {
+        let chunks = scan?.next(limit: Self.scanSize)
+        if chunks == nil { scan = nil }
+        return chunks
+    }
+
+    mutating func queue(_ chunk: ChunkReference, for living: [NodeID]) {
+        // Regions that are down get their copies when they return, but some node must have one.
+        if living.isEmpty { hasFailed = true }
+        for node in living {
+            let known = queued[node] ?? []
+            // A duplicate, as from a file's next version, is usually the chunk that was queued last.
+            if known.last?.id != chunk.id { queued[node] = known + [chunk] }
+        }
+    }
+
+    /// A full batch for one node, or any remainder once the scan has ended.
+    mutating func beginRequest() -> (node: NodeID, chunks: [ChunkReference])? {
+        let isScanned = scan == nil
+        guard let (node, chunks) = queued.first(where: { $0.value.count >= Self.requestSize || isScanned }) else { return nil }
+        let rest = Array(chunks.dropFirst(Self.requestSize))
+        queued[node] = rest.isEmpty ? nil : rest
+        requestsInFlight += 1
+        return (node, Array(chunks.prefix(Self.requestSize)))
+    }
+
+    mutating func endRequest(hasFailed: Bool, lacking chunks: [ChunkID]) {
+        if requestsInFlight > 0 { requestsInFlight -= 1 }
+        if hasFailed || !chunks.isEmpty { self.hasFailed = true }
+        for chunk in chunks where lacking.count < Self.lackingLimit { lacking.insert(chunk) }
+    }
+
+    /// Returns true if the round has just ended with a failure. The next follows after 5 s, doubled each time up to 5 minutes.
+    mutating func scheduleRetry(now: Instant) -> Bool {
+        guard hasFailed, isOver, retryAt == nil else { return false }
+        let pause: Duration = .seconds(5) * (1 << min(failedRounds, 6))
+        retryAt = now + min(pause, .seconds(300))
+        failedRounds += 1
+        return true
+    }
+
+    /// Resets the back-off of a scheduled retry.
+    mutating func hasten(now: Instant) {
+        guard let time = retryAt else { return }
+        retryAt = min(time, now + .seconds(5))
+        failedRounds = 0
+    }
+
+    /// Returns true if more chunks are lacking than at the last report.
+    mutating func shouldReportLoss() -> Bool {
+        guard lacking.count > reportedLosses else { return false }
+        reportedLosses = lacking.count
+        return true
+    }
+
+    /// Returns true at most once in 3 s.
+    mutating func shouldReport(now: Instant) -> Bool {
+        if let reportedAt, reportedAt + .seconds(3) > now { return false }
+        reportedAt = now
+        return true
+    }
+}

@@ -1,0 +1,49 @@
+import Membership
+import Primitives
+
+/// This node's admission to the cluster, and its periodic check that the catalog still lists it correctly.
+struct JoinState {
+    /// Set until the cluster has admitted this node.
+    private(set) var isJoining = false
+    /// The number of join attempts so far. It selects the next seed.
+    private var attempts = 0
+    private var isAwaitingSeed = false
+    /// The last reported reason for a delay or a refusal.
+    private var lastReason = ""
+    /// The founders that are known to have started without data, and the ids of their data directories.
+    private var newFounders = OrderedTable<NodeID, UInt64>()
+    private var lastCheck: Instant?
+
+    mutating func beginJoining() { isJoining = true }
+    mutating func endJoining() { isJoining = false }
+
+    /// Counts an attempt, and returns the seed whose turn it is.
+    mutating func nextSeed(of seeds: [Endpoint]) -> Endpoint? {
+        defer { attempts += 1 }
+        return seeds.isEmpty ? nil : seeds[attempts % seeds.count]
+    }
+
+    /// As `nextSeed`, for a node that asks one seed at a time. Returns nil while a reply is pending.
+    mutating func beginRequest(to seeds: [Endpoint]) -> Endpoint? {
+        guard !isAwaitingSeed, !seeds.isEmpty else { return nil }
+        isAwaitingSeed = true
+        return nextSeed(of: seeds)
+    }
+
+    mutating func endRequest() { isAwaitingSeed = false }
+
+    /// Founders start at slightly different times, so their first attempts are expected to fail.
+    var isPastFoundingGrace: Bool { attempts > 5 }
+
+    /// Returns false if `reason` is the one that was reported last.
+    mutating func shouldReport(_ reason: String) -> Bool {
+        defer { lastReason = reason }
+        return reason != lastReason
+    }
+
+    func store(ofNewFounder node: NodeID) -> UInt64? { newFounders[node] }
+    mutating func noteNewFounder(_ node: NodeID, store: UInt64) { newFounders[node] = store }
+
+    func isCheckDue(now: Instant) -> Bool { lastCheck.map { $0 + .seconds(5) <= now } ?? true }
+    mutating func noteCheck(now: Instant) { lastCheck = now }
+}

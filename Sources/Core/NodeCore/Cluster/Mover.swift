@@ -1,0 +1,45 @@
+import Catalog
+import Membership
+import Primitives
+
+/// The state that the catalog's leader keeps between its passes over the replica plans.
+struct Mover {
+    /// Everything that a plan depends on, except for round-trip times, which alone move nothing.
+    struct Outlook: Equatable {
+        let applied: UInt64
+        let lost: [NodeID]
+        let absent: [NodeID]
+    }
+
+    /// The group that was examined last.
+    private(set) var cursor = GroupID.catalog
+    /// Unreachable nodes, and since when this leader has seen them so.
+    private var lostSince = OrderedTable<NodeID, Instant>()
+    /// The outlook of the last complete pass, if it changed nothing.
+    private var quiet: Outlook?
+
+    /// Call while this node does not lead the catalog: a new leader counts from its own start.
+    mutating func reset() { self = Mover() }
+
+    mutating func noteLost(among catalog: CatalogState, _ swim: SWIMState, besides local: NodeID, now: Instant) {
+        for (id, record) in catalog.nodes where id != local {
+            if record.state == .removed || swim.isPresent(id) {
+                if !lostSince.isEmpty { _ = lostSince.remove(id) }
+            } else if lostSince[id] == nil {
+                lostSince[id] = now
+            }
+        }
+    }
+
+    func lost(for grace: Duration, now: Instant) -> [NodeID] { lostSince.keys { $0 + grace <= now } }
+
+    /// Whether another pass would find nothing to change.
+    func isQuiet(_ outlook: Outlook) -> Bool { quiet == outlook }
+
+    /// `last` is nil if the pass reached the end of the table.
+    mutating func endPass(stoppedAt last: GroupID?, hasMoved: Bool, _ outlook: Outlook) {
+        // A pass that began in the middle has seen only the end of the table.
+        quiet = last == nil && !hasMoved && cursor == .catalog ? outlook : nil
+        cursor = last ?? .catalog
+    }
+}

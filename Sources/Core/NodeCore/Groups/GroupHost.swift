@@ -1,0 +1,55 @@
+import Catalog
+import Consensus
+import Primitives
+
+/// The life cycle of this node's replicas: what the disk held at the start, which replicas may not be removed yet, and the hand-over.
+struct GroupHost {
+    /// The logs of groups that were on the disk and have not been started.
+    private var restored = OrderedTable<GroupID, RaftRestored>()
+    /// The groups whose plan had changed before the node stopped, according to the catalog's log.
+    private var replanned: Set<GroupID> = []
+    /// Replicas that the plan no longer names, but that must stay until the catalog is known. Rechecked with each change of it.
+    private var retained: [GroupID] = []
+    /// Groups led here with timed proposals that the local log has not synced.
+    private var unsynced: [GroupID] = []
+    /// The catalog has been current here at some time since the start.
+    private(set) var catalogWasKnown = false
+    private(set) var isHandingOver = false
+
+    mutating func restore(_ id: GroupID, _ log: RaftRestored) {
+        restored[id] = log
+        guard id == .catalog else { return }
+        // All entries count, applied or not.
+        for entry in log.entries where entry.kind == .command {
+            if let command = try? CatalogCommand(xdr: entry.payload), case .changePlacement(let group, _, _) = command.action {
+                replanned.insert(group)
+            }
+        }
+    }
+
+    func hasRestored(_ id: GroupID) -> Bool { restored.contains(id) }
+    func wasReplanned(_ id: GroupID) -> Bool { replanned.contains(id) }
+    mutating func takeRestored(_ id: GroupID) -> RaftRestored? { restored.remove(id) }
+
+    mutating func noteCatalogKnown() { catalogWasKnown = true }
+    mutating func postponeRemoval(of id: GroupID) { retained.append(id) }
+
+    mutating func takePostponedRemovals() -> [GroupID] {
+        defer { retained = [] }
+        return retained
+    }
+
+    mutating func awaitSync(of id: GroupID) { unsynced.append(id) }
+
+    /// Call when the log has synced: records the time in the proposals that are now durable.
+    mutating func noteSynced(_ groups: inout OrderedTable<GroupID, HostedGroup>, _ raft: MultiRaft, now: Instant) {
+        guard !unsynced.isEmpty else { return }
+        unsynced = unsynced.filter { id in
+            let durable = raft.durableIndex(of: id)
+            return groups.update(id) { $0.proposals.noteSynced(through: durable, at: now) } == true
+        }
+    }
+
+    mutating func beginHandOver() { isHandingOver = true }
+    mutating func endHandOver() { isHandingOver = false }
+}

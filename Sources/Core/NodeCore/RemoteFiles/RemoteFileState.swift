@@ -1,0 +1,32 @@
+import FileAPI
+import FileServer
+import Primitives
+
+/// The state that all sessions of network file systems share at a client's node: the read cache and the write-behind windows.
+struct RemoteFileState {
+    var readCache = NFSReadCache()
+    /// Buffers of writes that outlive the operation that brought them.
+    private var keptBuffers: Set<BufferID> = []
+    /// The number of unanswered writes of each open file.
+    private var writesSent: [HandleID: Int] = [:]
+
+    func isKept(_ buffer: BufferID) -> Bool { keptBuffers.contains(buffer) }
+    mutating func keep(_ buffer: BufferID) { keptBuffers.insert(buffer) }
+
+    /// Takes a slot in the file's write window. Returns false if the window is full.
+    mutating func beginWrite(_ handle: HandleID) -> Bool {
+        let count = writesSent[handle] ?? 0
+        guard count < NFSWindows.writesInFlight else { return false }
+        writesSent[handle] = count + 1
+        return true
+    }
+
+    /// Frees a slot in the file's write window, and drops the write's buffer.
+    mutating func endWrite(_ handle: HandleID, _ buffer: BufferID, into effects: inout [Effect]) {
+        keptBuffers.remove(buffer)
+        effects.append(.dropBuffer(buffer))
+        if let count = writesSent[handle] { writesSent[handle] = count > 1 ? count - 1 : nil }
+    }
+
+    mutating func close(_ handle: HandleID) { writesSent[handle] = nil }
+}
