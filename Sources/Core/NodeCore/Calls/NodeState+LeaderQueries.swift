@@ -18,7 +18,8 @@ extension NodeState {
         for (group, node) in silent { query(group, node, into: &effects) }
     }
 
-    /// Replicas hear of a new leader by themselves (`CallTable.leaderElected`). A member that others do not reach either is asked about at once.
+    /// Replicas hear of a new leader by themselves (`CallTable.leaderElected`). A member that others do not reach either is asked
+    /// about at once.
     private func isOverdue(_ call: OutgoingCall) -> Bool {
         guard call.fixed == nil, let destination = call.destination, destination != settings.id, !groups.contains(call.group) else {
             return false
@@ -41,5 +42,4 @@ extension NodeState {
         counters.leaderQueries += 1
         effects.append(.send(to: voter, .control, .call(id, .leader(group)), attachment: nil))
     }
-
 }

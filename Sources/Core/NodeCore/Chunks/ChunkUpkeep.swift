@@ -54,50 +54,69 @@ struct ChunkUpkeep {
         }
     }
 
-    /// Look-ups in the store at one time.
-    static let auditLimit = 4
+    /// A replica that a round could not confirm as current.
+    struct StaleReplica {
+        let group: GroupID
+        let name: String
+        let isUnfinishedClone: Bool
+    }
 
-    var phase = Phase.idle
+    /// Look-ups in the store at one time.
+    private static let auditLimit = 4
+
+    private let grace: Duration
+    private(set) var phase = Phase.idle
     /// When the next round begins; nil until the node knows the cluster.
-    var due: Instant?
-    var marks: GarbageMarks
+    private(set) var due: Instant?
+    private var marks: GarbageMarks
     /// Names beyond what can be marked at once are done in passes over parts of the name space.
-    private(set) var ranges = ChunkRange.everything
+    private var ranges = ChunkRange.everything
     /// Whether what is not named may be swept in this round.
-    var maySweep = false
+    private var maySweep = false
     /// The groups of this round, and when it confirmed the catalog as current; nil until then.
-    private(set) var confirmation: (groups: [GroupID], at: Instant)?
+    private var confirmation: (groups: [GroupID], at: Instant)?
     /// When the last round before this one confirmed the catalog.
-    var previousConfirmation: Instant?
+    private var previousConfirmation: Instant?
     /// The groups whose replicas this round has confirmed as current.
-    var confirmedGroups = OrderedTable<GroupID, Bool>()
+    private var confirmedGroups = OrderedTable<GroupID, Bool>()
     /// For each replica that could not be confirmed, the last time at which it was current. Later commits may be unknown here, but
     /// they rely only on chunks touched for that group since one grace period before that time, and the sweep keeps those.
-    var staleSince = OrderedTable<GroupID, Instant>()
+    private var staleSince = OrderedTable<GroupID, Instant>()
     var touches = GroupTouches()
     /// The states that the last requested round marked, and when. The next requested round marks them too, even after periodic
     /// rounds: `atoll gc` does not pin what a session shares with them.
-    var lastRequested: (states: OrderedTable<GroupID, NamespaceState>, at: Instant)?
+    private var lastRequested: (states: OrderedTable<GroupID, NamespaceState>, at: Instant)?
     /// The sweep keeps the chunks touched since this time.
-    var horizon = Instant.zero
+    private var horizon = Instant.zero
     /// A round that an operator requested and that has not begun, with the time that replaces the grace period.
     private var requested: (id: UInt64, horizon: Instant?)?
     /// Set while this round is a requested one.
-    var serving: (outcome: CollectionOutcome, horizon: Instant?)?
+    private var serving: (outcome: CollectionOutcome, horizon: Instant?)?
     private(set) var lastOutcome: CollectionOutcome?
-    var scans: [Scan] = []
-    var audits = OrderedTable<WaitToken, GroupID>()
+    private var scans: [Scan] = []
+    private var audits = OrderedTable<WaitToken, GroupID>()
     var repairs = RepairQueue()
-    var foundMissing = false
-    var sweep = SweepCursor()
+    private var foundMissing = false
+    private var sweep = SweepCursor()
     /// States that were marked in the round before: requests under way may still read what they name.
-    var earlier = OrderedTable<GroupID, NamespaceState>()
+    private var earlier = OrderedTable<GroupID, NamespaceState>()
     var adoptions = AdoptionQueue()
     /// Since when nodes have been away.
     private(set) var absentSince = OrderedTable<NodeID, Instant>()
     private var isTicking = false
 
-    init(_ settings: GarbageSettings) { marks = GarbageMarks(settings: settings) }
+    init(_ settings: GarbageSettings) {
+        grace = settings.grace
+        marks = GarbageMarks(settings: settings)
+    }
+
+    // MARK: Scheduling
+
+    /// Whether an operator requested the current round.
+    var isRequested: Bool { serving != nil }
+
+    mutating func scheduleFirstRound(at time: Instant) { due = time }
+    mutating func noteMissing() { foundMissing = true }
 
     /// Queues a round that an operator requested. `horizon` replaces the grace period.
     mutating func request(_ id: UInt64, horizon: Instant?) { requested = (id, horizon) }
@@ -120,19 +139,6 @@ struct ChunkUpkeep {
         return true
     }
 
-    /// The groups of this round; empty until the catalog is confirmed.
-    var groups: [GroupID] { confirmation?.groups ?? [] }
-
-    mutating func confirmCatalog(groups: [GroupID], now: Instant) {
-        confirmation = (groups, now)
-        marks.begin(ranges: ranges, groups: groups, now: now)
-    }
-
-    mutating func beginSweep() {
-        phase = .sweeping
-        sweep = SweepCursor()
-    }
-
     /// Brings the next round forward to `time` at the latest.
     mutating func hasten(to time: Instant) { if let due { self.due = min(due, time) } }
 
@@ -151,18 +157,170 @@ struct ChunkUpkeep {
 
     mutating func timerFired() { isTicking = false }
 
-    /// Moves the horizon back for each unconfirmed group whose record of touches has overflowed.
-    mutating func coverOverflows(grace: Duration) {
+    // MARK: Confirming
+
+    /// The groups of this round; empty until the catalog is confirmed.
+    var groups: [GroupID] { confirmation?.groups ?? [] }
+
+    mutating func confirmCatalog(groups: [GroupID], now: Instant) {
+        confirmation = (groups, now)
+        marks.begin(ranges: ranges, groups: groups, now: now)
+    }
+
+    mutating func confirm(_ group: GroupID) { confirmedGroups[group] = true }
+    func isConfirmed(_ group: GroupID) -> Bool { confirmedGroups.contains(group) }
+
+    /// Sets how far back the sweep keeps touched chunks. Returns false if there is no safe horizon: the catalog is not confirmed,
+    /// or a replica has not been current since this node started.
+    private mutating func chooseHorizon(_ replicas: [StaleReplica], startedAt: Instant, now: Instant) -> Bool {
+        guard let confirmed = confirmation?.at, let idle = try? marks.idle(now: now) else { return false }
+        horizon = serving?.horizon ?? (now - idle)
+        var stale = OrderedTable<GroupID, Instant>()
+        var isKnown = true
+        for replica in replicas {
+            let since: Instant = staleSince[replica.group] ?? previousConfirmation ?? startedAt
+            stale[replica.group] = since
+            let cutoff: Instant = since - grace
+            // `touches` lacks the touches before a restart, and those for a clone.
+            if cutoff <= startedAt || replica.isUnfinishedClone { horizon = min(horizon, cutoff) }
+            if since == startedAt { isKnown = false }
+            serving?.outcome.unconfirmed.append(replica.name)
+        }
+        touches.expire(confirmed: confirmed, staleSince: stale, grace: grace)
+        staleSince = stale
+        previousConfirmation = confirmed
+        return isKnown
+    }
+
+    // MARK: Scanning
+
+    mutating func beginScanning(stale: [StaleReplica], startedAt: Instant, now: Instant) {
+        maySweep = chooseHorizon(stale, startedAt: startedAt, now: now)
+        phase = .scanning
+        scans = []
+    }
+
+    mutating func forbidSweep() { maySweep = false }
+
+    /// Queues a group's chunks for marking and repair, and those of its state in the previous round for marking.
+    mutating func addScan(_ names: ChunkScan, of group: GroupID, _ state: NamespaceState, placement: ChunkPlacement?) {
+        scans.append(Scan(finishes: group, repairs: group, placement: placement, names: .scan(names)))
+        if let before = earlier[group] { markOnly(.scan(ChunkScan(before, besides: state))) }
+    }
+
+    mutating func markOnly(_ names: Scan.Names) { scans.append(Scan(finishes: nil, repairs: nil, placement: nil, names: names)) }
+
+    /// Keeps this round's states for the next round. A requested round also marks those of the last requested one.
+    mutating func keepMarked(_ states: OrderedTable<GroupID, NamespaceState>, now: Instant) {
+        earlier = states
+        // After one grace period, sessions have pinned their chunks again and the states can be released.
+        if let last = lastRequested, last.at + grace < now { lastRequested = nil }
+        guard isRequested else { return }
+        if let last = lastRequested {
+            for (group, before) in last.states {
+                if let state = states[group] { markOnly(.scan(ChunkScan(before, besides: state))) }
+            }
+        }
+        lastRequested = (states: states, at: now)
+    }
+
+    var mayAudit: Bool { audits.count < Self.auditLimit }
+    var isScanned: Bool { scans.isEmpty && audits.isEmpty }
+
+    /// Marks the chunks of up to `limit` records. Returns those that `node` must hold, if there are any.
+    mutating func scanNext(limit: Int, for node: NodeID) -> (group: GroupID, chunks: [ChunkReference])? {
+        guard var current = scans.popLast() else { return nil }
+        var names: [ChunkReference] = []
+        switch current.names {
+        case .list(let chunks): names = chunks
+        case .scan(var scan):
+            if let portion = scan.next(limit: limit) {
+                names = portion
+                current.names = .scan(scan)
+                scans.append(current)
+            } else if let group = current.finishes {
+                try? marks.finish(group)
+            }
+        }
+        if marks.isMarking {
+            do { try marks.mark(names) } catch {
+                maySweep = false
+                narrowRanges()
+            }
+        }
+        guard let group = current.repairs, let placement = current.placement else { return nil }
+        let mine = names.filter { placement.isTarget(node, of: $0.id) }
+        return mine.isEmpty ? nil : (group, mine)
+    }
+
+    mutating func beginAudit(_ chunks: [ChunkReference], of group: GroupID, token: WaitToken, into effects: inout [Effect]) {
+        audits[token] = group
+        effects.append(.chunks(.audit(chunks, token)))
+    }
+
+    mutating func endAudit(_ token: WaitToken) -> GroupID? { audits.remove(token) }
+
+    /// Begins the sweep if the marks are complete. Otherwise ends the round and returns false.
+    mutating func endScan(interval: Duration, now: Instant) -> Bool {
+        guard maySweep, marks.isMarking else {
+            endRound(hasSwept: false, interval: interval, now: now)
+            return false
+        }
+        phase = .sweeping
+        sweep = SweepCursor()
+        return true
+    }
+
+    // MARK: Sweeping
+
+    /// Spares the chunks that unconfirmed replicas may reference. Returns false if the sweep cannot take a turn now.
+    mutating func prepareSweepTurn() -> Bool {
+        guard sweep.pending == nil, marks.isMarking else { return false }
+        // The horizon moves back for each unconfirmed group whose record of touches has overflowed.
         for (group, since) in staleSince where !touches.isComplete(for: group, since: since - grace) {
             horizon = min(horizon, since - grace)
         }
+        sweep.spare(touches, for: staleSince.keys)
+        return true
     }
 
-    /// Ends the round. The next periodic one begins at `next`.
-    mutating func endRound(hasSwept: Bool, next: Instant) {
+    mutating func nextSweepRequest(token: WaitToken, now: Instant) -> ChunkWork {
+        let idle: Duration = now - horizon
+        // A requested round lists touched chunks too. The sweep keeps them, and the store counts their bytes for the report.
+        // So does a round with an unconfirmed group: the store then retains its older touches, which an overflow would need.
+        let listsIdleOnly = !isRequested && staleSince.isEmpty
+        return sweep.nextRequest(idle: idle, listing: listsIdleOnly ? idle : Duration.zero - grace, token: token)
+    }
+
+    mutating func listed(_ ids: [ChunkID], next: ChunkID?, token: WaitToken) {
+        guard sweep.pending == token else { return }
+        let unreferenced = (try? marks.sweepable(ids)) ?? []
+        sweep.listed(unreferenced, next: next)
+    }
+
+    mutating func deleted(_ token: WaitToken) { sweep.deleted(token) }
+    mutating func skipRestOfSweep() { sweep.abort() }
+
+    /// If the failed request was an audit or a turn of the sweep, this round deletes nothing more.
+    mutating func storeFailed(_ token: WaitToken) {
+        if audits.remove(token) != nil { maySweep = false }
+        guard sweep.pending == token else { return }
+        sweep.abort()
+        maySweep = false
+    }
+
+    mutating func endSweepIfFinished(interval: Duration, now: Instant) -> Bool {
+        guard sweep.isFinished else { return false }
+        endRound(hasSwept: maySweep, interval: interval, now: now)
+        advanceRanges()
+        return true
+    }
+
+    /// The next periodic round follows after `interval`, or after a tenth of it if chunks were missing.
+    private mutating func endRound(hasSwept: Bool, interval: Duration, now: Instant) {
         marks.end()
         phase = .idle
-        due = next
+        due = now + (foundMissing ? interval / 10 : interval)
         guard var outcome = serving?.outcome else { return }
         let width = Int(ranges.upperBound.prefix) - Int(ranges.lowerBound.prefix) + 1
         outcome.hasSwept = hasSwept
@@ -172,7 +330,7 @@ struct ChunkUpkeep {
     }
 
     /// The next part of the name space, after one pass over `ranges` is through.
-    mutating func advanceRanges() {
+    private mutating func advanceRanges() {
         let width = Int(ranges.upperBound.prefix) - Int(ranges.lowerBound.prefix) + 1
         guard width < 256 else { return }
         let start = (Int(ranges.upperBound.prefix) + 1) % 256
@@ -180,7 +338,7 @@ struct ChunkUpkeep {
     }
 
     /// There are too many names for one pass over the ranges: half as many the next time.
-    mutating func narrowRanges() {
+    private mutating func narrowRanges() {
         let low = Int(ranges.lowerBound.prefix)
         let width = Int(ranges.upperBound.prefix) - low + 1
         ranges = ranges.lowerBound...ChunkRange(UInt8(low + max(1, width / 2) - 1))

@@ -128,7 +128,6 @@ extension NodeState {
         if !missing.isEmpty { driveFetches(.missing(id, missing, reason: "it returned no intact copy")) }
         driveFetches(.ended(id, failure: nil))
     }
-
 }
 
 extension OperationCost {

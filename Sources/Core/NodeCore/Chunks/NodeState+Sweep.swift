@@ -7,63 +7,40 @@ import Primitives
 // file systems, whose names are the first that nobody names any more.
 
 extension NodeState {
-
     /// One turn: the next page of stored names, or the next batch of those to be deleted.
     mutating func sweepTurn(into effects: inout [Effect]) {
-        guard upkeep.sweep.pending == nil, upkeep.marks.isMarking else { return }
-        upkeep.coverOverflows(grace: settings.garbage.grace)
-        let idle: Duration = now - upkeep.horizon
-        upkeep.sweep.spare(upkeep.touches, for: upkeep.staleSince.keys)
+        guard upkeep.prepareSweepTurn() else { return }
         if hasHaltedGroup {
             // Entries that a halted replica has not applied may reference any of the candidates.
             counters.sweepsHeldBack += 1
-            upkeep.sweep.abort()
+            upkeep.skipRestOfSweep()
         }
-        if upkeep.sweep.isFinished {
-            endSweep()
-            return
+        if upkeep.endSweepIfFinished(interval: settings.upkeep.interval, now: now) {
+            counters.sweeps += 1
+        } else {
+            effects.append(.chunks(upkeep.nextSweepRequest(token: requests.makeToken(), now: now)))
         }
-        let token = requests.makeToken()
-        // A requested round lists touched chunks too. The sweep keeps them, and the store counts their bytes for the report.
-        // So does a round with an unconfirmed group: the store then retains its older touches, which an overflow would need.
-        let listsIdleOnly = upkeep.serving == nil && upkeep.staleSince.isEmpty
-        let listed: Duration = listsIdleOnly ? idle : Duration.zero - settings.garbage.grace
-        effects.append(.chunks(upkeep.sweep.nextRequest(idle: idle, listing: listed, token: token)))
-    }
-
-    private mutating func endSweep() {
-        counters.sweeps += 1
-        let next = now + (upkeep.foundMissing ? settings.upkeep.interval / 10 : settings.upkeep.interval)
-        let isComplete = upkeep.maySweep
-        upkeep.endRound(hasSwept: isComplete, next: next)
-        upkeep.advanceRanges()
     }
 
     mutating func chunkReport(_ report: ChunkReport, into effects: inout [Effect]) {
         switch report {
         case .arrived(let token, let chunks): chunksArrived(token, chunks)
         case .audited(let token, let missing): audited(token, missing, into: &effects)
-        case .idle(let token, let ids, let next):
-            guard upkeep.sweep.pending == token else { return }
-            let unreferenced = (try? upkeep.marks.sweepable(ids)) ?? []
-            upkeep.sweep.listed(unreferenced, next: next)
+        case .idle(let token, let ids, let next): upkeep.listed(ids, next: next, token: token)
         case .swept(let token, let chunks, let bytes):
             counters.chunksSwept += chunks
             counters.bytesSwept += bytes
-            upkeep.sweep.deleted(token)
+            upkeep.deleted(token)
         case .failed(let token):
             // The store cannot be asked now: the round ends here, the next one begins anew.
-            if upkeep.audits.remove(token) != nil { upkeep.maySweep = false }
+            upkeep.storeFailed(token)
             if upkeep.adoptions.endAudit(token) != nil { hastenUpkeep() }
             resolve(
                 token, .failed(FileFailure(.ioError, operation: "look for", object: "chunks", cause: "the chunk store cannot be queried")))
-            guard upkeep.sweep.pending == token else { return }
-            upkeep.sweep.abort()
-            upkeep.maySweep = false
         case .touched(let chunks, let group): upkeep.touches.record(chunks, for: group, now: now)
         case .decayed:
             // A round in progress may have audited the chunk already.
-            upkeep.foundMissing = true
+            upkeep.noteMissing()
             hastenUpkeep()
         case .storeFailed(let reason): effects.append(.publish(.fault(reason)))
         case .collect(let request):

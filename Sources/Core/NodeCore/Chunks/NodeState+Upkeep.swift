@@ -14,13 +14,13 @@ extension NodeState {
         vouchForSessions(into: &effects)
         purgeDeleted(into: &effects)
         beginAdoptions(into: &effects)
-        if upkeep.due == nil, knowsCatalog { upkeep.due = now + settings.upkeep.firstRound }
+        if upkeep.due == nil, knowsCatalog { upkeep.scheduleFirstRound(at: now + settings.upkeep.firstRound) }
         beginRoundIfDue(into: &effects)
     }
 
     mutating func beginRoundIfDue(into effects: inout [Effect]) {
         guard upkeep.beginRoundIfDue(now: now) else { return }
-        let limit: Duration = upkeep.serving == nil ? .seconds(60) : .seconds(10)
+        let limit: Duration = upkeep.isRequested ? .seconds(10) : .seconds(60)
         begin(.background(.confirmNames), deadline: now + limit, into: &effects)
     }
 
@@ -30,7 +30,7 @@ extension NodeState {
     // MARK: Confirming
 
     /// Brings the replicas here to a state that holds all that was committed when the round began.
-    /// A group whose leader does not answer is left out of `confirmedGroups`.
+    /// A group whose leader does not answer is left out of the confirmed groups.
     mutating func performConfirmation(_ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
         let index = try patientReadIndex(.catalog, &progress, into: &effects)
         try waitApplied(.catalog, index, Step(.applied), &progress)
@@ -48,7 +48,7 @@ extension NodeState {
                 do throws(Interrupt) {
                     let index = try readIndex(group, Step(.readIndex, number, in: .group), &progress, into: &effects)
                     try waitApplied(group, index, Step(.applied, number, in: .group), &progress)
-                    upkeep.confirmedGroups[group] = true
+                    upkeep.confirm(group)
                 } catch {
                     if case .waiting = error { isWaiting = true }
                 }
@@ -68,78 +68,43 @@ extension NodeState {
         return state.version == VersionID(0) && state.statistics.inodes <= 1
     }
 
-    /// Sets how far back the sweep keeps touched chunks. Returns false if there is no safe horizon: the catalog is not confirmed,
-    /// or a replica has not been current since this node started.
-    private mutating func chooseHorizon() -> Bool {
-        guard let confirmed = upkeep.confirmation?.at, let idle = try? upkeep.marks.idle(now: now) else { return false }
-        var horizon: Instant = upkeep.serving?.horizon ?? (now - idle)
-        var stale = OrderedTable<GroupID, Instant>()
-        var isKnown = true
-        for record in catalog.filesystems.values where record.isActive && !upkeep.confirmedGroups.contains(record.group) {
+    /// The replicas that may receive chunks and that this round has not confirmed as current.
+    private var unconfirmedReplicas: [ChunkUpkeep.StaleReplica] {
+        catalog.filesystems.values.compactMap { record in
+            guard record.isActive, !upkeep.isConfirmed(record.group) else { return nil }
             // A planned replica that has not begun receives chunks too.
-            guard hasFiles(record.group) || record.plan.contains(settings.id) else { continue }
-            let since: Instant = upkeep.staleSince[record.group] ?? upkeep.previousConfirmation ?? clock.startedAt
-            stale[record.group] = since
-            let cutoff: Instant = since - settings.garbage.grace
-            // `upkeep.touches` lacks the touches before a restart, and those for a clone.
-            if cutoff <= clock.startedAt || isUnfinishedClone(record) { horizon = min(horizon, cutoff) }
-            if since == clock.startedAt { isKnown = false }
-            let name: String = record.name ?? record.id.description
-            upkeep.serving?.outcome.unconfirmed.append(name)
+            guard hasFiles(record.group) || record.plan.contains(settings.id) else { return nil }
+            return ChunkUpkeep.StaleReplica(
+                group: record.group, name: record.name ?? record.id.description, isUnfinishedClone: isUnfinishedClone(record))
         }
-        upkeep.touches.expire(confirmed: confirmed, staleSince: stale, grace: settings.garbage.grace)
-        upkeep.staleSince = stale
-        upkeep.previousConfirmation = confirmed
-        upkeep.horizon = horizon
-        return isKnown
     }
 
     /// What is missing is fetched whether or not the round may sweep.
     mutating func finishConfirmation(into effects: inout [Effect]) {
         guard upkeep.phase == .confirming else { return }
-        let hasHorizon = chooseHorizon()
-        upkeep.maySweep = hasHorizon
-        upkeep.phase = .scanning
-        upkeep.scans = []
+        let stale = unconfirmedReplicas
+        upkeep.beginScanning(stale: stale, startedAt: clock.startedAt, now: now)
         var states = OrderedTable<GroupID, NamespaceState>()
         let table = tableForUpkeep()
         for group in upkeep.groups {
             guard let state = groups.with(group, { $0.machine.files?.namespace }) ?? nil else {
-                upkeep.maySweep = false
+                upkeep.forbidSweep()
                 continue
             }
             states[group] = state
             let names = settings.mutant == .olderVersionsUnmarked ? ChunkScan(state.tree, besides: nil) : ChunkScan(state)
-            upkeep.scans.append(
-                ChunkUpkeep.Scan(finishes: group, repairs: group, placement: placement(of: group, by: table), names: .scan(names)))
-            if let earlier = upkeep.earlier[group] { markOnly(.scan(ChunkScan(earlier, besides: state))) }
+            let wanted = placement(of: group, by: table)
+            upkeep.addScan(names, of: group, state, placement: wanted)
         }
-        upkeep.earlier = states
-        markLastRequested(besides: states)
+        upkeep.keepMarked(states, now: now)
         for (_, session) in sessions {
             guard let volume = session.volume, !session.isDeleted else { continue }
             // Where the replica has left this node, nothing else here names what the session sees.
-            for tree in volume.trees { markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
+            for tree in volume.trees { upkeep.markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
         }
-        for (group, tree) in server.openFiles.trees where groups.contains(group) { markOnly(.scan(ChunkScan(tree, besides: nil))) }
-        for (_, placement) in pusher.placements where placement.pushesLeft > 0 { markOnly(.list(placement.chunks)) }
+        for (group, tree) in server.openFiles.trees where groups.contains(group) { upkeep.markOnly(.scan(ChunkScan(tree, besides: nil))) }
+        for (_, placement) in pusher.placements where placement.pushesLeft > 0 { upkeep.markOnly(.list(placement.chunks)) }
         upkeep.armTimer(now: now, into: &effects)
-    }
-
-    /// After one grace period, sessions have pinned their chunks again and the states can be released.
-    private mutating func markLastRequested(besides states: OrderedTable<GroupID, NamespaceState>) {
-        if let last = upkeep.lastRequested, last.at + settings.garbage.grace < now { upkeep.lastRequested = nil }
-        guard upkeep.serving != nil else { return }
-        if let last = upkeep.lastRequested {
-            for (group, earlier) in last.states {
-                if let state = states[group] { markOnly(.scan(ChunkScan(earlier, besides: state))) }
-            }
-        }
-        upkeep.lastRequested = (states: states, at: now)
-    }
-
-    private mutating func markOnly(_ names: ChunkUpkeep.Scan.Names) {
-        upkeep.scans.append(ChunkUpkeep.Scan(finishes: nil, repairs: nil, placement: nil, names: names))
     }
 
     /// Who is away for a while only keeps its place.
@@ -162,7 +127,7 @@ extension NodeState {
         upkeep.timerFired()
         switch upkeep.phase {
         case .idle, .confirming: break
-        case .scanning: if upkeep.audits.count < ChunkUpkeep.auditLimit { scan(into: &effects) }
+        case .scanning: if upkeep.mayAudit { scan(into: &effects) }
         case .sweeping: sweepTurn(into: &effects)
         }
         repair(into: &effects)
@@ -171,47 +136,14 @@ extension NodeState {
     }
 
     private mutating func scan(into effects: inout [Effect]) {
-        guard var current = upkeep.scans.popLast() else {
-            if upkeep.audits.isEmpty { endScan() }
-            return
-        }
-        var names: [ChunkReference] = []
-        switch current.names {
-        case .list(let chunks): names = chunks
-        case .scan(var scan):
-            if let portion = scan.next(limit: settings.upkeep.slice) {
-                names = portion
-                current.names = .scan(scan)
-                upkeep.scans.append(current)
-            } else if let group = current.finishes {
-                try? upkeep.marks.finish(group)
-            }
-        }
-        if upkeep.marks.isMarking {
-            do { try upkeep.marks.mark(names) } catch {
-                upkeep.maySweep = false
-                upkeep.narrowRanges()
-            }
-        }
-        guard let group = current.repairs, let placement = current.placement else { return }
-        let mine = names.filter { placement.isTarget(settings.id, of: $0.id) }
-        guard !mine.isEmpty else { return }
-        let token = requests.makeToken()
-        upkeep.audits[token] = group
-        effects.append(.chunks(.audit(mine, token)))
+        guard !upkeep.isScanned else { return endScan() }
+        guard let (group, mine) = upkeep.scanNext(limit: settings.upkeep.slice, for: settings.id) else { return }
+        upkeep.beginAudit(mine, of: group, token: requests.makeToken(), into: &effects)
     }
 
     private mutating func endScan() {
         counters.chunkRounds += 1
-        let interval = settings.upkeep.interval
-        // A round that marked all it could ends with the sweep.
-        guard upkeep.maySweep, upkeep.marks.isMarking else {
-            counters.sweepsHeldBack += 1
-            let next = now + (upkeep.foundMissing ? interval / 10 : interval)
-            upkeep.endRound(hasSwept: false, next: next)
-            return
-        }
-        upkeep.beginSweep()
+        if !upkeep.endScan(interval: settings.upkeep.interval, now: now) { counters.sweepsHeldBack += 1 }
     }
 
     // MARK: Repair
@@ -243,7 +175,7 @@ extension NodeState {
     /// What the store lacks of what it was asked for.
     mutating func audited(_ token: WaitToken, _ missing: [ChunkReference], into effects: inout [Effect]) {
         if let adoption = upkeep.adoptions.endAudit(token) { return looked(adoption, missing, into: &effects) }
-        guard let group = upkeep.audits.remove(token) else {
+        guard let group = upkeep.endAudit(token) else {
             // A request asked.
             resolve(token, missing.isEmpty ? .done : .missing(missing.map(\.id)))
             return
@@ -253,7 +185,7 @@ extension NodeState {
 
     private mutating func repairLater(_ missing: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
         counters.chunksMissing += UInt64(missing.count)
-        if !missing.isEmpty { upkeep.foundMissing = true }
+        if !missing.isEmpty { upkeep.noteMissing() }
         upkeep.repairs.add(missing, of: group)
         upkeep.armTimer(now: now, into: &effects)
     }

@@ -343,5 +343,4 @@ extension NodeState {
             if isDue { propose(id, FilesCommand(stamp: nil, at: civil, body: .tick).xdrBytes, answering: .nobody, into: &effects) }
         }
     }
-
 }

@@ -12,7 +12,6 @@ import Primitives
 // another plan, other nodes, and a node that comes back.
 
 extension NodeState {
-
     /// Goes on with the round for this plan and these nodes; true when it is over and nothing failed.
     mutating func fill(_ id: GroupID, _ plan: ReplicaPlan, _ revision: UInt64, _ state: CatalogState, into effects: inout [Effect]) -> Bool
     {

@@ -285,7 +285,7 @@ extension NodeState {
             guard case .attributes(var attributes) = first else { throw .failure(unexpected(operation)) }
             if attributes.type == .symlink {
                 let target = try resolve(path, followLast: true, session, operation, in: .linkTarget, &progress).inode
-                let again = try compoundOrFail(Step(.call, 1), [.open(target, write: mode == .write)], session, operation, &progress)
+                let again = try compoundOrFail(.openLinkTarget, [.open(target, write: mode == .write)], session, operation, &progress)
                 guard case .attributes(let followed) = again.results[0] else { throw .failure(unexpected(operation)) }
                 attributes = followed
             }
@@ -310,7 +310,7 @@ extension NodeState {
                 let target = try resolve(path, followLast: true, session, operation, in: .linkTarget, &progress).inode
                 let request: FileRequest =
                     truncate ? .setAttributes(target, AttributeChanges(size: 0)) : .open(target, write: true)
-                let again = try compoundOrFail(Step(.call, 1), [request], session, operation, change: truncate, &progress)
+                let again = try compoundOrFail(.openLinkTarget, [request], session, operation, change: truncate, &progress)
                 guard case .attributes(let followed) = again.results[0] else { throw .failure(unexpected(operation)) }
                 guard followed.type != .directory else {
                     throw .failure(

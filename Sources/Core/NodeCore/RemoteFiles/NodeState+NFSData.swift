@@ -95,7 +95,7 @@ extension NodeState {
             let key = StageKey(session: session.id, handle: id)
             // Writes under way would begin the stage anew behind its end.
             guard handle.writesInFlight == 0 else { try requests.wait(for: .handle(id)) }
-            if handle.writes > 0 { _ = try compound(Step(.call, 1), [.dropStage(key)], session, &progress) }
+            if handle.writes > 0 { _ = try compound(.dropStage, [.dropStage(key)], session, &progress) }
             removeHandle(session.id, id, into: &effects)
             return .done
         }
@@ -104,7 +104,7 @@ extension NodeState {
             if let failure = handle.failure { throw Interrupt.failure(failure.about(operation)) }
             if handle.isWritable { attributes = try flush(handle, session, operation, &progress) }
             if waitsForClose(handle, session.options) {
-                _ = try compound(Step(.call, 3), [.close(handle.inode)], session, &progress)
+                _ = try compound(.closeFile, [.close(handle.inode)], session, &progress)
             }
         } catch .failure(let failure) {
             removeHandle(session.id, id, into: &effects)
@@ -172,7 +172,7 @@ extension NodeState {
         _ handle: NFSHandle, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileAttributes? {
         if let committed = progress.remote.committed { return committed }
-        let place = Step(.call, 2)
+        let place = Step.commitFile
         let key = StageKey(session: session.id, handle: handle.id)
         if !progress.hasBegun(place) {
             guard !handle.isFlushing, handle.writesInFlight == 0 else { try self.requests.wait(for: .handle(handle.id)) }
@@ -218,7 +218,6 @@ extension NodeState {
         self.requests.signal(.handle(handle.id), after: progress.account, now: now)
         return attributes
     }
-
 }
 
 extension OperationCost {

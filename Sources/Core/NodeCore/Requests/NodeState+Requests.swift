@@ -248,8 +248,7 @@ extension NodeState {
     }
 
     mutating func armSweep(into effects: inout [Effect]) {
-        guard requests.needsSweepTimer,
-            !requests.isEmpty || !calls.pending.isEmpty || !incoming.waits.isEmpty || pusher.isBusy
+        guard requests.needsSweepTimer, !requests.isEmpty || !calls.pending.isEmpty || !incoming.waits.isEmpty || pusher.isBusy
         else { return }
         requests.armSweep(now: now, into: &effects)
     }

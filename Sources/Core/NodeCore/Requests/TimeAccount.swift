@@ -96,5 +96,4 @@ extension NodeState {
             rest: .chunks, region: costs.last.flatMap { region(of: $0) } ?? settings.region,
             count: UInt32(clamping: costs.chunksFromRegion + costs.chunksFromAfar))
     }
-
 }
