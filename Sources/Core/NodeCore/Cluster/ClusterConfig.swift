@@ -30,8 +30,6 @@ package struct NodeSettings: Sendable {
     package var snapshotBytes = 64 << 20
     /// Files up to this many bytes are kept in the namespace itself; default 4,096, at most 4,096.
     package var inlineLimit: UInt32 = 4_096
-    /// Copies of a chunk in each region of a volume; default 2 where the region has two nodes.
-    package var copiesPerRegion = 2
     /// Sessions at one node; default 16,384.
     package var sessionLimit = 16_384
     /// Open files of one session; default 65,536.
