@@ -100,7 +100,7 @@ import Testing
         let mode = OpenMode.create(mode: 0o644, exclusive: false, truncate: false)
         let session = try cluster.open(id, on: 0)
         let inode = try cluster.openFile("x", mode, session, on: 0).attributes.inode
-        _ = try cluster.perform(.getXattr(path: FilePath(base: inode, components: []), name: FileRequest.hold), session, on: 0)
+        _ = try cluster.perform(.getXattr(path: FilePath(base: inode, components: []), name: ReservedXattr.hold), session, on: 0)
         _ = try cluster.perform(.remove(path: FilePath("x")!, recursive: false), session, on: 0)
         func isReadable() -> Bool {
             guard let fresh = try? cluster.open(id, on: 0) else { return false }

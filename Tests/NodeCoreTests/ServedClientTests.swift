@@ -125,7 +125,7 @@ import Testing
             guard case .attributes(let file) = try ask(.stat(path: path, followLinks: false)) else { return nil }
             return file.links
         }
-        #expect(try ask(.getXattr(path: path, name: FileRequest.hold)) == .bytes([]))
+        #expect(try ask(.getXattr(path: path, name: ReservedXattr.hold)) == .bytes([]))
         #expect(try links() == 1)
         _ = try ask(.remove(path: FilePath("x")!, recursive: false))
         _ = cluster.run(for: .seconds(500))

@@ -55,7 +55,7 @@ import Testing
             options.owner = owner
             let session = try cluster.open(share, on: 1, options: options)
             #expect(session.owner == owner)
-            #expect(!NFSClientTable.isClient(session))
+            #expect(!session.isNFSClient)
         }
         #expect(SessionOwner(token: 0x4000_0000) == nil)
     }

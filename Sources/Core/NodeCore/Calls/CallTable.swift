@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import FileServer
 import Primitives
 
 /// A request to a group's leader that has not been answered. It is sent again, with the same stamp,

@@ -1,5 +1,6 @@
 import Consensus
 import FileAPI
+import FileServer
 package import Primitives
 
 extension Message {

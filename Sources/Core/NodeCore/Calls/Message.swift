@@ -1,6 +1,7 @@
 package import Catalog
 package import Consensus
 package import FileAPI
+package import FileServer
 package import Primitives
 
 /// What nodes say to each other (docs/formats/wire.md). Bytes of file content travel beside a

@@ -1,5 +1,6 @@
 import Consensus
 import FileAPI
+import FileServer
 import Membership
 import Primitives
 

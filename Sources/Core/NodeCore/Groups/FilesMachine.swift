@@ -1,6 +1,6 @@
 package import Catalog
 package import FileAPI
-import FileServer
+package import FileServer
 package import Namespace
 package import Primitives
 

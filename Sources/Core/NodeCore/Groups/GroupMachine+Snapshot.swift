@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import FileServer
 import Namespace
 package import Primitives
 

@@ -78,12 +78,12 @@ extension NodeState {
             return .bytes(try served(session) { (tree) throws(FileFailure) in try tree.linkTarget(of: inode) })
         // The expected version is checked in the log, together with the change.
         case .getXattr where number == 0 && session.expectedFile != nil: return .done
-        case .getXattr(_, FileRequest.changeInfo) where !progress.compound.changedDirectories.isEmpty:
+        case .getXattr(_, ReservedXattr.changeInfo) where !progress.compound.changedDirectories.isEmpty:
             var writer = XDRWriter()
             writer.write(progress.compound.changedDirectories)
             return .bytes(writer.bytes)
-        case .getXattr(let inode, FileRequest.hold): return try serveHold(inode, number, session, &progress)
-        case .getXattr(let inode, FileRequest.place):
+        case .getXattr(let inode, ReservedXattr.hold): return try serveHold(inode, number, session, &progress)
+        case .getXattr(let inode, ReservedXattr.place):
             let path = try served(session) { (tree) throws(FileFailure) in tree.path(of: inode) }
             guard let path else {
                 throw .failure(

@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import FileServer
 import Primitives
 
 // Clients of NFS servers at the leader of their file system. Their locks outlive the server's sessions, and end only where they are
@@ -15,11 +16,11 @@ extension NodeState {
     func leaseLeft(_ key: ServerSessionKey) -> Duration {
         guard let renewed = server.leases.lastRenewal(key) else { return .zero }
         let holds = groups.with(key.group) { $0.machine.files?.delegations.isHolder(key.session.rawValue) == true } ?? false
-        return max(.zero, (holds ? NFSClientTable.delegationLease : NFSClientTable.lease) - (now - renewed))
+        return max(.zero, (holds ? NFSClientLimits.delegationLease : NFSClientLimits.lease) - (now - renewed))
     }
 
     private func isSilent(_ owner: LockOwner, _ group: GroupID) -> Bool {
-        NFSClientTable.isClient(owner.session)
+        owner.session.isNFSClient
             && leaseLeft(ServerSessionKey(group: group, node: owner.node, session: owner.session)) == .zero
     }
 

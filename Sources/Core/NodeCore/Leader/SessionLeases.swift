@@ -31,8 +31,8 @@ struct SessionLeases {
     mutating func expire(term: Duration, now: Instant) -> [ServerSessionKey] {
         var expired: [ServerSessionKey] = []
         for (key, time) in renewed where time + term < now {
-            if NFSClientTable.isClient(key.session) {
-                guard time + NFSClientTable.courtesy < now else { continue }
+            if key.session.isNFSClient {
+                guard time + NFSClientLimits.courtesy < now else { continue }
                 ending[key] = now
             }
             release(key)

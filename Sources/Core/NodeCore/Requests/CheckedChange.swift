@@ -1,4 +1,5 @@
 import FileAPI
+import FileServer
 import Namespace
 import Primitives
 
@@ -19,7 +20,7 @@ struct CheckedChange {
         let whole = [.enforce(groups: user.groups)] + requests + questions
         guard !isQuestion, let directory = telling.first(where: { $0.name == nil })?.base else { return whole }
         // Last, for an older leader fails here.
-        return whole + [.getXattr(directory, name: FileRequest.changeInfo)]
+        return whole + [.getXattr(directory, name: ReservedXattr.changeInfo)]
     }
 
     /// The results of the change itself, and what was told. Where a question fails the change was made all the same.

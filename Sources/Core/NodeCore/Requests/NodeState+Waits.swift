@@ -1,5 +1,6 @@
 import Catalog
 package import FileAPI
+import FileServer
 import Membership
 import Placement
 package import Primitives
