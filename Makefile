@@ -5,9 +5,9 @@
 # everything. For build commands only: the programs themselves must run with random hashing.
 BUILD_ENV := SWIFT_DETERMINISTIC_HASHING=1
 SCRATCH ?= .build
-# Debug information and the editor index slow every build. DEBUG_INFO=dwarf gives debuggers and profilers line numbers.
+# Debug information slows every build. DEBUG_INFO=dwarf gives debuggers and profilers line numbers.
 DEBUG_INFO ?= none
-BUILD_OPTIONS := --disable-index-store -debug-info-format $(DEBUG_INFO)
+BUILD_OPTIONS := -debug-info-format $(DEBUG_INFO)
 DEBUG := --scratch-path $(SCRATCH)/debug $(BUILD_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
 PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
@@ -128,10 +128,10 @@ test-packages:
 check: format-check lint
 
 format:
-	swift format -i -p -r --configuration .swift-format Package.swift Sources Tests
+	swift format -i -p -r --configuration .swift-format Package.swift Sources Tests docs/examples/swift-client
 
 format-check:
-	swift format lint -s -p -r --configuration .swift-format Package.swift Sources Tests
+	swift format lint -s -p -r --configuration .swift-format Package.swift Sources Tests docs/examples/swift-client
 
 clean:
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \

@@ -268,3 +268,8 @@ let package = Package(
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]
 )
+
+// `make quick` names one test target. Without the others, the test bundle needs only what that target imports.
+if let chosen = Context.environment["ATOLL_TEST_TARGET"] {
+    package.targets.removeAll { $0.isTest && $0.name != chosen }
+}
