@@ -16,7 +16,7 @@ package struct PlacementRule: Hashable, Sendable {
     package let commit: CommitRule
     /// By region name; a region that is not listed needs one copy.
     package let shares: [Share]
-    /// Copies required in total, in any regions. With fewer than three regions, one region is a majority by itself.
+    /// Copies required in total, in any regions. With fewer than three regions, one region can be a majority by itself.
     package let minimumCopies: Int
 
     package init(commit: CommitRule, shares: [Share], minimumCopies: Int = 1) {

@@ -74,7 +74,7 @@ struct ChunkPusher {
         return id
     }
 
-    /// A target in this region has failed. If the commit depends on it, the next node in line takes the copy.
+    /// A target has failed. Where one more copy in this region is enough for the commit, the next node in line takes it.
     private mutating func pushToSpares(_ id: UInt64, now: Instant, _ requests: inout RequestScheduler, into effects: inout [Effect]) {
         guard let entry = placements[id], !entry.isSatisfied, !entry.hasUsedSpares else { return }
         let spares = entry.spareCopies(in: region, excluding: localNode)
@@ -150,7 +150,7 @@ struct ChunkPusher {
             // A placement that a commit may wait for is never given up; one whose rule is kept already is,
             // after some minutes: the regions fetch what they lack when they apply the commit.
             push.attempts += 1
-            if push.region == region { pushToSpares(push.placement, now: now, &requests, into: &effects) }
+            pushToSpares(push.placement, now: now, &requests, into: &effects)
             guard placements[push.placement]?.isSatisfied == false || push.attempts <= 60 else {
                 endPush(push, now: now, &requests)
                 continue

@@ -25,9 +25,7 @@ extension NodeState {
     mutating func retryPushes(into effects: inout [Effect]) {
         pusher.failOverdue(now: now, &requests, into: &effects)
         // A push to a node that hangs fails only at its timeout; gossip notices sooner.
-        let isStalled = pusher.pushes.contains {
-            region(of: $0.value.node) == settings.region && swim.member($0.value.node)?.status != .alive
-        }
+        let isStalled = pusher.pushes.contains { swim.member($0.value.node)?.status != .alive }
         pusher.retry(usingSpares: isStalled, now: now, &requests, into: &effects)
     }
 

@@ -47,6 +47,8 @@ struct CloneWork {
     var copies: [[RegionID]]
     /// Shares of nodes, in batches.
     let batches: [(node: NodeID, region: RegionID, indices: [Int])]
+    /// The batches from this index on go to spare nodes, and start only after another batch has failed.
+    let firstSpare: Int
     var counted: Set<Int> = []
     var envelope: [UInt8]?
 }
@@ -126,9 +128,23 @@ extension NodeState {
         var chunks: [ChunkReference] = []
         state.forEachReferencedChunk { if seen.insert($0.id).inserted { chunks.append($0) } }
         let wanted = ChunkPlacement(plan: target.plan, policy: target.policy, table: regionTable())
+        let batches = Self.batches(of: chunks, to: wanted.destinations)
+        // Where a region is enough by itself, both copies are required, so a failed target needs a replacement.
+        let sufficient = wanted.regions.filter { wanted.rule.isSatisfied(copiesIn: [$0, $0]) }
+        let spares = Self.batches(of: chunks) { chunk in
+            sufficient.compactMap { region in wanted.spare(for: chunk, in: region).map { ChunkDestination(node: $0, region: region) } }
+        }
+        return CloneWork(
+            publication: work, parts: work.parts, chunks: chunks, copies: chunks.map { _ in [] }, batches: batches + spares,
+            firstSpare: batches.count)
+    }
+
+    private static func batches(of chunks: [ChunkReference], to destinations: (ChunkID) -> [ChunkDestination])
+        -> [(node: NodeID, region: RegionID, indices: [Int])]
+    {
         var shares = OrderedTable<NodeID, (region: RegionID, indices: [Int])>()
         for (index, chunk) in chunks.enumerated() {
-            for destination in wanted.destinations(of: chunk.id) {
+            for destination in destinations(chunk.id) {
                 var share = shares[destination.node] ?? (destination.region, [])
                 share.indices.append(index)
                 shares[destination.node] = share
@@ -136,12 +152,11 @@ extension NodeState {
         }
         var batches: [(node: NodeID, region: RegionID, indices: [Int])] = []
         for (node, share) in shares {
-            for start in stride(from: 0, to: share.indices.count, by: Self.gatheredAtOnce) {
-                batches.append((node, share.region, Array(share.indices[start..<min(start + Self.gatheredAtOnce, share.indices.count)])))
+            for start in stride(from: 0, to: share.indices.count, by: gatheredAtOnce) {
+                batches.append((node, share.region, Array(share.indices[start..<min(start + gatheredAtOnce, share.indices.count)])))
             }
         }
-        return CloneWork(
-            publication: work, parts: work.parts, chunks: chunks, copies: chunks.map { _ in [] }, batches: batches)
+        return batches
     }
 
     /// Every chunk is where the new file system's durability wants it before its tree is published; the
@@ -153,10 +168,15 @@ extension NodeState {
         guard !work.batches.isEmpty, work.envelope == nil else { return }
         let rule = ChunkPlacement(plan: target.plan, policy: target.policy, table: regionTable()).rule
         var underWay = 0
+        var hasFailure = false
         for (number, batch) in work.batches.enumerated() {
+            guard number < work.firstSpare || hasFailure else { break }
             let place = Step(.place, number)
             if let ended = progress.result(of: place) {
-                guard case .done = ended else { continue }
+                guard case .done = ended else {
+                    hasFailure = true
+                    continue
+                }
                 if work.counted.insert(number).inserted { for index in batch.indices { work.copies[index].append(batch.region) } }
                 continue
             }
