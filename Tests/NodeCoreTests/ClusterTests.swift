@@ -290,4 +290,15 @@ import Testing
         #expect(try trace(5) == trace(5))
         #expect(try trace(5) != trace(6))
     }
+
+    /// The node first waits for the catalog, then for the volume. Each has its own read index.
+    @Test func openingAVolumeThatTheNodeDoesNotKnowYetWaitsOnlyForItsLeader() throws {
+        let cluster = try cluster()
+        for number in 0..<8 { _ = try cluster.create(.nfs, "earlier-\(number)", region: "us", on: 0) }
+        let volume = try cluster.create(.volume, "v", region: "us", on: 0)
+        try #require(cluster.hosts[2].state.catalogRecord(volume) == nil)
+        let start = cluster.now
+        _ = try cluster.open(volume, on: 2)
+        #expect(cluster.now - start < .seconds(4), "after 5 s of virtual time the session starts unconfirmed")
+    }
 }

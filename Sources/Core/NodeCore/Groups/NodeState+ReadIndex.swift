@@ -24,13 +24,15 @@ extension NodeState {
     mutating func patientReadIndex(_ group: GroupID, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt)
         -> UInt64
     {
+        // One request may ask both the catalog and a file system.
+        let index = group == .catalog ? 1 : 0
         var attempt = 0
         while true {
             do throws(Interrupt) {
-                return try readIndex(group, Step(.readIndex, in: .leaderSearch, attempt: attempt), &progress, into: &effects)
+                return try readIndex(group, Step(.readIndex, index, in: .leaderSearch, attempt: attempt), &progress, into: &effects)
             } catch {
                 guard case .failure(let failure) = error, failure.code == .unavailable else { throw error }
-                try backOff(Step(.wait, in: .leaderSearch, attempt: attempt), for: .milliseconds(200), &progress)
+                try backOff(Step(.wait, index, in: .leaderSearch, attempt: attempt), for: .milliseconds(200), &progress)
                 attempt += 1
             }
         }
