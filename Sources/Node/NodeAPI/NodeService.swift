@@ -7,7 +7,7 @@ package import Primitives
 /// How an operation ended. The buffer is the bytes of a `read`.
 package typealias FileAnswer = Result<FileReply, FileFailure>
 
-/// What the front ends of a node (HTTP, S3, NFS, mounts) may ask of it. `NodeRuntime.Node` is the
+/// What the front ends of a node (HTTP, S3, NFS, mounts) may ask of it. `LiveNode` is the
 /// live one; tests of front ends bring their own. Every call is bounded by a deadline.
 package protocol NodeService: SessionServer, VolumeUsageService {
     /// Where front ends are to have their connections; nil for threads of their own.

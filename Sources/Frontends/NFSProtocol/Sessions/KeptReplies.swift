@@ -1,6 +1,6 @@
 import Primitives
 
-/// Replies that may be asked for again, within a bound for all of them: the oldest go first.
+/// Cached replies for retransmitted requests, within one bound for all. The oldest are evicted first.
 struct KeptReplies<Key: Hashable & Sendable, Reply: Sendable>: Sendable {
     private struct Kept: Sendable {
         let reply: Reply
