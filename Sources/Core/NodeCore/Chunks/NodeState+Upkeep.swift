@@ -34,8 +34,7 @@ extension NodeState {
     mutating func performConfirmation(_ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
         let index = try patientReadIndex(.catalog, &progress, into: &effects)
         try waitApplied(.catalog, index, Step(.applied), &progress)
-        if progress.background.groupsQueried == nil {
-            progress.background.groupsQueried = 0
+        if progress.background.beginQueries() {
             let active = catalog.filesystems.values.filter { $0.isActive && hasFiles($0.group) }.map(\.group)
             upkeep.confirmCatalog(groups: active, now: now)
         }
@@ -54,7 +53,7 @@ extension NodeState {
                 }
             }
             if isWaiting { throw .waiting }
-            progress.background.groupsQueried = first + Self.confirmedAtOnce
+            progress.background.advanceQueries(by: Self.confirmedAtOnce)
         }
     }
 

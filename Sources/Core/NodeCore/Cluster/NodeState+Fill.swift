@@ -77,8 +77,9 @@ extension NodeState {
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)
         let wanted = chunks.filter { gone.contains($0.id) }
-        progress.background.unavailableChunks = try fetchEach(wanted, of: group, &progress)
-        let nowhere = Set(progress.background.unavailableChunks)
+        let unavailable = try fetchEach(wanted, of: group, &progress)
+        progress.background.endFetch(unavailable: unavailable)
+        let nowhere = Set(unavailable)
         let arrived = wanted.filter { !nowhere.contains($0.id) }
         guard !arrived.isEmpty else { return }
         let kept = try step(Step(.read, 1), &progress) { node, token in node.deferred.append(.chunks(.claim(arrived, token))) }

@@ -46,7 +46,7 @@ extension NodeState {
                 result = .failed(failure)
             }
             noteUse(compound.requests[number], result, in: group)
-            progress.compound.results.append(result)
+            progress.compound.append(result)
             if case .failed = result { return }
         }
     }
@@ -168,11 +168,11 @@ extension NodeState {
     private mutating func contentOnce(
         _ inode: InodeID, _ offset: UInt64, _ length: UInt32, _ number: Int, _ session: ServedSession, _ progress: inout RequestProgress
     ) throws(Interrupt) -> ReadContent {
-        if let kept = progress.compound.read, kept.number == number { return kept.content }
+        if let content = progress.compound.content(ofRead: number) { return content }
         let content = try served(contentOf: inode, session) { (tree) throws(FileFailure) in
             try tree.content(of: inode, offset: offset, length: length)
         }
-        progress.compound.read = (number, content)
+        progress.compound.beginRead(number, content: content)
         return content
     }
 
@@ -242,7 +242,7 @@ extension NodeState {
         if progress.compound.placements == nil {
             var seen: Set<ChunkID> = []
             let chunks = extents.map(\.chunk).filter { seen.insert($0.id).inserted }
-            progress.compound.placements = self.place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
+            progress.compound.beginPlacements(self.place(chunks, of: session.group, into: &effects).map { [$0] } ?? [])
         }
         let placed = progress.compound.placements ?? []
         try waitForPlacement(placed, &progress) { $0.isSatisfied }
@@ -302,14 +302,14 @@ extension NodeState {
             }
         } catch {
             // A leader that hands over takes no proposals though it still leads.
-            if case .failure(let failure) = error, failure.code == .unavailable { progress.compound.isRefusedByRaft = true }
+            if case .failure(let failure) = error, failure.code == .unavailable { progress.compound.noteRefusedByRaft() }
             throw error
         }
         guard case .applied(let index, let bytes) = value, let result = try? FilesResult(xdr: bytes) else {
             throw .failure(
                 FileFailure(.ioError, operation: "change", object: "group \(session.group)", cause: "the reply cannot be decoded"))
         }
-        progress.compound.changedDirectories += groups.update(session.group) { $0.proposals.takeChanges(of: index) } ?? []
+        progress.compound.noteChanged(groups.update(session.group) { $0.proposals.takeChanges(of: index) } ?? [])
         switch result {
         case .failed(let failure): throw .failure(failure)
         case .attributes(var attributes):

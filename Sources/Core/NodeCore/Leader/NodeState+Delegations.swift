@@ -26,7 +26,7 @@ extension NodeState {
         guard let machine = groups.with(group, { $0.boxedMachine }), machine.value.files?.delegations.isEmpty == false,
             let inode = machine.value.files?.delegated(inTheWayOf: requests)
         else {
-            progress.compound.isClearOfDelegations = true
+            progress.compound.noteClearOfDelegations()
             return
         }
         try requireLeader(of: group)

@@ -18,9 +18,9 @@ extension NodeState {
             // Nothing of it was done: an NFS client has to give the file back first. What is being committed can not be given up for that.
             let waits = session.options.waitsForRecalls || progress.remote.committing != nil
             if case .failed(let failure)? = answer.results.last, failure.isRecall, waits {
-                progress.remote.waitsForRecall = true
+                progress.remote.beginRecallWait()
             } else {
-                progress.remote.waitsForRecall = false
+                progress.remote.endRecallWait()
                 return answer
             }
             place = place.afterRecall
@@ -48,7 +48,11 @@ extension NodeState {
         }
         guard case .results(var results, let data) = value else { preconditionFailure("a compound ended as \(value)") }
         if !client.isEmpty, case .done? = results.first { results.removeFirst() }
-        if let checked { (results, progress.remote.queriedAttributes) = checked.taken(from: results, count: requests.count) }
+        if let checked {
+            let (own, attributes) = checked.taken(from: results, count: requests.count)
+            results = own
+            progress.remote.endCheck(attributes)
+        }
         if change, case .failed(let failure)? = results.last { renewIfForgotten(session.group, failure) }
         return (results, data)
     }
@@ -203,7 +207,7 @@ extension NodeState {
         // Taken apart as it came in.
         case .asClient(let operation, _): return try performNFS(operation, session, payload: payload, &progress, into: &effects)
         case .checked(let change, let user, let telling):
-            progress.remote.checked = CheckedChange(user: user, telling: telling, isQuestion: change.changesNothing)
+            progress.remote.beginCheck(CheckedChange(user: user, telling: telling, isQuestion: change.changesNothing))
             let value = try performNFS(change, session, payload: payload, &progress, into: &effects)
             return .checked(value, progress.remote.queriedAttributes)
         case .statistics:
@@ -374,7 +378,7 @@ extension NodeState {
             guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
             let pause = Duration.milliseconds(100 * min(attempt, 10))
             try backOff(Step(.wait, attempt), for: pause, &progress)
-            progress.remote.lockAttempt += 1
+            progress.remote.retryLock()
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         }
         // Who takes a lock sees what its last holder has written, as Linux's client does.

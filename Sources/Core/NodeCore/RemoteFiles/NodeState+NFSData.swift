@@ -179,7 +179,7 @@ extension NodeState {
             if let failure = handle.failure { throw .failure(failure.about(operation)) }
             if handle.held == nil, handle.writes == 0, !handle.replaces { return nil }
             updateHandle(session.id, handle.id) { $0.isFlushing = true }
-            progress.remote.committing = handle.id
+            progress.remote.beginCommit(handle.id)
         }
         var requests: [FileRequest] = []
         var payload: Payload?
@@ -199,8 +199,7 @@ extension NodeState {
         if let held = handle.held { deferred.droppedBuffers.append(held.payload) }
         // The window lets two writes wait at the same time.
         progress.cost = progress.cost + handle.behind.perWindow
-        progress.remote.committing = nil
-        progress.remote.committed = attributes
+        progress.remote.endCommit(attributes)
         updateHandle(session.id, handle.id) {
             $0.isFlushing = false
             $0.behind = OperationCost()

@@ -35,8 +35,7 @@ extension NodeState {
             let window = session.options.asksOnce ? NFSWindows.readsAskedAtOnce : NFSWindows.readsInFlight
             guard handle.readsInFlight < window else { try requests.wait(for: .handle(id)) }
             updateHandle(session.id, id) { $0.readsInFlight += 1 }
-            progress.remote.reading = id
-            progress.remote.cacheTicket = remoteFiles.readCache.begin(file, change: handle.change)
+            progress.remote.beginRead(id, ticket: remoteFiles.readCache.begin(file, change: handle.change))
         }
         let asked = isRead ? length : withReadahead(id, offset, length, session)
         let answer = try compound(place, [.read(handle.inode, offset: offset, length: asked)], session, &progress)
@@ -59,7 +58,7 @@ extension NodeState {
         _ data: Payload?, _ count: UInt32, endOfFile: Bool, _ id: HandleID, _ offset: UInt64, _ length: UInt32,
         _ session: SessionContext, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        progress.remote.hasConsumedData = true
+        progress.remote.consumeData()
         let given = min(length, count)
         let isKept: Bool
         // An answer without a buffer has no bytes, wherever the file ends.
@@ -86,7 +85,7 @@ extension NodeState {
     private mutating func sliced(
         _ hit: NFSReadCache.Hit, _ id: HandleID, _ offset: UInt64, _ session: SessionContext, _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
-        progress.remote.slice = hit
+        progress.remote.beginSlice(hit)
         if let buffer = hit.buffer, hit.length > 0 {
             let value = try step(Step(.buffer), &progress) { node, token in
                 node.deferred.append(.sliceBuffer(buffer, offset: hit.offset, length: hit.length, token))

@@ -36,7 +36,7 @@ extension NodeState {
         case .tellCatalog(let action): try performTelling(action, &progress, into: &effects)
         case .bring(let group, let node, let chunks):
             let value = try step(Step(.fetch), &progress) { state, token in state.call(group, .bring(chunks), fixed: node, token: token) }
-            if case .missing(let ids) = value { progress.background.unavailableChunks = ids }
+            if case .missing(let ids) = value { progress.background.endFetch(unavailable: ids) }
         case .brought(_, _, let group, let chunks): try fetchMissing(chunks, of: group, &progress)
         case .readAhead(let group, let chunks): try performReadahead(group, chunks, &progress)
         }

@@ -59,7 +59,7 @@ extension NodeState {
         _ object: NewObject, _ directory: InodeID, _ name: [UInt8], _ user: ActingUser, _ session: SessionContext,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> [FileResult] {
-        progress.remote.checked = CheckedChange(user: user, telling: [FilePath(base: directory, components: [])])
+        progress.remote.beginCheck(CheckedChange(user: user, telling: [FilePath(base: directory, components: [])]))
         var object = object
         if !progress.hasBegun(Step(.call)) { object.verifier = max(1, generator.next()) }
         return try compound(

@@ -24,7 +24,7 @@ extension NodeState {
             return
         }
         var record = RequestRecord(kind: kind, began: now, deadline: deadline)
-        record.progress.remote.client = client
+        record.progress.remote = RemoteFileScratch(client: client)
         if isTold || self.isTold(kind) { record.progress.account = TimeAccount(from: now) }
         requests.admit(record)
     }

@@ -59,7 +59,8 @@ extension NodeState {
             try waitApplied(.catalog, index, Step(.applied), &progress)
         }
         if filesystem.kind == .volume, options.version == nil, let group = group(of: filesystem), groups[group] != nil {
-            progress.session.isUnconfirmed = try !catchUp(group, &progress, into: &effects)
+            let isConfirmed = try catchUp(group, &progress, into: &effects)
+            progress.session.endCatchUp(isConfirmed: isConfirmed)
         }
         if filesystem.kind == .nfs, let before = options.succeeds { try endPredecessor(before, filesystem, &progress) }
         do throws(FileFailure) { return try makeSession(filesystem, options, isConfirmed: !progress.session.isUnconfirmed) } catch {
@@ -204,8 +205,7 @@ extension NodeState {
                     cause: "the \(session.filesystem.kind.noun) has been deleted",
                     hint: "open a new session if it was recreated with the same name"))
         }
-        if !progress.session.isAdmitted {
-            progress.session.isAdmitted = true
+        if progress.session.admitOnce() {
             let time = now
             _ = sessions.update(id) {
                 $0.active += 1
@@ -222,7 +222,7 @@ extension NodeState {
                         cause: "a read-only session cannot take an exclusive lock", hint: "take a shared lock, or use a writable session"))
             }
             if let failure = operation.tooLongName { throw .failure(failure) }
-            if progress.remote.client != nil, !knowsWriteDelegations(session.group) { progress.remote.client = nil }
+            if progress.remote.client != nil, !knowsWriteDelegations(session.group) { progress.remote.forgetClient() }
             if operation.isForVolumes, session.volume == nil {
                 throw .failure(
                     FileFailure(

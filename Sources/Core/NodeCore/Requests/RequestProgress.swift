@@ -1,6 +1,5 @@
 import FileAPI
 import FileServer
-import Namespace
 import Primitives
 
 /// The state that a request keeps between its runs (docs/internals/architecture.md#requests). A restarted request may read anything,
@@ -56,84 +55,4 @@ struct RequestProgress {
         placementWaits += 1
         return Step(.place, placementWaits)
     }
-}
-
-/// Scratch state of opening a session, and of an operation in one.
-struct SessionScratch {
-    /// The operation has passed the checks of its first run, and counts as active in its session.
-    var isAdmitted = false
-    /// The session is opened without a leader's confirmation of the newest version.
-    var isUnconfirmed = false
-    /// When the leader was asked for the newest version.
-    var leaderQueriedAt: Instant?
-    /// This request is moving its volume session to another version.
-    var holdsVersion = false
-    /// The open file of a volume whose stage this request has stored.
-    var flushedHandle: HandleID?
-    var hasReadAhead = false
-}
-
-/// Scratch state of an operation on a network file system, at the client's node.
-struct RemoteFileScratch {
-    /// The registered client of this node's NFS server on whose behalf the operation runs.
-    var client: UInt64?
-    /// The permission check and the attribute queries that surround the operation's compound, and the answers to the queries.
-    var checked: CheckedChange?
-    var queriedAttributes: [FileAttributes] = []
-    /// The leader refuses the operation until an NFS client returns its delegation.
-    var waitsForRecall = false
-    /// The number of the current attempt to take a lock.
-    var lockAttempt = 1
-    /// The open file whose stage is being committed, and its attributes after the commit.
-    var committing: HandleID?
-    var committed: FileAttributes?
-    /// The open file in whose read window this request holds a slot.
-    var reading: HandleID?
-    var cacheTicket: NFSReadCache.Ticket?
-    /// The part of a buffer that the read returns.
-    var slice: NFSReadCache.Hit?
-    /// The buffer of the READ reply has been cached, attached or dropped.
-    var hasConsumedData = false
-}
-
-/// Scratch state of a volume commit.
-struct CommitScratch {
-    var isBackground = false
-    /// Files that are open for writing are not published.
-    var leavesOutOpenFiles = false
-    /// The placements that offer the chunks of an unresolved earlier commit to their holders again, and that commit's outcome.
-    var earlierPlacements: [UInt64]?
-    var earlier: SettledCommit?
-    /// The placements that this commit waits for.
-    var placements: [UInt64]?
-    /// The change set, computed once, and the log entry that publishes it.
-    var publication: Publication?
-    var pending: PendingCommit?
-    /// The conflicts that the session met before this commit. Set once the session has taken over the commit's result.
-    var earlierConflicts: [ConflictRecord]?
-    /// The version that the commit published, or the newest version if nothing was staged.
-    var published: VersionID?
-}
-
-/// Scratch state of a compound, at the leader.
-struct CompoundScratch {
-    /// The results of the requests executed so far, and the directories that they changed.
-    var results: [FileResult] = []
-    var changedDirectories: [ChangeInfo] = []
-    /// The content that a read returns, and the read's position in the compound.
-    var read: (number: Int, content: ReadContent)?
-    /// The placement of the stored chunks: empty if no copies are needed, nil before it has begun.
-    var placements: [UInt64]?
-    /// No delegation conflicts with the compound, so it may begin.
-    var isClearOfDelegations = false
-    /// Raft refused a proposal. The compound is executed again, here or by the next leader.
-    var isRefusedByRaft = false
-}
-
-/// Scratch state of background work.
-struct BackgroundScratch {
-    /// Chunks that no node could supply.
-    var unavailableChunks: [ChunkID] = []
-    /// The number of groups that a maintenance round has queried; nil until the catalog is confirmed.
-    var groupsQueried: Int?
 }

@@ -28,8 +28,7 @@ extension NodeState {
         throws(Interrupt)
     {
         guard let session = sessions[id], session.volume != nil else { return }
-        progress.commit.leavesOutOpenFiles = true
-        progress.commit.isBackground = true
+        progress.commit.beginInBackground()
         let options = CommitOptions(message: "background commit")
         _ = try volumeCommit(options, session.context, .commit(options), &progress, into: &effects)
     }

@@ -124,7 +124,7 @@ extension NodeState {
         switch operation {
         case .commit, .reload, .rollback:
             guard !volume.isChangingVersion else { try requests.wait(for: .version(session.id)) }
-            progress.session.holdsVersion = true
+            progress.session.holdVersion()
             _ = updateVolume(session.id) { $0.isChangingVersion = true }
         case .sync, .flush, .close:
             guard !volume.isChangingVersion || progress.hasSteps else { try requests.wait(for: .version(session.id)) }
@@ -217,8 +217,7 @@ extension NodeState {
 
     /// Applies everything that was committed when this began, and notes when that was.
     mutating func followLeader(_ group: GroupID, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
-        let asked = progress.session.leaderQueriedAt ?? now
-        progress.session.leaderQueriedAt = asked
+        let asked = progress.session.beginLeaderQuery(now: now)
         let index = try patientReadIndex(group, &progress, into: &effects)
         countReadIndex(group, &progress)
         try waitApplied(group, index, Step(.applied), &progress)

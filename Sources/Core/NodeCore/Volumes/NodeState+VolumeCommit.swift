@@ -18,13 +18,14 @@ extension NodeState {
         }
         if let pending = volume.pending, progress.commit.pending == nil, progress.commit.earlier == nil {
             try offerAgain(pending, volume, session, operation, &progress, into: &effects)
-            progress.commit.earlier = try settleEarlier(pending, session, operation, &progress)
+            let earlier = try settleEarlier(pending, session, operation, &progress)
+            progress.commit.noteEarlierSettled(earlier)
             return try volumeCommit(options, session, operation, &progress, into: &effects)
         }
         // Every chunk that the commit names is durable where the volume's rule wants it, before the
         // commit is proposed: whoever sees the version can read it.
         let placed = progress.commit.placements ?? freshPlacements(session, volume, into: &effects)
-        progress.commit.placements = placed
+        progress.commit.beginPlacements(placed)
         if !progress.hasBegun(Step(.propose)), progress.commit.publication == nil, settings.mutant != .commitBeforeChunks {
             try requireRegions(options.wait, session)
             // An earlier commit that this one settled is published whatever becomes of this one.
@@ -39,7 +40,7 @@ extension NodeState {
                         hint: "nothing was published; commit again when more regions are up"))
             }
             if haveAged(placed) {
-                progress.commit.placements = nil
+                progress.commit.forgetPlacements()
                 return try volumeCommit(options, session, operation, &progress, into: &effects)
             }
         }
@@ -48,7 +49,7 @@ extension NodeState {
                 _ = updateVolume(session.id) { $0.staged = $0.staged.session(after: $0.staged, on: $0.base) }
                 return .receipt(try nothingToCommit(options, session, operation, &progress))
             }
-            if options.leavesOutOpenFiles { progress.commit.leavesOutOpenFiles = true }
+            if options.leavesOutOpenFiles { progress.commit.leaveOutOpenFiles() }
             let tree =
                 progress.commit.leavesOutOpenFiles
                 ? volume.staged.tree(leavingOut: volume.unfinished, base: volume.base, time: civil) : volume.staged.tree
@@ -64,12 +65,10 @@ extension NodeState {
         let (outcome, index) = try settle(pending, session, operation, Step(.propose), applied: Step(.applied), &progress)
         countMajority(session.group, &progress)
         // Published: whatever becomes of the waiting, it must not be published again.
-        if progress.commit.earlierConflicts == nil {
-            progress.commit.earlierConflicts = volume.overtaken
+        if progress.commit.notePublished(outcome.version, conflicts: volume.overtaken) {
             _ = updateVolume(session.id) { $0.overtaken = [] }
             finishCommit(pending, session, outcome, inBackground: progress.commit.isBackground)
         }
-        progress.commit.published = outcome.version
         try waitForRegions(options.wait, session, placed, index, &progress)
         let conflicts = (progress.commit.earlierConflicts ?? []) + outcome.conflicts
         let complete = completeRegions(session, placed, index, progress)
@@ -90,7 +89,7 @@ extension NodeState {
             var seen: Set<ChunkID> = []
             let changes = volume.changeSet(to: pending.tree, latest: latestTree(session))
             let chunks = changes.chunks.filter { seen.insert($0.id).inserted }
-            progress.commit.earlierPlacements = place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
+            progress.commit.beginEarlierPlacements(place(chunks, of: session.group, into: &effects).map { [$0] } ?? [])
         }
         let offered = progress.commit.earlierPlacements ?? []
         try waitForPlacement(offered, &progress) { $0.isSatisfied }
@@ -127,7 +126,7 @@ extension NodeState {
     ) throws(Interrupt) -> CommitReceipt {
         if !progress.commit.leavesOutOpenFiles { _ = updateVolume(session.id) { $0.changes = 0 } }
         if let earlier = progress.commit.earlier {
-            progress.commit.published = earlier.commit.version
+            progress.commit.notePublished(earlier.commit.version)
             countMajority(session.group, &progress)
             try waitForRegions(options.wait, session, earlier.placed, earlier.index, &progress)
             return CommitReceipt(
@@ -137,7 +136,7 @@ extension NodeState {
                 changes: max(1, earlier.commit.filesChanged))
         }
         let files = try latest(session, operation)
-        progress.commit.published = files.version
+        progress.commit.notePublished(files.version)
         try waitForWhole(files.version, options.wait, session, &progress)
         return CommitReceipt(
             version: files.version, digest: files.history.latest.digest, conflicts: [],
@@ -168,7 +167,7 @@ extension NodeState {
         try stageParts(&work, session, operation, &progress)
         if let failure = tooManyProposals(session.group, operation.name, operation.object) { throw .failure(failure) }
         let pending = beginPublishing(work, parts: parts, session, placed: placed)
-        progress.commit.pending = pending
+        progress.commit.beginPublishing(pending)
         return pending
     }
 

@@ -174,8 +174,7 @@ extension NodeState {
             try volumeFlush(handle, session, operation, &progress, into: &effects)
         }
         guard let inode = handle.inode else { return .data(length: 0, endOfFile: true) }
-        if !progress.session.hasReadAhead {
-            progress.session.hasReadAhead = true
+        if progress.session.readAheadOnce() {
             readAhead(id, inode, offset: offset, length: length, session, into: &effects)
         }
         let content: ReadContent
@@ -264,7 +263,7 @@ extension NodeState {
         guard case .stored(let content) = try step(place, &progress, begin: { _, _ in }) else {
             preconditionFailure("a stage was not stored")
         }
-        progress.session.flushedHandle = handle.id
+        progress.session.noteFlushed(handle.id)
         if case .extents(let extents, _) = content { placeEarly(extents.map(\.chunk), session, into: &effects) }
         if case .replace(let mode, let refuseExisting) = handle.mode {
             try stage(.putting(handle.path, content, mode: mode, refuseExisting: refuseExisting), session, operation)

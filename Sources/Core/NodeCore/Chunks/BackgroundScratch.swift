@@ -1,0 +1,20 @@
+import Primitives
+
+/// Scratch state of background work on chunks.
+struct BackgroundScratch {
+    /// Chunks that no node could supply.
+    private(set) var unavailableChunks: [ChunkID] = []
+    /// The number of groups that a maintenance round has queried; nil until the catalog is confirmed.
+    private(set) var groupsQueried: Int?
+
+    mutating func endFetch(unavailable: [ChunkID]) { unavailableChunks = unavailable }
+
+    /// Returns true the first time that it is called.
+    mutating func beginQueries() -> Bool {
+        guard groupsQueried == nil else { return false }
+        groupsQueried = 0
+        return true
+    }
+
+    mutating func advanceQueries(by count: Int) { groupsQueried? += count }
+}

@@ -1,0 +1,40 @@
+import FileAPI
+import Primitives
+
+/// Scratch state of opening a session, and of an operation in one.
+struct SessionScratch {
+    /// The operation counts as active in its session.
+    private var isAdmitted = false
+    private var hasReadAhead = false
+    /// The session is opened without a leader's confirmation of the newest version.
+    private(set) var isUnconfirmed = false
+    /// When the leader was first queried for the newest version.
+    private(set) var leaderQueriedAt: Instant?
+    /// This request is moving its volume session to another version.
+    private(set) var holdsVersion = false
+    /// The open file of a volume whose stage this request has stored.
+    private(set) var flushedHandle: HandleID?
+
+    /// Returns true on the operation's first run.
+    mutating func admitOnce() -> Bool {
+        defer { isAdmitted = true }
+        return !isAdmitted
+    }
+
+    /// Returns true the first time that it is called.
+    mutating func readAheadOnce() -> Bool {
+        defer { hasReadAhead = true }
+        return !hasReadAhead
+    }
+
+    /// Returns the time of the first call.
+    mutating func beginLeaderQuery(now: Instant) -> Instant {
+        let began = leaderQueriedAt ?? now
+        leaderQueriedAt = began
+        return began
+    }
+
+    mutating func endCatchUp(isConfirmed: Bool) { isUnconfirmed = !isConfirmed }
+    mutating func holdVersion() { holdsVersion = true }
+    mutating func noteFlushed(_ handle: HandleID) { flushedHandle = handle }
+}

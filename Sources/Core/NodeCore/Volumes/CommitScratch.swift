@@ -1,0 +1,49 @@
+import Namespace
+import Primitives
+
+/// Scratch state of a volume commit.
+struct CommitScratch {
+    private(set) var isBackground = false
+    /// Files that are open for writing are not published.
+    private(set) var leavesOutOpenFiles = false
+    /// The placements that offer the chunks of an unresolved earlier commit to their holders again, and that commit's outcome.
+    private(set) var earlierPlacements: [UInt64]?
+    private(set) var earlier: SettledCommit?
+    /// The placements that this commit waits for.
+    private(set) var placements: [UInt64]?
+    /// The change set. It is computed once and then updated in place.
+    var publication: Publication?
+    /// The log entry that publishes the change set.
+    private(set) var pending: PendingCommit?
+    /// The conflicts that the session met before this commit. Set once the session has taken over the commit's result.
+    private(set) var earlierConflicts: [ConflictRecord]?
+    /// The version that the commit published, or the newest version if nothing was staged.
+    private(set) var published: VersionID?
+
+    mutating func leaveOutOpenFiles() { leavesOutOpenFiles = true }
+
+    /// A background commit never publishes files that are open for writing.
+    mutating func beginInBackground() {
+        isBackground = true
+        leavesOutOpenFiles = true
+    }
+
+    mutating func beginEarlierPlacements(_ ids: [UInt64]) { earlierPlacements = ids }
+    mutating func noteEarlierSettled(_ commit: SettledCommit?) { earlier = commit }
+
+    mutating func beginPlacements(_ ids: [UInt64]) { placements = ids }
+    mutating func forgetPlacements() { placements = nil }
+
+    mutating func beginPublishing(_ commit: PendingCommit) { pending = commit }
+
+    /// Records the version of a commit that had nothing of its own to publish.
+    mutating func notePublished(_ version: VersionID) { published = version }
+
+    /// Returns true on the first call, when the session must take over the result. Later calls ignore `conflicts`.
+    mutating func notePublished(_ version: VersionID, conflicts: [ConflictRecord]) -> Bool {
+        published = version
+        guard earlierConflicts == nil else { return false }
+        earlierConflicts = conflicts
+        return true
+    }
+}
