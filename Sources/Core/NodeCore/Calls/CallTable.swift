@@ -66,8 +66,8 @@ struct CallTable {
         return unsent
     }
 
-    /// Stores a call after an attempt to send it.
-    mutating func recordAttempt(_ id: CallID, _ call: OutgoingCall) { pending[id] = call }
+    /// Updates a pending call after an attempt to send it.
+    mutating func recordAttempt(_ id: CallID, _ call: OutgoingCall) { _ = pending.update(id) { $0 = call } }
     mutating func remove(_ id: CallID) { _ = pending.remove(id) }
 
     private mutating func makeID() -> CallID {

@@ -45,5 +45,11 @@ struct IncomingCalls {
     /// A wait beyond the limit is ignored; the peer sends its call again.
     mutating func add(_ wait: RemoteWait) { if waits.count < Self.waitLimit { waits.append(wait) } }
     mutating func expireWaits(now: Instant) { waits.removeAll { $0.deadline <= now } }
-    mutating func keepWaits(_ remaining: [RemoteWait]) { waits = remaining }
+
+    /// Removes and returns the waits at `positions`, in their order.
+    mutating func takeWaits(at positions: RangeSet<Int>) -> [RemoteWait] {
+        let taken = Array(waits[positions])
+        waits.removeSubranges(positions)
+        return taken
+    }
 }

@@ -284,11 +284,9 @@ extension NodeState {
 
     /// Answers those who wait until this node holds something, and now does.
     private mutating func answerHolding(into effects: inout [Effect]) {
-        let waits = incoming.waits
-        guard waits.contains(where: { holds($0.group, $0.index) }) else { return }
-        let remaining = waits.filter { !holds($0.group, $0.index) }
-        incoming.keepWaits(remaining)
-        for wait in waits where holds(wait.group, wait.index) { answer(wait.call, to: wait.node, .done, into: &effects) }
+        let satisfied = incoming.waits.indices { holds($0.group, $0.index) }
+        guard !satisfied.isEmpty else { return }
+        for wait in incoming.takeWaits(at: satisfied) { answer(wait.call, to: wait.node, .done, into: &effects) }
     }
 
     private mutating func wakeAppliedWaits(_ id: GroupID) {

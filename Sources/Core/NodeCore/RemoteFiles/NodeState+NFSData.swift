@@ -196,7 +196,7 @@ extension NodeState {
         }
         let answer = try compoundOrFail(place, requests, session, operation, payload: payload, change: true, &progress)
         guard case .attributes(let attributes)? = answer.results.last else { throw .failure(unexpected(operation)) }
-        if let held = handle.held { deferred.droppedBuffers.append(held.payload) }
+        if let held = handle.held { deferred.drop(held.payload) }
         // The window lets two writes wait at the same time.
         progress.cost = progress.cost + handle.behind.perWindow
         progress.remote.endCommit(attributes)

@@ -3,7 +3,7 @@ import FileServer
 import Primitives
 
 // Reading open files of a network file system: what is kept of earlier reads, readahead, and one READ in
-// flight. Buffers that the cache gives up go into `droppedBuffers`: they are dropped after the slices that
+// flight. Buffers that the cache gives up go to `deferred`: they are dropped after the slices that
 // the same event takes of them.
 
 extension NodeState {
@@ -63,10 +63,12 @@ extension NodeState {
         let isKept: Bool
         // An answer without a buffer has no bytes, wherever the file ends.
         if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count {
-            isKept = remoteFiles.readCache.keep(
-                ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: now,
-                dropped: &deferred.droppedBuffers)
-            if isKept, count == 0, let data { deferred.droppedBuffers.append(data.buffer) }
+            isKept = deferred.dropEvicted {
+                remoteFiles.readCache.keep(
+                    ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: now,
+                    dropped: &$0)
+            }
+            if isKept, count == 0, let data { deferred.drop(data.buffer) }
         } else {
             isKept = false
         }
@@ -75,7 +77,7 @@ extension NodeState {
             progress.attachment = data
             return .data(length: count, endOfFile: endOfFile)
         }
-        if !isKept, let data { deferred.droppedBuffers.append(data.buffer) }
+        if !isKept, let data { deferred.drop(data.buffer) }
         let hit = NFSReadCache.Hit(
             buffer: given > 0 ? data?.buffer : nil, offset: 0, length: given, endOfFile: endOfFile && given == count)
         return try sliced(hit, id, offset, session, &progress)
@@ -112,13 +114,15 @@ extension NodeState {
     /// Attributes came from the server: what is kept of the file is confirmed, or ended.
     mutating func confirmReads(_ session: SessionID, _ attributes: FileAttributes) {
         guard attributes.type == .file else { return }
-        remoteFiles.readCache.confirm(
-            NFSReadCache.File(session, attributes.inode), change: attributes.changeID, now: now, dropped: &deferred.droppedBuffers)
+        deferred.dropEvicted {
+            remoteFiles.readCache.confirm(
+                NFSReadCache.File(session, attributes.inode), change: attributes.changeID, now: now, dropped: &$0)
+        }
     }
 
     /// The session writes, locks or removes a file.
     mutating func dropReads(_ session: SessionID, _ inode: InodeID) {
-        remoteFiles.readCache.drop(NFSReadCache.File(session, inode), dropped: &deferred.droppedBuffers)
+        deferred.dropEvicted { remoteFiles.readCache.drop(NFSReadCache.File(session, inode), dropped: &$0) }
     }
 
     /// Ranges of files that are kept for later reads, their buffers, and their bytes.

@@ -42,7 +42,7 @@ extension NodeState {
             node.deferred.append(.stageWrite(stage, offset: 0, payload.buffer, overwrites: false, token))
         }
         if let buffer = progress.inlineCopy!.buffer {
-            deferred.droppedBuffers.append(buffer)
+            deferred.drop(buffer)
             progress.inlineCopy!.buffer = nil
         }
         let stored = try step(Step(.store, number), &progress) { node, token in

@@ -165,7 +165,7 @@ extension NodeState {
     mutating func closeSession(_ id: SessionID, into effects: inout [Effect]) {
         guard let session = sessions.remove(id) else { return }
         if let nfs = session.nfs {
-            remoteFiles.readCache.drop(id, dropped: &deferred.droppedBuffers)
+            deferred.dropEvicted { remoteFiles.readCache.drop(id, dropped: &$0) }
             var dirty = nfs.holdsLocks
             for (_, handle) in nfs.handles {
                 if let held = handle.held { effects.append(.dropBuffer(held.payload)) }
