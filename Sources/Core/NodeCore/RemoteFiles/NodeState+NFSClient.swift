@@ -372,12 +372,13 @@ extension NodeState {
         // lets the client poll). Each attempt is a change of its own.
         let attempt = progress.remote.lockAttempt
         let answer = try compound(
-            Step(.call, attempt), [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)], session, change: true,
+            Step(.call, attempt: attempt), [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)], session,
+            change: true,
             &progress)
         if case .failed(let failure)? = answer.results.last {
             guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
             let pause = Duration.milliseconds(100 * min(attempt, 10))
-            try backOff(Step(.wait, attempt), for: pause, &progress)
+            try backOff(Step(.wait, attempt: attempt), for: pause, &progress)
             progress.remote.retryLock()
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         }

@@ -59,9 +59,9 @@ struct Step: Hashable, Comparable {
 
     // The compounds that an operation on an open file may send besides its main one, `Step(.call)`.
     static var openLinkTarget: Step { Step(.call, 1) }
-    static var dropStage: Step { Step(.call, 1) }
     static var commitFile: Step { Step(.call, 2) }
     static var closeFile: Step { Step(.call, 3) }
+    static var dropStage: Step { Step(.call, 4) }
 
     /// The next try of a step that was refused because of a delegation.
     var afterRecall: Step {
