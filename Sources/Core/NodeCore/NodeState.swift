@@ -77,11 +77,11 @@ package struct NodeState {
         pusher = ChunkPusher(node: settings.id, region: settings.region)
         upkeep = ChunkUpkeep(settings.garbage)
         self.now = now
-        clock = NodeClock(startedAt: now, civil: civil)
+        clock = NodeClock(startedAt: now, wallTime: civil)
         restore(restored)
     }
 
-    var civil: WallTime { clock.civil(at: now) }
+    var civil: WallTime { clock.wallTime(at: now) }
 
     /// The host tells the civil time now and then: it may be stepped.
     package mutating func setCivil(_ time: WallTime, now: Instant) { clock.set(time, at: now) }
@@ -184,11 +184,11 @@ struct NodeClock {
     /// Wall-clock time minus monotonic time, in nanoseconds.
     private var offset: Int64 = 0
 
-    init(startedAt: Instant, civil: WallTime) {
+    init(startedAt: Instant, wallTime: WallTime) {
         self.startedAt = startedAt
-        set(civil, at: startedAt)
+        set(wallTime, at: startedAt)
     }
 
-    func civil(at now: Instant) -> WallTime { WallTime(nanoseconds: now.nanoseconds + offset) }
-    mutating func set(_ civil: WallTime, at now: Instant) { offset = civil.nanoseconds - now.nanoseconds }
+    func wallTime(at now: Instant) -> WallTime { WallTime(nanoseconds: now.nanoseconds + offset) }
+    mutating func set(_ wallTime: WallTime, at now: Instant) { offset = wallTime.nanoseconds - now.nanoseconds }
 }

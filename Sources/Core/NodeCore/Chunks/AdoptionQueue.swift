@@ -16,7 +16,7 @@ struct AdoptionQueue {
         var at: Instant { since + AdoptionQueue.pause }
     }
 
-    /// Chunks of one adoption that the store is asked about at once.
+    /// Chunks of one adoption in one query to the store.
     static let auditSize = 1_024
     /// The time between two audits of an adoption.
     private static let pause = Duration.seconds(5)
@@ -42,7 +42,7 @@ struct AdoptionQueue {
         return waiting.pop()
     }
 
-    /// Asks the store about the adoption's first chunks.
+    /// Queries the store for the adoption's first chunks.
     mutating func beginAudit(_ adoption: Adoption, token: WaitToken, into effects: inout [Effect]) {
         audits[token] = adoption
         effects.append(.chunks(.audit(Array(adoption.chunks.prefix(Self.auditSize)), token)))

@@ -16,7 +16,7 @@ struct SweepCursor {
 
     var isFinished: Bool { candidates.isEmpty && isLastPage }
 
-    /// Keeps the candidates that were touched for one of `groups`.
+    /// Removes the candidates that were touched for one of `groups`.
     mutating func spare(_ touches: GroupTouches, for groups: [GroupID]) { candidates = touches.untouched(candidates, by: groups) }
 
     /// Deletes the next candidates that have been idle for `idle`. Without candidates, lists the next chunks idle for `listing`.

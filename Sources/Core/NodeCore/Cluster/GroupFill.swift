@@ -14,7 +14,7 @@ struct GroupFill {
     /// Chunks that no reachable node has.
     private(set) var lacking: Set<ChunkID> = []
     private var scan: ChunkScan?
-    /// Chunks that each node has yet to be asked to fetch.
+    /// Chunks for which each node has yet to be sent a fetch request.
     private var queued = OrderedTable<NodeID, [ChunkReference]>()
     private var requestsInFlight = 0
     private var hasFailed = false

@@ -23,7 +23,7 @@ struct JoinState {
         return seeds.isEmpty ? nil : seeds[attempts % seeds.count]
     }
 
-    /// As `nextSeed`, for a node that asks one seed at a time. Returns nil while a reply is pending.
+    /// As `nextSeed`, for a node that queries one seed at a time. Returns nil while a reply is pending.
     mutating func beginRequest(to seeds: [Endpoint]) -> Endpoint? {
         guard !isAwaitingSeed, !seeds.isEmpty else { return nil }
         isAwaitingSeed = true

@@ -68,7 +68,7 @@ extension NodeState {
             let key = ServerSessionKey(group: group, node: holder.node, session: SessionID(holder.name.client))
             guard leaseLeft(key) == .zero || began + Self.recallLimit < now else { continue }
             // Under way already.
-            if let ending = server.leases.revokedAt(key), ending + .seconds(30) > now { continue }
+            if let revoked = server.leases.revokedAt(key), revoked + .seconds(30) > now { continue }
             server.leases.revoke(key, now: now)
             var refused: [Effect] = []
             begin(.background(.expireSession(group, holder.node, key.session)), deadline: now + .seconds(30), into: &refused)

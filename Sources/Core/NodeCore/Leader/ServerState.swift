@@ -1,6 +1,6 @@
 import Primitives
 
-/// The state that the leader of a network file system keeps in memory only. A new leader starts without it.
+/// The state that the leader of a network file system keeps in memory. It is not replicated.
 struct ServerState {
     var stages = ServerStages()
     var leases = SessionLeases()
@@ -8,7 +8,7 @@ struct ServerState {
     var recalls = DelegationRecalls()
 
     mutating func lostLeadership(of group: GroupID, _ requests: inout RequestScheduler, into effects: inout [Effect]) {
-        leases.forgetEnding(of: group)
+        leases.forgetRevocations(of: group)
         recalls.drop(group, &requests)
         stages.drop(group, into: &effects)
     }

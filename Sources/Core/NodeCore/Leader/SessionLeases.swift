@@ -13,17 +13,17 @@ struct ServerSessionKey: Hashable, Comparable {
 struct SessionLeases {
     private var renewed = OrderedTable<ServerSessionKey, Instant>()
     /// NFS clients that the leader has begun to revoke, and when. They are reported as unknown from then on, whatever the outcome.
-    private var ending = OrderedTable<ServerSessionKey, Instant>()
+    private var revoked = OrderedTable<ServerSessionKey, Instant>()
 
     /// Nil if there is no lease, or if it is being revoked.
-    func lastRenewal(_ key: ServerSessionKey) -> Instant? { ending.contains(key) ? nil : renewed[key] }
-    func revokedAt(_ key: ServerSessionKey) -> Instant? { ending[key] }
+    func lastRenewal(_ key: ServerSessionKey) -> Instant? { revoked.contains(key) ? nil : renewed[key] }
+    func revokedAt(_ key: ServerSessionKey) -> Instant? { revoked[key] }
 
     mutating func renew(_ key: ServerSessionKey, now: Instant) { renewed[key] = now }
     mutating func release(_ key: ServerSessionKey) { _ = renewed.remove(key) }
 
     mutating func revoke(_ key: ServerSessionKey, now: Instant) {
-        ending[key] = now
+        revoked[key] = now
         release(key)
     }
 
@@ -33,7 +33,7 @@ struct SessionLeases {
         for (key, time) in renewed where time + term < now {
             if key.session.isNFSClient {
                 guard time + NFSClientLimits.courtesy < now else { continue }
-                ending[key] = now
+                revoked[key] = now
             }
             release(key)
             expired.append(key)
@@ -41,5 +41,5 @@ struct SessionLeases {
         return expired
     }
 
-    mutating func forgetEnding(of group: GroupID) { for key in ending.keys where key.group == group { _ = ending.remove(key) } }
+    mutating func forgetRevocations(of group: GroupID) { for key in revoked.keys where key.group == group { _ = revoked.remove(key) } }
 }

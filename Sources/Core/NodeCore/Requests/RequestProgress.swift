@@ -13,7 +13,7 @@ struct RequestProgress {
     private var charges: UInt8 = 0
     private var placementWaits = 0
     var cost = OperationCost()
-    /// Nil unless the client asked for a breakdown of the request's time.
+    /// Nil unless the client requested a breakdown of the request's time.
     var account: TimeAccount?
     /// The bytes that are sent with the reply.
     var attachment: Payload?

@@ -54,7 +54,7 @@ struct RequestScheduler {
         case version(SessionID)
     }
 
-    /// The running request. `isTimed` is set if its client asked for a breakdown of its time.
+    /// The running request. `isTimed` is set if its client requested a breakdown of its time.
     private(set) var current: (key: Key, deadline: Instant, isTimed: Bool) = (0, .zero, false)
     /// Keys in order of arrival. Those of finished requests remain until the next sweep.
     private(set) var order: [Key] = []
@@ -66,7 +66,7 @@ struct RequestScheduler {
     private var runnable: [Key] = []
     /// Results of the running request's own steps, delivered once it is back in the table.
     private var deferredResults: [(token: WaitToken, value: StepValue)] = []
-    /// The read index that Raft is being asked for, and its result if Raft answers within that call.
+    /// The read index that is being requested from Raft, and its result if Raft answers within that call.
     private var currentRead: WaitToken?
     private var immediateRead: StepValue?
     private var isSweepArmed = false
@@ -165,7 +165,7 @@ struct RequestScheduler {
 
     // MARK: Read indexes
 
-    /// Begins a step that asks Raft for a read index. Call `didRequestRead` after Raft has handled the request.
+    /// Begins a step that requests a read index from Raft. Call `didRequestRead` after Raft has handled the request.
     mutating func willRequestRead(_ step: Step, _ progress: inout RequestProgress) -> WaitToken {
         let token = makeToken()
         progress.begin(step, token: token)

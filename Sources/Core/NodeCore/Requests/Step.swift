@@ -4,7 +4,7 @@ import Primitives
 
 /// Identifies a point at which a request waits. A step begins once, however often its request is run again.
 struct Step: Hashable, Comparable {
-    /// What the step waits for.
+    /// The kind of event that the step waits for.
     enum Place: UInt8 {
         case lookup, call, write, readIndex, propose, store, place, read, fetch, applied, window, wait, buffer
 
