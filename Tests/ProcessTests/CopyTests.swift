@@ -69,7 +69,7 @@ extension Processes {
         }
 
         @Test(arguments: ["nfs", "volume"]) func timesModesAndHolesComeBack(_ kind: String) throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run([kind, "create", "data"]).status == 0)
             let root = cluster.folder.appendingPathComponent("tree").path
@@ -104,7 +104,7 @@ extension Processes {
         }
 
         @Test func extendedAttributesComeBack() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             let root = cluster.folder.appendingPathComponent("tree").path
             try FileManager.default.createDirectory(atPath: root + "/d", withIntermediateDirectories: true)
@@ -133,7 +133,7 @@ extension Processes {
         }
 
         @Test func aGlobTakesDirectoriesWithWhatIsInThem() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share"]).status == 0)
             for (name, text) in [("logs/1/x", "1x"), ("logs/1/y/z", "1yz"), ("logs/2.txt", "2"), ("logs/3.txt", "3"), ("other/4", "4")] {

@@ -5,7 +5,7 @@ extension Processes {
     /// Network file systems from another region than their own.
     @Suite(.serialized) struct DistanceTests {
         @Test func usingOneFromAfarIsWarnedAboutOrRefused() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let file = try cluster.write("local", "text")

@@ -18,8 +18,8 @@ extension Processes {
         }()
 
         /// Stores /t with the names above, and below it a file and a link whose paths exceed PATH_MAX.
-        private func fill(_ client: APIClient, _ kind: FilesystemKind) async throws {
-            let id = try await client.createFilesystem(NewFilesystem(kind: kind, name: kind.word)).id
+        private func fill(_ client: APIClient, _ kind: FilesystemKind, in environment: String) async throws {
+            let id = try await client.createFilesystem(NewFilesystem(kind: kind, name: kind.word, environment: environment)).id
             let session = try await client.openSession(id)
             let top = FilePath(components: [Array("t".utf8)])
             for name in Self.names {
@@ -62,12 +62,12 @@ extension Processes {
             """#
 
         @Test func everyNameComesBack() async throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             for kind in [FilesystemKind.nfs, .volume] {
                 let client = cluster.client(cluster.nodes[0])
                 do {
-                    try await fill(client, kind)
+                    try await fill(client, kind, in: cluster.environment)
                 } catch {
                     await client.shutdown()
                     throw error
@@ -76,7 +76,7 @@ extension Processes {
                 let shell = Process()
                 shell.executableURL = URL(fileURLWithPath: "/bin/sh")
                 shell.arguments = ["-c", Self.script, "sh", LocalCluster.program, kind.word, "\(Self.names.count)"]
-                let settings = ["ATOLL_CLUSTER": cluster.directory, "PATH": "/usr/bin:/bin", "LC_ALL": "C"]
+                let settings = cluster.variables.merging(["PATH": "/usr/bin:/bin", "LC_ALL": "C"]) { $1 }
                 shell.environment = ProcessInfo.processInfo.environment.merging(settings) { $1 }
                 shell.currentDirectoryURL = cluster.folder
                 shell.standardOutput = FileHandle.nullDevice

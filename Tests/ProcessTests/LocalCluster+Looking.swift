@@ -8,7 +8,7 @@ import Testing
 
 /// All process tests: one at a time, because each wants the machine's processors and measures time.
 /// The suites are extensions of this one.
-@Suite(.serialized) enum Processes {}
+@Suite(.serialized, SharedClusters()) enum Processes {}
 
 extension LocalCluster {
     func node(in region: String) -> Node { nodes.first { $0.region == region }! }

@@ -42,11 +42,19 @@ final class LocalCluster: @unchecked Sendable {
 
     let folder: URL
     private(set) var nodes: [Node] = []
-    var directory: String { folder.appendingPathComponent("cluster").path }
+    /// The cluster whose nodes this one borrows, if it is shared.
+    private let owner: LocalCluster?
+    var directory: String { (owner?.folder ?? folder).appendingPathComponent("cluster").path }
+    /// The environment that holds the test's file systems.
+    var environment: String { owner == nil ? "main" : folder.lastPathComponent }
+    /// What points a command at this cluster and environment.
+    var variables: [String: String] {
+        owner == nil ? ["ATOLL_CLUSTER": directory] : ["ATOLL_CLUSTER": directory, "ATOLL_ENVIRONMENT": environment]
+    }
 
     init(regions: [String], nodesPerRegion: Int = 1, map: String = "none", options: [String] = []) throws {
-        folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-test-\(UInt64.random(in: 0 ... .max))")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        folder = try Self.makeFolder()
+        owner = nil
         let up = run(
             [
                 "up", "--detach", "--regions", regions.joined(separator: ","), "--nodes-per-region", "\(nodesPerRegion)", "--map", map,
@@ -56,6 +64,24 @@ final class LocalCluster: @unchecked Sendable {
             throw Failure(what: "atoll up: \(up.errors)")
         }
         try reload()
+    }
+
+    /// A new environment and folder on the nodes of `owner`.
+    init(sharing owner: LocalCluster) throws {
+        folder = try Self.makeFolder()
+        self.owner = owner
+        nodes = owner.nodes
+        let created = run(["environment", "create", environment])
+        guard created.status == 0 else {
+            end()
+            throw Failure(what: "atoll environment create: \(created.errors)")
+        }
+    }
+
+    private static func makeFolder() throws -> URL {
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-test-\(UInt64.random(in: 0 ... .max))")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        return folder
     }
 
     /// Reads again which nodes there are.
@@ -68,18 +94,19 @@ final class LocalCluster: @unchecked Sendable {
         var description: String { what }
     }
 
-    /// Takes everything down at once: what is left is of no use to anybody.
+    /// Takes everything down at once: what is left is of no use to anybody. Shared nodes stay; the test's mounts and commands do not.
     func end() {
-        for process in processesLeft() { kill(process, SIGKILL) }
+        func left() -> [Int32] { owner == nil ? processesLeft() : Self.processes(mentioning: folder.path) }
+        for process in left() { kill(process, SIGKILL) }
         let deadline = Date().addingTimeInterval(5)
-        while !processesLeft().isEmpty, Date() < deadline { Thread.sleep(forTimeInterval: 0.005) }
+        while !left().isEmpty, Date() < deadline { Thread.sleep(forTimeInterval: 0.005) }
         try? FileManager.default.removeItem(at: folder)
     }
 
     /// Runs the program against this cluster.
     @discardableResult
     func run(_ arguments: [String], input: Data? = nil) -> CommandResult {
-        Self.run(arguments, environment: ["ATOLL_CLUSTER": directory], input: input, in: folder)
+        Self.run(arguments, environment: variables, input: input, in: folder)
     }
 
     static func run(

@@ -80,7 +80,7 @@ extension Processes {
 
         /// Its size is a bound, and a place that can not be used costs a warning.
         @Test func itIsBoundedAndNotNeeded() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let local = cluster.folder.appendingPathComponent("big").path

@@ -43,7 +43,7 @@ extension Processes {
 
         @Test(.enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
         func twoMountsAreConsistentWhileListed() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share"]).status == 0)
             let first = try LiveMount(cluster, "nfs/share", at: "first")

@@ -7,7 +7,7 @@ extension Processes {
     @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
     struct MountLockTests {
         private func withTwoHosts(_ body: ([LiveMount]) async throws -> Void) async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let mounts = try ["a", "b"].map { try LiveMount(cluster, "nfs/share", at: "in-\($0)", ["--region", $0]) }

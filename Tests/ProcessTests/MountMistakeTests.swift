@@ -11,7 +11,7 @@ extension Processes {
         }
 
         @Test func ofRoot() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let mount = try LiveMount(cluster, "volume/data", at: "v")
@@ -40,7 +40,8 @@ extension Processes {
             // A machine without FUSE, and a container that may not mount.
             let (verb, run) = ("mount volume/data '\(other)'", "run --mount 'volume/data:\(other)' -- true")
             func asked(_ words: String, by wrapper: String) -> CommandResult {
-                LiveMount.shell("export ATOLL_CLUSTER='\(cluster.directory)'; \(wrapper) '\(LocalCluster.program)' \(words)")
+                let variables = "ATOLL_CLUSTER='\(cluster.directory)' ATOLL_ENVIRONMENT=\(cluster.environment)"
+                return LiveMount.shell("export \(variables); \(wrapper) '\(LocalCluster.program)' \(words)")
             }
             for words in [verb, run] {
                 refuses(
@@ -60,7 +61,7 @@ extension Processes {
 
         @Test(.enabled(if: OtherUser.obstacle.isEmpty, "another user can not mount here: \(OtherUser.obstacle)"))
         func ofAnotherUser() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share"]).status == 0)
             let roots = try LiveMount(cluster, "nfs/share", at: "roots")

@@ -2,19 +2,6 @@ import CLinux
 import Foundation
 import Testing
 
-/// One cluster for all tests of a suite, with a file system of each kind: a test for each program costs no more than its mounts.
-struct ClusterOfPrograms: SuiteTrait, TestScoping {
-    @TaskLocal static var current: LocalCluster?
-
-    func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        let cluster = try LocalCluster(regions: ["a", "b", "c"])
-        defer { cluster.end() }
-        try #require(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
-        try #require(cluster.run(["volume", "create", "data"]).status == 0)
-        try await Self.$current.withValue(cluster) { try await function() }
-    }
-}
-
 /// What this machine has for Python.
 enum InstalledPython {
     /// One that may have `dbm.sqlite3`.
@@ -31,7 +18,7 @@ enum InstalledPython {
 
 extension Processes {
     /// Programs that people use, unchanged, on both kinds. The test of one that is not installed is skipped.
-    @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"), ClusterOfPrograms())
+    @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
     struct MountProgramTests {
         @Test(.enabled(if: InstalledPython.has("dbm.dumb"), "needs python3")) func shelveOnDumb() throws {
             try onBothKinds { try shelves($0, on: "dumb") }
@@ -59,8 +46,16 @@ extension Processes {
         @Test(.enabled(if: LiveMount.has("pip3") && !InstalledPython.wheel.isEmpty, "needs python3-pip and python3-setuptools-whl"))
         func pip() throws { try onBothKinds { installs($0) } }
 
+        private func clusterWithBothKinds() throws -> LocalCluster {
+            let cluster = try LocalCluster.shared(regions: ["a", "b", "c"])
+            #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
+            #expect(cluster.run(["volume", "create", "data"]).status == 0)
+            return cluster
+        }
+
         private func onBothKinds(_ body: (LiveMount) throws -> Void) throws {
-            let cluster = try #require(ClusterOfPrograms.current)
+            let cluster = try clusterWithBothKinds()
+            defer { cluster.end() }
             for source in ["nfs/share", "volume/data"] {
                 let mount = try LiveMount(cluster, source, at: source.replacingOccurrences(of: "/", with: "-"), ["--region", "a"])
                 defer { mount.end() }
@@ -167,7 +162,8 @@ extension Processes {
         /// flufl.lock from two regions at once: a counter that only its holder changes misses no step. On a volume, where each would get
         /// its own, the lock is refused.
         @Test(.enabled(if: InstalledPython.has("flufl.lock"), "needs python3-flufl.lock")) func lockFiles() async throws {
-            let cluster = try #require(ClusterOfPrograms.current)
+            let cluster = try clusterWithBothKinds()
+            defer { cluster.end() }
             let script = """
                 import sys, flufl.lock
                 from datetime import timedelta
@@ -198,7 +194,8 @@ extension Processes {
 
         /// Many write files of their own, one waits for each to appear: a missing name is not believed for long.
         @Test func episodes() async throws {
-            let cluster = try #require(ClusterOfPrograms.current)
+            let cluster = try clusterWithBothKinds()
+            defer { cluster.end() }
             let writer = try LiveMount(cluster, "nfs/share", at: "writer", ["--region", "a"])
             defer { writer.end() }
             let poller = try LiveMount(cluster, "nfs/share", at: "poller", ["--region", "b"])
@@ -215,7 +212,8 @@ extension Processes {
 
         /// SQLite in rollback mode from two hosts, one after the other.
         @Test(.enabled(if: LiveMount.has("sqlite3"), "needs sqlite3")) func aSharedDatabase() throws {
-            let cluster = try #require(ClusterOfPrograms.current)
+            let cluster = try clusterWithBothKinds()
+            defer { cluster.end() }
             let one = try LiveMount(cluster, "nfs/share", at: "database-a", ["--region", "a"])
             defer { one.end() }
             let other = try LiveMount(cluster, "nfs/share", at: "database-b", ["--region", "b"])

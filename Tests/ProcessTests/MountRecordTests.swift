@@ -54,7 +54,7 @@ extension Processes {
         }
 
         @Test func aProgramOfItsOwnIsRecorded() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             for name in ["data", "other"] { #expect(cluster.run(["volume", "create", name]).status == 0) }
             let place = cluster.folder.path + "/data"

@@ -43,10 +43,10 @@ extension Processes {
         // MARK: A quota
 
         private func withQuota(_ kind: FilesystemKind, _ body: (LocalCluster) async throws -> Void) async throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             let client = cluster.client(cluster.nodes[0])
-            var new = NewFilesystem(kind: kind, name: "small")
+            var new = NewFilesystem(kind: kind, name: "small", environment: cluster.environment)
             new.quotaBytes = 1 << 20
             _ = try await client.createFilesystem(new)
             await client.shutdown()
@@ -160,7 +160,7 @@ extension Processes {
 
         /// A file that another host removes stays readable where it is open, and cannot be written.
         @Test func removedByAnotherHost() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

@@ -13,7 +13,7 @@ extension Processes {
         private let keeper = Person(7_004)
 
         @Test func rightsOfBothKinds() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share"]).status == 0)
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

@@ -54,7 +54,7 @@ extension Processes {
         }
 
         @Test func replacedAndRemovedObjects() throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a", "--mode", "777"]).status == 0)
             let mounts = try ["a", "b"].map { try LiveMount(cluster, "nfs/share", at: $0, ["--region", $0]) }

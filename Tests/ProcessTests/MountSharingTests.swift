@@ -7,7 +7,7 @@ extension Processes {
     @Suite(.serialized, .enabled(if: LiveMount.obstacle.isEmpty, "mounts can not be had here: \(LiveMount.obstacle)"))
     struct MountSharingTests {
         @Test func logsOfTwoHosts() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let here = try LiveMount(cluster, "nfs/share", at: "here", ["--region", "a"])
@@ -21,7 +21,7 @@ extension Processes {
         /// SQLite in rollback mode: two hosts insert at the same moment, each row by a process of its own.
         @Test func oneDatabaseOfTwoHosts() async throws {
             guard LiveMount.has("sqlite3") else { return print("sqlite3 is not here: a database of two hosts is not tried") }
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let mounts = try ["a", "b"].map { try LiveMount(cluster, "nfs/share", at: "in-\($0)", ["--region", $0]) }
@@ -42,7 +42,7 @@ extension Processes {
 
         /// SQLite in WAL mode shares memory, which two hosts do not have: the second one is told, and the programs of the first go on.
         @Test(.enabled(if: LiveMount.has("sqlite3"), "needs sqlite3")) func aDatabaseWithSharedMemory() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let here = try LiveMount(cluster, "nfs/share", at: "here", ["--region", "a"])
@@ -71,7 +71,7 @@ extension Processes {
 
         /// The kernel asks once for what a snapshot has and has not, and anew after a reload.
         @Test func versionsOfAVolume() async throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let writer = try LiveMount(cluster, "volume/data", at: "writer", ["--commit-every", "0"])

@@ -9,7 +9,7 @@ extension Processes {
     @Suite(.serialized, .enabled(if: OtherUser.obstacle.isEmpty, "another user can not mount here: \(OtherUser.obstacle)"))
     struct MountUserTests {
         @Test func anotherUserMountsReadsAndWrites() async throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share"]).status == 0)
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
@@ -47,7 +47,7 @@ extension Processes {
 
         /// A file system belongs to whoever makes it: nobody has to give it to them first.
         @Test func anotherUserWritesInWhatTheyHaveMade() async throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             let user = try OtherUser(cluster)
             defer { user.end() }
@@ -132,10 +132,12 @@ struct OtherUser {
 
     let place: String
     private let node: String
+    private let environment: String
 
     init(_ cluster: LocalCluster) throws {
         place = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-user-\(UInt64.random(in: 0 ... .max))").path
         node = try #require(cluster.nodes.first).http
+        environment = cluster.environment
         let made = LiveMount.shell(
             "mkdir -m 755 '\(place)' && cp '\(LocalCluster.program)' '\(place)/atoll' && cp '\(cluster.directory)/admin-token' '\(place)/token'"
                 + " && mkdir '\(place)/mnt-nfs' '\(place)/mnt-volume' '\(place)/run' && chown -R \(Self.number) '\(place)' && chmod 700 '\(place)/run'"
@@ -147,7 +149,7 @@ struct OtherUser {
     func run(_ line: String) -> CommandResult {
         LiveMount.shell(
             "cd '\(place)' && \(Self.words) env HOME='\(place)' XDG_RUNTIME_DIR='\(place)/run' "
-                + "ATOLL_ENDPOINT=\(node) ATOLL_TOKEN_FILE='\(place)/token' /bin/sh -c '\(line)'")
+                + "ATOLL_ENDPOINT=\(node) ATOLL_ENVIRONMENT=\(environment) ATOLL_TOKEN_FILE='\(place)/token' /bin/sh -c '\(line)'")
     }
 
     func end() { _ = LiveMount.shell("umount -l '\(place)'/mnt-* 2>/dev/null; rm -rf '\(place)'") }

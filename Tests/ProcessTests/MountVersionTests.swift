@@ -20,7 +20,7 @@ extension Processes {
         /// Many write files of their own on two hosts, and somebody on a third waits for them: he sees them after their commits, once he
         /// reloads, and all at once. On a network file system he sees each as it comes (`MountProgramTests`).
         @Test func episodes() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let writers = try ["a", "b"].map {
@@ -57,7 +57,7 @@ extension Processes {
 
         /// The old file and the old directory live on under other names, and the kernel was told to believe theirs for a minute.
         @Test func namesThatAreAnothersAfterAReload() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let writer = try LiveMount(cluster, "volume/data", at: "writer")
@@ -77,7 +77,7 @@ extension Processes {
         /// version is kept beside.
         @Test func aDatabaseOfTwoHosts() async throws {
             guard LiveMount.has("sqlite3") else { return print("sqlite3 is not here: a database on a volume is not tried") }
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let mounts = try ["a", "b"].map {

@@ -17,7 +17,7 @@ extension Processes {
         }
 
         @Test func filesOfBothKinds() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

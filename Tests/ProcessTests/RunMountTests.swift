@@ -51,7 +51,7 @@ extension Processes {
 
         /// As temporary files are: a program ends without a close of what it has removed, and the mount at once with it.
         @Test(.enabled(if: LiveMount.has("python3"))) func removedFilesLeaveNothing() async throws {
-            let cluster = try LocalCluster(regions: ["a", "b"])
+            let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

@@ -26,7 +26,7 @@ extension Processes {
         }
 
         @Test(.enabled(if: LiveMount.has("sqlite3"), "needs sqlite3")) func locksAndCommandsOnAMountedVolume() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
             let place = cluster.folder.path + "/place"

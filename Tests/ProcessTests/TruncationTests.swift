@@ -33,7 +33,7 @@ extension Processes {
         }
 
         @Test(.enabled(if: Tmpfs.isPossible, "needs root, to mount a small disk")) func aLocalDiskThatIsFullIsTold() throws {
-            let cluster = try LocalCluster(regions: ["a"])
+            let cluster = try LocalCluster.shared(regions: ["a"])
             defer { cluster.end() }
             let large = try cluster.write("large", LocalCluster.noise(4 << 20, seed: 3))
             #expect(cluster.run(["nfs", "create", "share"]).status == 0)

@@ -11,8 +11,9 @@ extension Processes {
     @Suite(.serialized) struct VersionTests {
         private struct Desk {
             let cluster: LocalCluster
-            init() throws {
-                cluster = try LocalCluster(regions: ["a", "b", "c"])
+            init(isShared: Bool = true) throws {
+                let regions = ["a", "b", "c"]
+                cluster = try isShared ? LocalCluster.shared(regions: regions) : LocalCluster(regions: regions)
                 let made = cluster.run(["volume", "create", "data"])
                 guard made.status == 0 else {
                     cluster.end()
@@ -106,7 +107,7 @@ extension Processes {
         /// A region that is asked for is away: the version is published, the failure says so, and asking once more waits
         /// for the region too.
         @Test func aCommitWaitsForTheRegionsNamed() async throws {
-            let desk = try Desk()
+            let desk = try Desk(isShared: false)
             defer { desk.cluster.end() }
             _ = desk.good("put", "data", try desk.file("one"), "/one", "--region", "a", "--wait", "all")
             #expect(desk.cluster.run(["fault", "isolate", "c"]).status == 0)
