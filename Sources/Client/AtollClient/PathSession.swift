@@ -42,7 +42,7 @@ final class PathSession: Sendable {
         await nodes.learn(from: link.node)
         let readers = OpenReaders()
         let endpoint = SessionEndpoint(
-            nodes, report.id, options, link: link, version: status.version, patience: .fail(settings.timeout),
+            nodes, report.id, options, link: link, version: status.version, timeoutPolicy: .fail(settings.timeout),
             spool: isVolume && !status.readOnly ? spool(limit: settings.spoolSize) : nil, delegate: readers)
         return PathSession(FileSystemInfo(report), endpoint, readers, timeout: settings.timeout)
     }

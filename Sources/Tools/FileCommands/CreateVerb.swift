@@ -7,7 +7,8 @@ import Primitives
 
 /// `create`, `list`, `rename` and `delete` of either kind.
 extension FilesystemVerb {
-    package func create(_ name: String, _ new: NewFilesystem, json: Bool) async throws {
+    package func create(_ new: NewFilesystem, json: Bool) async throws {
+        let name = new.name ?? ""
         try await run { connection in
             let report: FilesystemReport
             do throws(FileFailure) {

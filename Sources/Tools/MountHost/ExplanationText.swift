@@ -5,18 +5,18 @@ import Foundation
 
 /// Prints the output of `atoll explain`.
 package enum ExplanationText {
-    package static func show(_ told: PathExplanation, of path: String) {
-        let home = told.home.map { "; its primary region is \($0)" } ?? ""
-        Terminal.line(Terminal.escaped("\(path) of \(told.source), seen from \(told.region)\(home)"))
-        guard !told.requests.isEmpty else {
+    package static func show(_ explanation: PathExplanation, of path: String) {
+        let home = explanation.home.map { "; its primary region is \($0)" } ?? ""
+        Terminal.line(Terminal.escaped("\(path) of \(explanation.source), seen from \(explanation.region)\(home)"))
+        guard !explanation.requests.isEmpty else {
             return Terminal.line(
                 "no recent requests recorded: it was not accessed here, the kernel served it from its cache, or busier files displaced it"
             )
         }
-        for request in told.requests { show(request, told) }
+        for request in explanation.requests { show(request, explanation) }
     }
 
-    private static func show(_ request: PathExplanation.Request, _ told: PathExplanation) {
+    private static func show(_ request: PathExplanation.Request, _ explanation: PathExplanation) {
         let time = Date(timeIntervalSince1970: request.began).formatted(.iso8601.time(includingFractionalSeconds: true))
         let bytes = request.bytes > 0 ? " " + Show.bytes(request.bytes) : ""
         let end = request.error == 0 ? "" : ", failed: " + String(cString: strerror(request.error))

@@ -3,7 +3,7 @@ import Console
 import FUSEMount
 import Foundation
 
-/// What a mount keeps on this machine's disk: chunks that it has read, and the spool of its staged changes.
+/// A mount's local disk storage: the chunk cache and the spool of staged changes.
 package struct MountCache: Sendable {
     private let cacheDir: String?
     private let limit: UInt64?
@@ -18,10 +18,9 @@ package struct MountCache: Sendable {
 
     /// Nil where none is wanted, or it can not be had. Before the mount is there, which may cover the directory.
     func spool() -> JournalSpool? {
-        let limit = spoolLimit
-        guard limit > 0 else { return nil }
+        guard spoolLimit > 0 else { return nil }
         let directories = [ProcessInfo.processInfo.environment["TMPDIR"], "/var/tmp"].compactMap { $0 }
-        for directory in directories { if let spool = JournalSpool(in: directory, limit: limit) { return spool } }
+        for directory in directories { if let spool = JournalSpool(in: directory, limit: spoolLimit) { return spool } }
         Terminal.error("warning: no spool in /var/tmp (\(MountPoint.words)): large changes will not survive a node failure; set TMPDIR")
         return nil
     }

@@ -18,26 +18,26 @@ package struct MountRun: Sendable {
     /// How long open files may keep a mount that was taken away.
     private static let farewell = Duration.seconds(5)
 
-    let verb: MountSettings
+    let settings: MountSettings
     let point: MountPoint
 
-    package init(_ verb: MountSettings, _ point: MountPoint) {
-        self.verb = verb
+    package init(_ settings: MountSettings, _ point: MountPoint) {
+        self.settings = settings
         self.point = point
     }
 
     package func run() async throws {
-        if verb.endWithInput { endWithInput() }
-        let files = FilesystemVerb(kind: verb.kind, verb: "mount", target: verb.target, requireLocal: verb.requireLocal)
-        try await Connection.run(verb.target.cluster, .region(verb.target.region), "mount") { connection in
-            let found = try await files.find(verb.name, connection)
+        if settings.endWithInput { endWithInput() }
+        let files = FilesystemVerb(kind: settings.kind, verb: "mount", target: settings.target, requireLocal: settings.requireLocal)
+        try await Connection.run(settings.target.cluster, .region(settings.target.region), "mount") { connection in
+            let found = try await files.find(settings.name, connection)
             let served = try await begin(found, connection, isGuarded: false)
             Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
                 // What is open stays usable while the last commit is made.
                 if !served.mount.hasEnded { _ = point.unmount(lazily: true) }
                 served.over.leave()
             }
-            if Terminal.errorIsTerminal { Terminal.error("\(verb.source) is mounted at \(point.path); Ctrl-C unmounts it") }
+            if Terminal.errorIsTerminal { Terminal.error("\(settings.source) is mounted at \(point.path); Ctrl-C unmounts it") }
             try await end(served)
         }
     }
@@ -53,9 +53,9 @@ package struct MountRun: Sendable {
 
     /// As `run`, for as long as `body` takes; then it is taken away, whoever has files open there.
     func run<Result: Sendable>(while body: () async throws -> Result) async throws -> Result {
-        let files = FilesystemVerb(kind: verb.kind, verb: "run", target: verb.target, requireLocal: verb.requireLocal)
-        return try await Connection.run(verb.target.cluster, .region(verb.target.region), "run") { connection in
-            let served = try await begin(try await files.find(verb.name, connection), connection, isGuarded: true)
+        let files = FilesystemVerb(kind: settings.kind, verb: "run", target: settings.target, requireLocal: settings.requireLocal)
+        return try await Connection.run(settings.target.cluster, .region(settings.target.region), "run") { connection in
+            let served = try await begin(try await files.find(settings.name, connection), connection, isGuarded: true)
             let result: Swift.Result<Result, any Error>
             do { result = .success(try await body()) } catch { result = .failure(error) }
             // If the program has unmounted it, the guard is on top and must stay.
@@ -82,23 +82,23 @@ package struct MountRun: Sendable {
         let endpoint = try await endpoint(found, connection, delegate)
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
-        options.readOnly = verb.readOnly || verb.at != nil
-        options.localLocks = verb.localLocks
-        options.refusesLocks = verb.refuseLocks
+        options.readOnly = settings.readOnly || settings.at != nil
+        options.localLocks = settings.localLocks
+        options.refusesLocks = settings.refuseLocks
         options.allowsOthers = geteuid() == 0
-        if let seconds = verb.attributeCache { options.attributeSeconds = seconds }
-        if let path = verb.subPath {
+        if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
+        if let path = settings.subPath {
             do { options.root = try await directory(path, endpoint) } catch {
                 await endpoint.end(closes: !endpoint.isAdopted)
                 throw error
             }
         }
-        let files = MountedFiles(endpoint: endpoint, options: options, chunks: verb.cache.open(beside: point))
+        let files = MountedFiles(endpoint: endpoint, options: options, chunks: settings.cache.open(beside: point))
         delegate.nameOf.set { [weak files] in files?.path(of: $0) }
         let mount: FUSESession
         let recorder: MountRecorder?
         do {
-            let accessLog = try verb.accessLog.map { path throws(MountFailure) in try AccessLog(path: LocalFiles.absolute(path)) }
+            let accessLog = try settings.accessLog.map { path throws(MountFailure) in try AccessLog(path: LocalFiles.absolute(path)) }
             recorder = try self.recorder(options, home: found.region)
             mount = FUSESession(files: files, mountPoint: point.path, accessLog: accessLog, recorder: recorder)
         } catch {
@@ -108,7 +108,7 @@ package struct MountRun: Sendable {
         if let refusal = attach(mount, isGuarded: isGuarded) {
             // What the last mount had staged stays for the next attempt.
             await endpoint.end(closes: !endpoint.isAdopted)
-            if let path = verb.record { unlink(LocalFiles.absolute(path)) }
+            if let path = settings.record { unlink(LocalFiles.absolute(path)) }
             throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
         point.readAhead(kibibytes: 1_024)
@@ -126,7 +126,7 @@ package struct MountRun: Sendable {
             await endpoint.end(closes: !endpoint.isAdopted)
             throw error
         }
-        if verb.localLocks {
+        if settings.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
         let tasks =
@@ -146,13 +146,13 @@ package struct MountRun: Sendable {
     /// The absolute path of the file that this mount's token came from; nil for ATOLL_TOKEN.
     private func tokenFile(_ connection: Connection) -> String? {
         if let directory = connection.directory { return LocalFiles.absolute(directory.tokenFile) }
-        guard let file = verb.target.cluster.tokenFile ?? ProcessInfo.processInfo.environment["ATOLL_TOKEN_FILE"] else { return nil }
+        guard let file = settings.target.cluster.tokenFile ?? ProcessInfo.processInfo.environment["ATOLL_TOKEN_FILE"] else { return nil }
         return LocalFiles.absolute(file)
     }
 
     private func recorder(_ options: FUSEMount.MountOptions, home: RegionID) throws(MountFailure) -> MountRecorder? {
-        guard let path = verb.record else { return nil }
-        let seconds = Int64(verb.commitEvery ?? 5)
+        guard let path = settings.record else { return nil }
+        let seconds = Int64(settings.commitEvery ?? 5)
         return try MountRecorder(
             path: LocalFiles.absolute(path), source: options.source, region: options.region, home: home.name,
             commitPause: seconds > 0 ? .seconds(seconds) : nil)
@@ -168,7 +168,7 @@ package struct MountRun: Sendable {
 
     private func endLogs(_ served: Served) {
         served.mount.endFiles()
-        if let path = verb.record, let leftOut = served.recorder?.end(), leftOut > 0 {
+        if let path = settings.record, let leftOut = served.recorder?.end(), leftOut > 0 {
             Terminal.error("warning: \(leftOut) operations were dropped from \(path): it is full, or its disk was too slow")
         }
     }
@@ -190,9 +190,10 @@ package struct MountRun: Sendable {
             guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
                 throw CommandFailure("mount", point.path, "the node did not report the session's status")
             }
-            let spool = found.id.kind == .volume && !begun.readOnly ? verb.cache.spool() : nil
+            let spool = found.id.kind == .volume && !begun.readOnly ? settings.cache.spool() : nil
             let endpoint = SessionEndpoint(
-                nodes, found.id, options, link: link, version: begun.version, patience: verb.patience, spool: spool, delegate: delegate)
+                nodes, found.id, options, link: link, version: begun.version, timeoutPolicy: settings.timeoutPolicy, spool: spool,
+                delegate: delegate)
             if left != nil { endpoint.adopt() }
             return endpoint
         } catch {
@@ -202,8 +203,8 @@ package struct MountRun: Sendable {
     }
 
     private func background(_ endpoint: SessionEndpoint, _ kind: FilesystemKind) -> [Task<Void, Never>] {
-        let seconds = verb.commitEvery ?? 5
-        guard kind == .volume, !verb.readOnly, verb.at == nil, seconds > 0 else { return [] }
+        let seconds = settings.commitEvery ?? 5
+        guard kind == .volume, !settings.readOnly, settings.at == nil, seconds > 0 else { return [] }
         return [Task { await endpoint.commitInBackground(every: .seconds(Int64(seconds))) }]
     }
 
@@ -225,7 +226,7 @@ package struct MountRun: Sendable {
 
     private func options(_ kind: FilesystemKind) throws -> SessionOptions {
         var options = SessionOptions(
-            readOnly: verb.readOnly, version: try verb.version(), userID: geteuid(), groupID: getegid(),
+            readOnly: settings.readOnly, version: try settings.version(), userID: geteuid(), groupID: getegid(),
             idleLimit: kind == .volume ? .seconds(900) : .seconds(60),
             // The kernel keeps attributes; a second cache under it would make them twice as old.
             attributeCache: kind == .volume ? .seconds(3) : .zero)
@@ -233,7 +234,7 @@ package struct MountRun: Sendable {
         options.keepsSnapshot = kind == .volume
         options.asksOnce = true
         options.tellsWaits = true
-        options.requireLocal = verb.requireLocal
+        options.requireLocal = settings.requireLocal
         // Commits are the mount's own: its journal has to know what they published.
         return options
     }

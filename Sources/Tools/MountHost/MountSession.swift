@@ -7,7 +7,7 @@ import Primitives
 /// Connects a mount's session to its log, its request statistics and the names that the kernel knows.
 struct MountSessionDelegate: SessionDelegate {
     let role = "mount"
-    /// Both are set after the session is open, because the mount is built on the session.
+    /// `nameOf` and `onMove` are set after the session is open, because the mount is built on the session.
     let nameOf = Hook<@Sendable (InodeID) -> FilePath?>()
     let onMove = Hook<@Sendable (SessionEndpoint.Link) -> Void>()
 

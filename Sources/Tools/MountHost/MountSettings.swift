@@ -4,14 +4,14 @@ import FileCommands
 package import LocalCluster
 package import Primitives
 
-/// What to mount, and how.
+/// The file system to mount and its mount options.
 package struct MountSettings: Sendable {
     let kind: FilesystemKind
     /// The name or id of the file system.
     let name: String
     let target: ClientTarget
     let cache: MountCache
-    let patience: SessionEndpoint.Patience
+    let timeoutPolicy: SessionEndpoint.TimeoutPolicy
     package var readOnly = false
     /// A past version of a volume, such as `3` or `v3`.
     package var at: String?
@@ -31,12 +31,13 @@ package struct MountSettings: Sendable {
     /// Whether to unmount without a commit when standard input closes.
     package var endWithInput = false
 
-    package init(kind: FilesystemKind, name: String, target: ClientTarget, cache: MountCache, patience: SessionEndpoint.Patience) {
+    package init(kind: FilesystemKind, name: String, target: ClientTarget, cache: MountCache, timeoutPolicy: SessionEndpoint.TimeoutPolicy)
+    {
         self.kind = kind
         self.name = name
         self.target = target
         self.cache = cache
-        self.patience = patience
+        self.timeoutPolicy = timeoutPolicy
     }
 
     var source: String { "\(kind.word)/\(name)" }

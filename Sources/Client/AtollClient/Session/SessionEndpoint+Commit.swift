@@ -16,7 +16,7 @@ extension SessionEndpoint {
                 return true
             }
             if may { return }
-            _ = try await present(until: patience.end, operation)
+            _ = try await present(until: timeoutPolicy.end, operation)
             do { try await Task.sleep(for: .milliseconds(2)) } catch { throw Self.cancelled(operation) }
         }
     }
@@ -28,7 +28,7 @@ extension SessionEndpoint {
             if let end, end < .now {
                 throw FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "an earlier \(what) is still in progress")
             }
-            _ = try await present(until: end ?? patience.end, operation)
+            _ = try await present(until: end ?? timeoutPolicy.end, operation)
             do { try await Task.sleep(for: span) } catch { throw Self.cancelled(operation) }
         }
         while state.withLock({ exchange(&$0.isCommitting, with: true) }) { try await pause("commit", .milliseconds(5)) }
@@ -40,7 +40,7 @@ extension SessionEndpoint {
         }
     }
 
-    /// `limit`: how long changes may be held up by it, in place of the mount's patience.
+    /// `limit`: how long changes may be held up by it, in place of the mount's timeout policy.
     func commit(_ options: CommitOptions, within limit: Duration? = nil) async throws(FileFailure) -> FileValue {
         try await holdChanges(.commit(options), until: limit.map { .now + $0 })
         defer { state.withLock { ($0.isCommitting, $0.commit) = (false, nil) } }

@@ -15,7 +15,7 @@ import Synchronization
 /// Files must be created with `make` and opened with `.read` or `.write`: the journal does not record the other open modes.
 package final class SessionEndpoint: MountableSession {
     /// What is done where the file system's home can not be reached.
-    package enum Patience: Sendable {
+    package enum TimeoutPolicy: Sendable {
         /// Wait, however long; a signal ends the wait.
         case block
         /// Fail with ETIMEDOUT after so long.
@@ -107,7 +107,7 @@ package final class SessionEndpoint: MountableSession {
     package let nodes: RegionNodes
     let filesystem: FilesystemID
     let options: SessionOptions
-    let patience: Patience
+    let timeoutPolicy: TimeoutPolicy
     let spool: JournalSpool?
     let state: Mutex<State>
     let delegate: any SessionDelegate
@@ -115,13 +115,14 @@ package final class SessionEndpoint: MountableSession {
     private let lastFullDiskCause = Mutex<String?>(nil)
 
     package init(
-        _ nodes: RegionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, version: VersionID, patience: Patience,
+        _ nodes: RegionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, version: VersionID,
+        timeoutPolicy: TimeoutPolicy,
         spool: JournalSpool?, delegate: any SessionDelegate
     ) {
         self.nodes = nodes
         self.filesystem = filesystem
         self.options = options
-        self.patience = patience
+        self.timeoutPolicy = timeoutPolicy
         self.spool = spool
         self.delegate = delegate
         state = Mutex(State(link: link, version: version))
@@ -187,7 +188,7 @@ package final class SessionEndpoint: MountableSession {
 
     /// As often as it takes, or as the mount's options allow.
     func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
-        let end = patience.end
+        let end = timeoutPolicy.end
         var pause = Duration.milliseconds(20)
         var isUncertain = false
         while true {

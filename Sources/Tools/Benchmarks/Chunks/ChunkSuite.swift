@@ -4,7 +4,7 @@ import Experiments
 
 /// `atoll bench chunks`: runs `ChunkBench` on random bytes and on a second input.
 package enum ChunkSuite {
-    private struct Figures: BenchFigures {
+    private struct Results: BenchResults {
         let disk: BenchDisk
         let rounds: Int
         let inputs: [ChunkFigures]
@@ -42,7 +42,7 @@ package enum ChunkSuite {
                 }
                 inputs.append(figures)
             }
-            return Figures(disk: directory.disk, rounds: rounds, inputs: inputs, otherCores: others.cores())
+            return Results(disk: directory.disk, rounds: rounds, inputs: inputs, otherCores: others.cores())
         }
         // Print only after the directory is removed: a closed pipe ends the program at once.
         if !json { figures.show() }

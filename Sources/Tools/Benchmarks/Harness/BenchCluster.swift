@@ -71,7 +71,7 @@ struct BenchCluster: Sendable {
 
     /// Figures of so many nodes are figures of so many nodes to the end.
     private func requireAll() throws {
-        for node in file.nodes where ReadyFile.read(directory.ready(node.name))?.process.state != .running {
+        for node in file.nodes where directory.state(of: node) != .running {
             throw CommandFailure("bench", node.name, "the node exited or was paused during the measurement", hint: "run it again")
         }
     }

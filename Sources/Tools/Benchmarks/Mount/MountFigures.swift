@@ -3,7 +3,7 @@ import Console
 import Foundation
 
 /// What `bench mount` found.
-struct MountFigures: BenchFigures {
+struct MountFigures: BenchResults {
     struct Memory: Sendable {
         var source: String
         var what: String

@@ -122,7 +122,7 @@ struct FailoverBench: Sendable {
     ) async throws -> Outage {
         let known = Set(try await witness.nfsState(filesystem).clients.map(\.number))
         let parts: [Condition] = [
-            ("start", { ReadyFile.read(cluster.directory.ready(node.name)).map { $0.process.state == .running } ?? false }),
+            ("start", { cluster.directory.state(of: node) == .running }),
             ("client's return", { (try? await witness.nfsState(filesystem))?.clients.contains { !known.contains($0.number) } ?? false }),
             // Until RECLAIM_COMPLETE, with which its earlier registration ends.
             ("grace", { (try? await witness.nfsState(filesystem)).map { !known.isSubset(of: $0.clients.map(\.number)) } ?? false }),
@@ -161,8 +161,7 @@ struct FailoverBench: Sendable {
     }
 
     private func kill(_ node: ClusterFile.Node, _ cluster: BenchCluster) async throws {
-        guard let process = ReadyFile.read(cluster.directory.ready(node.name))?.process, process.signal(SIGKILL),
-            await process.waitUntilGone(.seconds(5))
+        guard let process = cluster.directory.process(of: node), process.signal(SIGKILL), await process.waitUntilGone(.seconds(5))
         else { throw CommandFailure("bench nfs", node.name, "it could not be killed") }
     }
 

@@ -12,17 +12,17 @@ package struct NFSBench: Sendable {
     let files: Int
     let calls: Int
     /// Round-trip times to the remote regions, in milliseconds.
-    let ways: [Int]
+    let roundTripMilliseconds: [Int]
     /// Whether the node that is compared with Ganesha busy-polls.
     let polls: Bool
 
-    package init(parts: Set<Part>, rounds: Int, bytes: Int, files: Int, calls: Int, ways: [Int], polls: Bool) {
+    package init(parts: Set<Part>, rounds: Int, bytes: Int, files: Int, calls: Int, roundTripMilliseconds: [Int], polls: Bool) {
         self.parts = parts
         self.rounds = rounds
         self.bytes = bytes
         self.files = files
         self.calls = calls
-        self.ways = ways
+        self.roundTripMilliseconds = roundTripMilliseconds
         self.polls = polls
     }
 
@@ -46,7 +46,8 @@ package struct NFSBench: Sendable {
             figures.servers = try await compareServers(in: directory.path, hasGanesha: figures.obstacle == nil)
         }
         if parts.contains(.distances) {
-            figures.distances = try await DistanceBench(ways: ways.sorted(), count: calls, bytes: bytes).run(in: directory.path)
+            figures.distances = try await DistanceBench(ways: roundTripMilliseconds.sorted(), count: calls, bytes: bytes).run(
+                in: directory.path)
         }
         if parts.contains(.failover) { figures.outages = try await FailoverBench().run(in: directory.path) }
         // The servers' and the client's own work is in it too.

@@ -3,7 +3,7 @@ import Console
 import Foundation
 
 /// What `bench nfs` found.
-struct NFSFigures: BenchFigures {
+struct NFSFigures: BenchResults {
     var disk: BenchDisk
     var rounds: Int
     var bytes: Int

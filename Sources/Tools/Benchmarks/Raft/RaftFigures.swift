@@ -3,7 +3,7 @@ import Console
 import Foundation
 
 /// What `bench raft` found.
-struct RaftFigures: BenchFigures {
+struct RaftFigures: BenchResults {
     var disk: BenchDisk
     var seconds: Double
     /// Nothing else running, before the cluster starts.

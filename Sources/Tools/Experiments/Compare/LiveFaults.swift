@@ -29,7 +29,7 @@ final class LiveFaults: FaultInjector {
         if let faults = try? LinkFaults.read(directory), let first = faults.first {
             return "the cluster already has a fault (\(first.words)); `atoll fault heal` clears it"
         }
-        let missing = file.nodes.filter { ReadyFile.read(directory.ready($0.name))?.process.state ?? .gone != .running }
+        let missing = file.nodes.filter { directory.state(of: $0) != .running }
         if let first = missing.first {
             return "\(missing.count == 1 ? first.name : "\(missing.count) nodes") of the cluster \(missing.count == 1 ? "is" : "are") not "
                 + "running; `atoll up` starts missing nodes"
@@ -45,8 +45,7 @@ final class LiveFaults: FaultInjector {
 
     func lose(_ region: RegionID) async throws {
         let victims = file.nodes.compactMap { node -> (ClusterFile.Node, NodeProcess)? in
-            guard node.region == region.name, let process = ReadyFile.read(directory.ready(node.name))?.process, process.state != .gone
-            else { return nil }
+            guard node.region == region.name, let process = directory.process(of: node), process.state != .gone else { return nil }
             return (node, process)
         }
         broken.withLock { $0.nodes += victims.map(\.0) }
@@ -81,7 +80,7 @@ final class LiveFaults: FaultInjector {
             var launcher = try NodeLauncher(directory: directory, leash: .join)
             launcher.network = try LiveNetwork.require(file, directory, operation)
             var children: [NodeLauncher.Child] = []
-            for node in broken.nodes where ReadyFile.read(directory.ready(node.name))?.process.state ?? .gone == .gone {
+            for node in broken.nodes where directory.state(of: node) == .gone {
                 children.append(try launcher.start(node))
             }
             try await launcher.wait(for: children, bound: .seconds(60))

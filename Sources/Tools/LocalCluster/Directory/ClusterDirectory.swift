@@ -79,7 +79,7 @@ package struct ClusterDirectory: Sendable {
     package func tls(_ name: String) -> String { "\(node(name))/tls" }
 
     /// The process that last reported this node ready. It may have exited since.
-    func process(of node: ClusterFile.Node) -> NodeProcess? { ReadyFile.read(ready(node.name))?.process }
+    package func process(of node: ClusterFile.Node) -> NodeProcess? { ReadyFile.read(ready(node.name))?.process }
     package func state(of node: ClusterFile.Node) -> NodeProcess.State { process(of: node)?.state ?? .gone }
 
     /// Holds the lock of the directory while `body` changes it: two `up` at once would choose the same things twice.

@@ -86,8 +86,7 @@ package struct ClusterRequest: Sendable {
     /// A directory with other things in it is somebody's; what a start that broke off left is ours.
     private func refuseForeign(_ directory: ClusterDirectory) throws {
         guard LocalFiles.exists(directory.path) else { return }
-        var status = stat()
-        guard stat(directory.path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
+        guard FileStatus(directory.path)?.isDirectory == true else {
             throw CommandFailure.usage("up", directory.path, "not a directory", hint: "specify an empty or new directory")
         }
         let own: Set = [

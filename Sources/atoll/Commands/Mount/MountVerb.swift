@@ -93,7 +93,7 @@ struct MountVerb: AsyncParsableCommand {
     func settings() throws -> MountSettings {
         let (kind, name) = try parts()
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
-        var settings = MountSettings(kind: kind, name: name, target: target, cache: try cache.resolved(), patience: patience)
+        var settings = MountSettings(kind: kind, name: name, target: target, cache: try cache.resolved(), timeoutPolicy: timeoutPolicy)
         (settings.readOnly, settings.at, settings.subPath) = (readOnly, at, subPath)
         (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
         (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
@@ -102,7 +102,7 @@ struct MountVerb: AsyncParsableCommand {
         return settings
     }
 
-    var patience: SessionEndpoint.Patience {
+    var timeoutPolicy: SessionEndpoint.TimeoutPolicy {
         switch onUnreachable {
         case .block: .block
         case .fail: .fail(.milliseconds(Int64((timeout ?? 30) * 1_000)))

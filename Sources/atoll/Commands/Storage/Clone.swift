@@ -16,7 +16,7 @@ struct VolumeClone: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "clone")
+        let verb = target.subcommand(.volume, "clone")
         let version = try version.map { try VersionText.read($0, verb.operation) }
         try await clone.run(verb, source, name, version: version, json: output.json)
     }
@@ -31,7 +31,7 @@ struct NFSClone: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await clone.run(target.verb(.nfs, "clone"), source, name, version: nil, json: output.json)
+        try await clone.run(target.subcommand(.nfs, "clone"), source, name, version: nil, json: output.json)
     }
 }
 

@@ -10,7 +10,7 @@ protocol FilesystemCommandGroup: AsyncParsableCommand, Sendable {
 
 extension TargetOptions {
     /// The subcommand `name` of `nfs` or `volume`, directed at this target.
-    func verb(_ kind: FilesystemKind, _ name: String, _ distance: DistanceOptions? = nil) -> FilesystemVerb {
+    func subcommand(_ kind: FilesystemKind, _ name: String, _ distance: DistanceOptions? = nil) -> FilesystemVerb {
         FilesystemVerb(kind: kind, verb: name, target: resolved, requireLocal: distance?.requireLocal ?? false)
     }
 }
@@ -23,7 +23,7 @@ struct FilesystemListCommand<Group: FilesystemCommandGroup>: AsyncParsableComman
     @Flag(help: "Include all environments.") var allEnvironments = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
-    func run() async throws { try await target.verb(Group.kind, "list").list(allEnvironments: allEnvironments, json: output.json) }
+    func run() async throws { try await target.subcommand(Group.kind, "list").list(allEnvironments: allEnvironments, json: output.json) }
 }
 
 struct FilesystemRenameCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
@@ -32,7 +32,7 @@ struct FilesystemRenameCommand<Group: FilesystemCommandGroup>: AsyncParsableComm
     @Argument(help: "New name.") var new: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
-    func run() async throws { try await target.verb(Group.kind, "rename").rename(old, to: new, yes: confirm.yes) }
+    func run() async throws { try await target.subcommand(Group.kind, "rename").rename(old, to: new, yes: confirm.yes) }
 }
 
 struct FilesystemDeleteCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
@@ -44,5 +44,5 @@ struct FilesystemDeleteCommand<Group: FilesystemCommandGroup>: AsyncParsableComm
     var allowMissing = false
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
-    func run() async throws { try await target.verb(Group.kind, "delete").delete(name, allowMissing: allowMissing, yes: confirm.yes) }
+    func run() async throws { try await target.subcommand(Group.kind, "delete").delete(name, allowMissing: allowMissing, yes: confirm.yes) }
 }

@@ -43,7 +43,7 @@ struct NFSCreate: AsyncParsableCommand {
         var new = NewFilesystem(
             kind: .nfs, name: name, environment: target.environment, region: primary.map { RegionID($0) }, durability: nil)
         try root.apply(to: &new, "nfs create")
-        try await target.verb(.nfs, "create").create(name, new, json: output.json)
+        try await target.subcommand(.nfs, "create").create(new, json: output.json)
     }
 }
 
@@ -60,7 +60,7 @@ struct NFSLs: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        try await target.verb(.nfs, "ls", distance).list(name, path, version: nil, json: output.json)
+        try await target.subcommand(.nfs, "ls", distance).list(name, path, version: nil, json: output.json)
     }
 }
 
@@ -77,7 +77,7 @@ struct NFSPut: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        let verb = target.verb(.nfs, "put", distance)
+        let verb = target.subcommand(.nfs, "put", distance)
         let put = PutVerb(verb, local: local, remote: remote, force: true)
         try put.check()
         try await verb.run { connection in
@@ -102,7 +102,7 @@ struct NFSGet: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        let verb = target.verb(.nfs, "get", distance)
+        let verb = target.subcommand(.nfs, "get", distance)
         try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name)
     }
 }
@@ -115,7 +115,7 @@ struct NFSRm: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        try await target.verb(.nfs, "rm", distance).remove(name, path, recursive: recursive, commit: CommitOptions())
+        try await target.subcommand(.nfs, "rm", distance).remove(name, path, recursive: recursive, commit: CommitOptions())
     }
 }
 
@@ -128,6 +128,6 @@ struct NFSCp: AsyncParsableCommand {
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        try await target.verb(.nfs, "cp", distance).copy(name, paths, recursive: recursive, commit: CommitOptions())
+        try await target.subcommand(.nfs, "cp", distance).copy(name, paths, recursive: recursive, commit: CommitOptions())
     }
 }

@@ -26,7 +26,7 @@ struct NFSClients: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let verb = target.verb(.nfs, "clients")
+        let verb = target.subcommand(.nfs, "clients")
         try await verb.run { connection in
             var found: [FilesystemReport] = []
             if let name {
@@ -61,7 +61,7 @@ struct NFSLocks: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = target.verb(.nfs, "locks")
+        let verb = target.subcommand(.nfs, "locks")
         try await verb.run { connection in
             let state = try await connection.client.nfsState(try await verb.find(name, connection).id)
             if output.json { return Show.json("locks", state.locks) }
@@ -97,7 +97,7 @@ struct NFSDelegations: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = target.verb(.nfs, "delegations")
+        let verb = target.subcommand(.nfs, "delegations")
         try await verb.run { connection in
             let state = try await connection.client.nfsState(try await verb.find(name, connection).id)
             if output.json { return Show.json("delegations", state.delegations) }

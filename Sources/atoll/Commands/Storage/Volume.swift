@@ -75,7 +75,7 @@ struct VolumeCreate: AsyncParsableCommand {
         (new.maximumLag, new.maximumLagBytes, new.voterRegions) = (maxLag, maxLagBytes, voterRegions)
         new.retention = try retention.change("volume create")
         try root.apply(to: &new, "volume create")
-        try await target.verb(.volume, "create").create(name, new, json: output.json)
+        try await target.subcommand(.volume, "create").create(new, json: output.json)
     }
 }
 
@@ -93,7 +93,7 @@ struct VolumeLs: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let version = try at.map { try VersionText.read($0, "volume ls") }
-        try await target.verb(.volume, "ls").list(name, path, version: version, json: output.json)
+        try await target.subcommand(.volume, "ls").list(name, path, version: version, json: output.json)
     }
 }
 
@@ -144,7 +144,7 @@ struct VolumePut: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = target.verb(.volume, "put")
+        let verb = target.subcommand(.volume, "put")
         try await verb.run { connection in
             let options = try commit.options(verb.operation)
             let volume = try await verb.find(name, connection)
@@ -175,7 +175,7 @@ struct VolumeGet: AsyncParsableCommand {
     @Option(help: "Read from this version.") var at: String?
     @OptionGroup var target: TargetOptions
     func run() async throws {
-        let verb = target.verb(.volume, "get")
+        let verb = target.subcommand(.volume, "get")
         let version = try at.map { try VersionText.read($0, verb.operation) }
         try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name, version: version)
     }
@@ -190,7 +190,7 @@ struct VolumeRm: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "rm")
+        let verb = target.subcommand(.volume, "rm")
         try await verb.remove(name, path, recursive: recursive, commit: try commit.options(verb.operation), json: output.json)
     }
 }
@@ -205,7 +205,7 @@ struct VolumeCp: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "cp")
+        let verb = target.subcommand(.volume, "cp")
         try await verb.copy(name, paths, recursive: recursive, commit: try commit.options(verb.operation), json: output.json)
     }
 }

@@ -18,7 +18,7 @@ struct VolumeConfigure: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let verb = target.verb(.volume, "configure")
+        let verb = target.subcommand(.volume, "configure")
         let change = try retention.change(verb.operation)
         guard !change.isEmpty else {
             throw CommandFailure.usage(
@@ -60,7 +60,7 @@ struct VolumePrune: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let verb = target.verb(.volume, "prune")
+        let verb = target.subcommand(.volume, "prune")
         let rule = try pruneRule(verb.operation)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)

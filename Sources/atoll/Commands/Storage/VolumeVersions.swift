@@ -24,7 +24,7 @@ struct VolumeCommit: AsyncParsableCommand {
     @OptionGroup var failures: FailureOptions
     func run() async throws {
         try await failures.reportingFailure {
-            try await VolumeSessionVerb.commit(name, target.resolved, options: commit.options, json: output.json)
+            try await VolumeSessionCommands.commit(name, target.resolved, options: commit.options, json: output.json)
         }
     }
 }
@@ -71,7 +71,7 @@ struct VolumeReload: AsyncParsableCommand {
 
     func run() async throws {
         try await failures.reportingFailure {
-            try await VolumeSessionVerb.reload(name, target.resolved, mode: try reloadMode(), discard: discard, json: output.json)
+            try await VolumeSessionCommands.reload(name, target.resolved, mode: try reloadMode(), discard: discard, json: output.json)
         }
     }
 }
@@ -82,7 +82,7 @@ struct VolumeStatus: AsyncParsableCommand {
     @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
-    func run() async throws { try await VolumeSessionVerb.status(name, target.resolved, json: output.json) }
+    func run() async throws { try await VolumeSessionCommands.status(name, target.resolved, json: output.json) }
 }
 
 struct VolumeHistory: AsyncParsableCommand {
@@ -97,7 +97,7 @@ struct VolumeHistory: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "history")
+        let verb = target.subcommand(.volume, "history")
         try await verb.session(on: name, readOnly: true) { files in
             guard case .history(let versions) = try await files.perform(.history(limit: limit)).value else { return }
             guard !output.json else { return Show.json("versions", versions) }
@@ -119,7 +119,7 @@ struct VolumeDiff: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "diff")
+        let verb = target.subcommand(.volume, "diff")
         let (first, last) = (try VersionText.read(from, verb.operation), try VersionText.read(to, verb.operation))
         try await verb.session(on: name, readOnly: true) { files in
             guard case .changes(let changes, let truncated) = try await files.perform(.diff(from: first, to: last, limit: limit)).value
@@ -152,7 +152,7 @@ struct VolumeRollback: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "rollback")
+        let verb = target.subcommand(.volume, "rollback")
         let version = try VersionText.read(version, verb.operation)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)
@@ -178,7 +178,7 @@ struct VolumeConflicts: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let verb = target.verb(.volume, "conflicts")
+        let verb = target.subcommand(.volume, "conflicts")
         try await verb.session(on: name, readOnly: resolve == nil) { files in
             if let resolve {
                 try await files.perform(.resolveConflict(index: resolve))

@@ -3,12 +3,12 @@ import Console
 import Experiments
 
 /// The results of a benchmark, which print as tables or as one JSON object.
-protocol BenchFigures: Sendable, JSONEncodable {
+protocol BenchResults: Sendable, JSONEncodable {
     /// Prints the tables.
     func show()
 }
 
-extension BenchFigures {
+extension BenchResults {
     func show(asJSON: Bool) {
         if asJSON { Show.json { write(to: &$0) } } else { show() }
     }

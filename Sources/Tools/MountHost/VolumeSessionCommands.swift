@@ -9,7 +9,7 @@ import Primitives
 
 /// `volume commit`, `reload` and `status`. `name` is a mount point, which selects the mount's session, or the name of a volume, which
 /// selects the staged session of this region.
-package enum VolumeSessionVerb {
+package enum VolumeSessionCommands {
     /// `options` is called with the command's name once the connection is open.
     package static func commit(_ name: String, _ target: ClientTarget, options: (String) throws -> CommitOptions, json: Bool) async throws {
         let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
