@@ -1,5 +1,6 @@
 import FileAPI
 import Foundation
+import NIOCore
 import Testing
 
 @testable import AtollClient
@@ -86,6 +87,70 @@ import Testing
                 #expect(try await volume.read("a") == Data("old".utf8))
                 #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == [])
             }
+        }
+    }
+
+    @Test func aWriteThatTheNodeLostKeepsTheOldContent() async throws {
+        try await FakeCluster.run { cluster in
+            let volume = try await cluster.open()
+            try await volume.write(Data("old".utf8), to: "a")
+            cluster.state.withLock { $0.volume.losesWrites = true }
+            #expect(await code { try await volume.write(Data("new".utf8), to: "a") } == .ioError)
+            #expect(try await volume.read("a") == Data("old".utf8))
+            #expect(try await volume.list().map(\.name) == ["a"])
+        }
+    }
+
+    @Test func aCommitFailsWhileATemporaryFileRemains() async throws {
+        try await FakeCluster.run { cluster in
+            let volume = try await cluster.open()
+            try await volume.write(Data(), to: "a")
+            cluster.state.withLock { $0.refuses = { if case .remove = $0 { true } else { false } } }
+            #expect(await code { try await volume.write(Data(), to: "a", overwrite: false) } == .alreadyExists)
+            #expect(await code { try await volume.commit() } == .noSpace)
+            cluster.state.withLock { $0.refuses = nil }
+            try await volume.commit()
+            #expect(cluster.committed == ["/a"])
+        }
+    }
+
+    @Test func closingDuringAnUploadRemovesItsTemporaryFile() async throws {
+        try await FakeCluster.run { cluster in
+            let share = try await Client.connect(endpoints: cluster.addresses, token: FakeCluster.token).openNetworkFileSystem("data")
+            let session = share.session
+            let endlessUpload = Task {
+                await code {
+                    try await session.run("upload", .change) { call in
+                        try await session.write(FilePath("a")!, permissions: 0o644, overwrite: true, call) {
+                            try await Task.sleep(for: .milliseconds(50))
+                            return ByteBuffer(bytes: [1])
+                        }
+                    }
+                }
+            }
+            #expect(await eventually { (try? await share.list().count) == 1 })
+            await share.close()
+            #expect(await endlessUpload.value == .badHandle)
+            #expect(cluster.state.withLock { $0.pathsAtClose } == [])
+        }
+    }
+
+    @Test func aTruncatedFileIsNotDownloaded() async throws {
+        try await FakeCluster.run { cluster in
+            try await withFolder { folder in
+                let volume = try await cluster.open()
+                try await volume.write(sample(10), to: "a")
+                cluster.state.withLock { $0.volume.readableBytes = 5 }
+                #expect(await code { try await volume.download("a", to: folder.appendingPathComponent("file")) } == .stale)
+                #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == [])
+            }
+        }
+    }
+
+    @Test func aDeviceIsNotUploaded() async throws {
+        try await FakeCluster.run { cluster in
+            let volume = try await cluster.open()
+            #expect(await code { try await volume.upload(URL(fileURLWithPath: "/dev/null"), to: "a") } == .invalid)
         }
     }
 

@@ -23,7 +23,7 @@ import Testing
     }
 
     /// The node executes one step of a write and its commit, and dies before it replies.
-    @Test(arguments: ["make", "write", "close", "rename", "commit"])
+    @Test(arguments: ["make", "write", "flush", "close", "rename", "commit"])
     func aLostReplyTakesEffectOnce(step: String) async throws {
         try await FakeCluster.run { cluster in
             let volume = try await cluster.open()
@@ -52,6 +52,37 @@ import Testing
             try await volume.commit()
             #expect(cluster.state.withLock { !$0.nodes[0].isAlive })
             #expect(cluster.committed == [])
+        }
+    }
+
+    /// The commit that finds the loss may have been cancelled, so that no caller saw its error.
+    @Test(arguments: [false, true])
+    func aLossFailsEveryCommitUntilItIsDiscarded(cancels: Bool) async throws {
+        try await FakeCluster.run { cluster in
+            let volume = try await cluster.open()
+            try await volume.write(Data(), to: "lost")
+            // The successor cannot replay the journal.
+            cluster.state.withLock { $0.refuses = { Self.step(of: $0) == "make" } }
+            cluster.state.withLock { $0.stalls = { Self.step(of: $0) == "commit" } }
+            let commit = Task { await code { try await volume.commit() } }
+            #expect(await eventually { cluster.state.withLock { $0.stalled > 0 } })
+            if cancels {
+                commit.cancel()
+                _ = await commit.value
+            }
+            cluster.kill(0)
+            cluster.state.withLock { $0.stalls = nil }
+            #expect(await commit.value == (cancels ? .cancelled : .ioError))
+            #expect(await code { try await volume.commit() } == .ioError)
+            cluster.state.withLock { $0.refuses = nil }
+            #expect(await code { try await volume.reload() } == .ioError)
+            try await volume.write(Data(), to: "later")
+            #expect(await code { try await volume.commit() } == .ioError)
+            #expect(cluster.committed == [])
+            try await volume.reload(discard: true)
+            try await volume.write(Data(), to: "again")
+            try await volume.commit()
+            #expect(cluster.committed == ["/again"])
         }
     }
 
@@ -95,6 +126,7 @@ import Testing
         case .make: "make"
         case .write(_, let offset) where offset > 0: "write"
         case .read(_, let offset, _) where offset > 0: "read"
+        case .flush: "flush"
         case .close: "close"
         case .rename: "rename"
         case .remove: "remove"

@@ -8,7 +8,8 @@ import NIOPosix
 import Primitives
 import Synchronization
 
-/// Two HTTP servers on loopback that act as the nodes of one region and serve one volume, `data`.
+/// Two HTTP servers on loopback that act as the nodes of one region and serve one volume, `data`. It can also be opened as a
+/// network file system, whose changes only that session sees.
 final class FakeCluster: Sendable {
     static let token = "token-of-the-test"
 
@@ -27,6 +28,10 @@ final class FakeCluster: Sendable {
         /// Operations that match are answered with `overloaded`, so that the client keeps retrying them.
         var stalls: (@Sendable (FileOperation) -> Bool)?
         var stalled = 0
+        /// Operations that match fail with `noSpace`.
+        var refuses: (@Sendable (FileOperation) -> Bool)?
+        /// The paths that the last closed session saw, without the root.
+        var pathsAtClose: [FilePath]?
         var requests: [String] = []
     }
 
@@ -135,8 +140,9 @@ extension FakeCluster.State {
             }
             return json { $0.object { $0.field("members", members) } }
         case ("filesystems", 1):
+            let id = query["kind"] == "nfs" ? FilesystemID(kind: .nfs, high: 1, low: 2) : FakeVolume.id
             let report = FilesystemReport(
-                id: FakeVolume.id, name: "data", environment: "main", region: region, location: "", durability: "",
+                id: id, name: "data", environment: "main", region: region, location: "", durability: "",
                 created: WallTime(nanoseconds: 0), createdBy: "", owner: nil, group: GroupID(1), voters: [], learners: [])
             let found = query["name", default: "data"] == "data" ? [report] : []
             return json { $0.object { $0.field("filesystems", found) } }
@@ -145,7 +151,7 @@ extension FakeCluster.State {
             nodes[node].sessions[id] = volume.session(at: try SessionOptions(json: try JSONParser.parse(body)).startsAt)
             return json { $0.object { $0.field("session", identifier: id) } }
         case ("sessions", 2):
-            nodes[node].sessions[UInt64(path[1])!] = nil
+            pathsAtClose = nodes[node].sessions.removeValue(forKey: UInt64(path[1])!)?.files.keys.filter { !$0.isRoot }
             return []
         case ("sessions", 3):
             let operation =
@@ -167,8 +173,10 @@ extension FakeCluster.State {
             stalled += 1
             throw FakeVolume.failure(.overloaded)
         }
+        if refuses?(operation) == true { throw FakeVolume.failure(.noSpace) }
+        // A failed operation may have changed the session too.
+        defer { nodes[node].sessions[id] = session }
         let (value, data) = try volume.perform(operation, body, in: &session)
-        nodes[node].sessions[id] = session
         if node == 0, diesAfter?(operation) == true { nodes[0].isAlive = false }
         return data ?? json { FileOutcome(value: value, cost: OperationCost()).write(to: &$0) }
     }

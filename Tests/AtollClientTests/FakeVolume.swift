@@ -20,6 +20,10 @@ struct FakeVolume {
 
     private(set) var versions: [(message: String, files: [FilePath: File])] = [("", [.root: File(inode: .root, isDirectory: true)])]
     private var counter: UInt64 = 100
+    /// Writes are acknowledged but not stored. A flush reports that; a close drops the handle and fails with a retryable error.
+    var losesWrites = false
+    /// Reads return no bytes from this offset on, as if another client had truncated the file.
+    var readableBytes = Int.max
 
     /// The paths of the latest version, without the root.
     var committed: [String] { versions.last!.files.keys.filter { !$0.isRoot }.sorted().map(\.description) }
@@ -45,10 +49,16 @@ struct FakeVolume {
             return (.entries(page, nextCookie: Int(cookie) + page.count < all.count ? cookie + UInt64(page.count) : nil), nil)
         case .open(let path, _): return (try open(path, in: &session), nil)
         case .read(let handle, let offset, let length):
-            let bytes = Array(session.files[try session.path(of: handle)]!.bytes.dropFirst(Int(offset)).prefix(Int(length)))
+            let content = session.files[try session.path(of: handle)]!.bytes.prefix(readableBytes)
+            let bytes = Array(content.dropFirst(Int(offset)).prefix(Int(length)))
             return (.data(length: UInt32(bytes.count), endOfFile: false), bytes)
-        case .close(let handle, _):
-            session.handles[handle] = nil
+        case .write where losesWrites: return (.written(length: UInt32(payload.count)), nil)
+        case .flush:
+            guard !losesWrites else { throw Self.failure(.ioError) }
+            return (.done, nil)
+        case .close(let handle, let abandon):
+            guard session.handles.removeValue(forKey: handle) != nil else { throw Self.failure(.badHandle) }
+            guard abandon || !losesWrites else { throw Self.failure(.overloaded) }
             return (.done, nil)
         case .commit(let options): return (.receipt(commit(options.message, &session)), nil)
         case .reload(_, let discard):

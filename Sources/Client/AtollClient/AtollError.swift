@@ -34,7 +34,7 @@ public struct AtollError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let conflict = Code(.conflict)
         /// The call waited too long for other calls of the same session, and did nothing.
         public static let busy = Code(.busy)
-        /// The file system was deleted, or the file was replaced or removed while it was being read.
+        /// The file system was deleted, or the file was replaced, truncated or removed while it was being read.
         public static let stale = Code(.stale)
         /// The session is closed.
         public static let badHandle = Code(.badHandle)

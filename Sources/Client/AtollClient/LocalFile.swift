@@ -11,12 +11,16 @@ final class LocalFile: Sendable {
     convenience init(creating path: String) throws { try self.init(path, O_WRONLY | O_CREAT | O_EXCL) }
 
     private init(_ path: String, _ flags: Int32) throws {
-        // O_NONBLOCK keeps a FIFO without a writer from blocking for ever; the seek then rejects it.
+        // O_NONBLOCK keeps a FIFO without a writer from blocking for ever; the type check then rejects it.
         let descriptor = open(path, flags | O_CLOEXEC | O_NONBLOCK, 0o666)
         guard descriptor >= 0 else { throw Self.failure(errno, path) }
         self.descriptor = descriptor
         self.path = path
-        guard lseek(descriptor, 0, SEEK_CUR) >= 0 else { throw FileFailure(.invalid, "local file \(path) is not a regular file") }
+        var status = stat()
+        guard fstat(descriptor, &status) == 0 else { throw Self.failure(errno, path) }
+        let type = status.st_mode & S_IFMT
+        guard type != S_IFDIR else { throw Self.failure(EISDIR, path) }
+        guard type == S_IFREG else { throw FileFailure(.invalid, "local file \(path) is not a regular file") }
     }
 
     deinit { close(descriptor) }

@@ -11,7 +11,7 @@ import Synchronization
 final class PathSession: Sendable {
     /// The bytes of one read or write request.
     static let window = 1 << 20
-    /// The time that `close` gives to running calls and to the cleanup.
+    /// The time that `close` gives to running calls, and then again to the cleanup.
     private static let closeTimeout = Duration.seconds(5)
 
     let info: FileSystemInfo
@@ -23,6 +23,8 @@ final class PathSession: Sendable {
     /// Temporary files of failed writes that could not be removed yet.
     private let leftovers = Mutex<[FilePath]>([])
     private let isClosed = Atomic(false)
+    /// Set when `close` stops waiting. Running calls then fail before their next request.
+    private let isAborted = Atomic(false)
 
     static func open(_ report: FilesystemReport, on client: APIClient, readOnly: Bool, _ settings: Client.Options) async throws
         -> PathSession
@@ -70,29 +72,46 @@ final class PathSession: Sendable {
         guard !isClosed.exchange(true, ordering: .relaxed) else { return }
         // A separate task, so that a cancelled caller still closes the session.
         await Task {
-            let drain = Task {
-                try await gate.enter(.exclusive, until: .now + Self.closeTimeout)
-                defer { gate.leave(.exclusive) }
-                if !endpoint.isVolume { try await removeLeftovers() }
-            }
-            let timer = Task {
-                try await Task.sleep(for: Self.closeTimeout)
-                drain.cancel()
-            }
-            _ = await drain.result
-            timer.cancel()
+            let isIdle = (try? await gate.enter(.exclusive, until: .now + Self.closeTimeout)) != nil
+            isAborted.store(true, ordering: .relaxed)
+            if isIdle { gate.leave(.exclusive) }
+            // A volume's temporary files are only staged, and end with the session.
+            if !endpoint.isVolume { await cleanUp() }
             heartbeat.cancel()
             await endpoint.end()
         }.value
     }
 
+    /// Waits for aborted calls and removes the remaining temporary files, within `closeTimeout`.
+    private func cleanUp() async {
+        let cleanup = Task {
+            try await gate.enter(.exclusive, until: .now + Self.closeTimeout)
+            defer { gate.leave(.exclusive) }
+            try await removeLeftovers()
+        }
+        let timer = Task {
+            try await Task.sleep(for: Self.closeTimeout)
+            cleanup.cancel()
+        }
+        _ = await cleanup.result
+        timer.cancel()
+    }
+
     // MARK: Calls
 
-    /// Lets a running call notice that its caller was cancelled.
+    private static let closed = FileFailure(.badHandle, "the session is closed")
+
+    /// Lets a running call notice that its caller was cancelled, or that `close` has aborted it.
     final class Call: Sendable {
         fileprivate let isCancelled = Atomic(false)
+        private let session: PathSession
 
-        func checkCancellation() throws { if isCancelled.load(ordering: .relaxed) { throw CancellationError() } }
+        fileprivate init(_ session: PathSession) { self.session = session }
+
+        func checkCancellation() throws {
+            if isCancelled.load(ordering: .relaxed) { throw CancellationError() }
+            if session.isAborted.load(ordering: .relaxed) { throw PathSession.closed }
+        }
     }
 
     /// Runs one public call in a task of its own. A cancelled caller returns at once, while that task finishes its request and cleans
@@ -101,9 +120,13 @@ final class PathSession: Sendable {
         async throws(AtollError) -> Value
     {
         try await AtollError.during(action) {
-            guard !isClosed.load(ordering: .relaxed) else { throw FileFailure(.badHandle, "the session is closed") }
+            guard !isClosed.load(ordering: .relaxed) else { throw Self.closed }
             try await gate.enter(access, until: .now + timeout)
-            let call = Call()
+            guard !isAborted.load(ordering: .relaxed) else {
+                gate.leave(access)
+                throw Self.closed
+            }
+            let call = Call(self)
             let (results, continuation) = AsyncStream.makeStream(of: Result<Value, any Error>.self)
             Task {
                 let result: Result<Value, any Error>
@@ -180,7 +203,9 @@ final class PathSession: Sendable {
                 try call.checkCancellation()
                 let length = UInt32(min(end - offset, UInt64(Self.window)))
                 let reply = try await endpoint.perform(.read(handle: handle, offset: offset, length: length), payload: nil)
-                guard let bytes = reply.data, bytes.readableBytes > 0 else { break }
+                guard let bytes = reply.data, bytes.readableBytes > 0 else {
+                    throw FileFailure(.stale, "the file was truncated while it was being read")
+                }
                 try await sink(bytes)
                 offset += UInt64(bytes.readableBytes)
             }
@@ -208,6 +233,8 @@ final class PathSession: Sendable {
                 _ = try await endpoint.perform(.write(handle: handle, offset: offset), payload: bytes)
                 offset += UInt64(bytes.readableBytes)
             }
+            // A close alone can hide a failed write: the node drops the handle, and the retried close counts as a success.
+            try await endpoint.perform(.flush(handle: handle))
             isOpen = false
             try await endpoint.perform(.close(handle: handle, abandon: false))
             try call.checkCancellation()
@@ -232,12 +259,13 @@ final class PathSession: Sendable {
         return (handle, attributes.inode)
     }
 
-    /// Throws, and keeps the rest for later, only if no node answers.
+    /// Throws if a temporary file may still exist, and keeps it and the rest for the next attempt.
     private func removeLeftovers() async throws {
         while let path = leftovers.withLock({ $0.popLast() }) {
             do throws(FileFailure) { try await endpoint.perform(.remove(path: path, recursive: false)) } catch {
-                guard error.code == .timedOut else { continue }
-                leftovers.withLock { $0.append(path) }
+                if [.notFound, .notDirectory, .stale].contains(error.code) { continue }
+                // At the front, so that one file that cannot be removed does not block the others.
+                leftovers.withLock { $0.insert(path, at: 0) }
                 throw error
             }
         }
@@ -248,17 +276,31 @@ final class PathSession: Sendable {
     func commit(_ options: CommitOptions) async throws -> CommitReceipt {
         try await removeLeftovers()
         // Changes staged after a loss must not be published as if they were complete.
-        try endpoint.tellLoss()
-        guard case .receipt(let receipt) = try await endpoint.perform(.commit(options)).value else { throw FileFailure.unexpectedReply }
+        try checkLoss()
+        // `perform` would clear the loss when it reports it, even if the caller was cancelled and never sees the error.
+        guard case .receipt(let receipt) = try await endpoint.commit(options) else { throw FileFailure.unexpectedReply }
+        try checkLoss()
         return receipt
     }
 
     func reload(discard: Bool) async throws -> VersionID {
+        if !discard { try checkLoss() }
         guard case .session(let status) = try await endpoint.perform(.reload(.latest, discard: discard)).value else {
             throw FileFailure.unexpectedReply
         }
-        if discard { try? endpoint.tellLoss() } else { try endpoint.tellLoss() }
+        if discard {
+            try? endpoint.tellLoss()
+            leftovers.withLock { $0 = [] }
+        }
+        try checkLoss()
         return status.version
+    }
+
+    /// Throws if staged changes were lost in a failover. Only a reload that discards clears the loss.
+    private func checkLoss() throws {
+        guard let loss = endpoint.loss else { return }
+        throw FileFailure(
+            loss.code, operation: "", object: "", cause: loss.cause, hint: "call reload(discard: true), then write them again")
     }
 }
 

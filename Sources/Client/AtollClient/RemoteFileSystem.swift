@@ -106,6 +106,7 @@ public class RemoteFileSystem: @unchecked Sendable {
 
     /// Ends the session, after waiting up to 5 seconds for running calls. A volume's uncommitted changes are discarded.
     ///
+    /// Transfers that are still running then fail. On a network file system they get up to 5 more seconds to remove their temporary files.
     /// Later calls throw `badHandle`. A session that is released without `close` ends in the background.
     public func close() async { await session.close() }
 

@@ -27,7 +27,7 @@ public final class Volume: RemoteFileSystem, @unchecked Sendable {
 
     /// Publishes the staged changes atomically as a new version. Waits for running writes first.
     ///
-    /// If staged changes were lost in a failover, the next commit throws `ioError` and publishes nothing.
+    /// If staged changes were lost in a failover, every commit throws `ioError` and publishes nothing until `reload(discard: true)`.
     ///
     /// - Parameters:
     ///   - message: A note for the volume's history. The library appends the host, the process id and a random number.
@@ -46,7 +46,8 @@ public final class Volume: RemoteFileSystem, @unchecked Sendable {
 
     /// Moves the session to the latest version, and returns that version. Waits for running calls first.
     ///
-    /// - Parameter discard: Drop staged changes. Without it, the call throws `conflict` if there are any.
+    /// - Parameter discard: Drop staged changes. Without it, the call throws `conflict` if there are any, and `ioError` if some were
+    ///   lost in a failover.
     @discardableResult
     public func reload(discard: Bool = false) async throws(AtollError) -> UInt64 {
         try await session.run("reload", .exclusive) { [session] _ in try await session.reload(discard: discard).rawValue }
