@@ -19,7 +19,7 @@ extension MountRun {
         session: SessionID, node: RegionNodes.Node
     )? {
         let isVolume = found.id.kind == .volume
-        guard !isVolume || verb.at == nil && !verb.readOnly, let left = MountRecord.left(point, of: found.id.description),
+        guard !isVolume || settings.at == nil && !settings.readOnly, let left = MountRecord.left(point, of: found.id.description),
             let number = UInt64(left.session)
         else { return nil }
         let node = nodes.node(left.address)

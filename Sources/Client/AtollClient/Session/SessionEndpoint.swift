@@ -116,8 +116,7 @@ package final class SessionEndpoint: MountableSession {
 
     package init(
         _ nodes: RegionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, version: VersionID,
-        timeoutPolicy: TimeoutPolicy,
-        spool: JournalSpool?, delegate: any SessionDelegate
+        timeoutPolicy: TimeoutPolicy, spool: JournalSpool?, delegate: any SessionDelegate
     ) {
         self.nodes = nodes
         self.filesystem = filesystem

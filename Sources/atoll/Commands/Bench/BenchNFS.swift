@@ -50,8 +50,8 @@ struct BenchNFS: AsyncParsableCommand {
 
     func run() async throws {
         let bench = NFSBench(
-            parts: Set(parts), rounds: rounds, bytes: bytes, files: files, calls: calls, roundTripMilliseconds: ways, polls: !withoutPolling
-        )
+            parts: Set(parts), rounds: rounds, bytes: bytes, files: files, calls: calls, roundTripMilliseconds: ways,
+            polls: !withoutPolling)
         try await bench.run(scratch: scratch, json: output.json)
     }
 }
