@@ -1,5 +1,4 @@
-import CDispatch
-package import Foundation
+import Foundation
 
 /// Small files of the command line's own: whole or not at all, secrets with mode 0600.
 package enum LocalFiles {
@@ -73,7 +72,7 @@ package enum LocalFiles {
 
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
-    package static func makeDirectory(_ path: String, mode: mode_t = 0o755) throws {
+    package static func makeDirectory(_ path: String, mode: UInt32 = 0o755) throws {
         var parts = path.hasPrefix("/") ? "/" : ""
         for part in path.split(separator: "/") {
             parts += (parts.isEmpty || parts.hasSuffix("/") ? "" : "/") + part

@@ -1,6 +1,5 @@
 import APIClient
 import APISchema
-import CDispatch
 import Console
 import FileAPI
 import FileService

@@ -1,5 +1,4 @@
 import APIClient
-import CDispatch
 import Console
 import Foundation
 import NIOCore

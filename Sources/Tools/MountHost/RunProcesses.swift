@@ -1,10 +1,10 @@
 import Console
-package import Foundation
+import Foundation
 
 /// The processes of the program of `atoll run`, as /proc lists them.
 package enum RunProcesses {
     /// Every visible process except this one.
-    package static func others() -> [pid_t] {
+    package static func others() -> [Int32] {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
         let own = getpid()
         return names.compactMap { pid_t($0) }.filter { $0 != own }

@@ -1,5 +1,4 @@
 import APISchema
-import CDispatch
 import Console
 import Foundation
 import HTTPAPI

@@ -1,11 +1,11 @@
 import Console
-package import Foundation
+import Foundation
 
 /// This program with other arguments, in a session of its own, with nothing of the caller's but the files named.
 package enum DetachedProcess {
     /// `input` is opened without blocking: a pipe that nobody holds any more reads as ended. Output and errors go behind
     /// what `log` has. Throws with the words of errno.
-    package static func spawn(_ words: [String], input: String = "/dev/null", log: String) throws(SpawnFailure) -> pid_t {
+    package static func spawn(_ words: [String], input: String = "/dev/null", log: String) throws(SpawnFailure) -> Int32 {
         let program = Executable.path
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)

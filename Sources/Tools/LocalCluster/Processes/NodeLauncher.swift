@@ -1,5 +1,5 @@
 import Console
-package import Foundation
+import Foundation
 import PacketRouter
 
 /// Starts node processes. Each is the leader of a session of its own, so that Ctrl-C reaches `up`
@@ -9,7 +9,7 @@ import PacketRouter
 package struct NodeLauncher: Sendable {
     package struct Child: Sendable {
         var node: ClusterFile.Node
-        package var pid: pid_t
+        package var pid: Int32
     }
 
     package enum Leash {

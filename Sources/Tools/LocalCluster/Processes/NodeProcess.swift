@@ -1,17 +1,17 @@
 package import APISchema
 import Console
-package import Foundation
+import Foundation
 
 /// A node's process, told apart from any later process of the same number by its start time.
 package struct NodeProcess: Sendable, Hashable {
-    package var pid: pid_t
+    package var pid: Int32
     /// Clock ticks after boot (field 22 of `/proc/PID/stat`), and the boot.
     package var startTime: UInt64
     package var boot: String
 
     package enum State: Sendable { case running, paused, gone }
 
-    package init(pid: pid_t, startTime: UInt64, boot: String) {
+    package init(pid: Int32, startTime: UInt64, boot: String) {
         self.pid = pid
         self.startTime = startTime
         self.boot = boot
