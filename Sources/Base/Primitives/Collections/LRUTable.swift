@@ -12,7 +12,7 @@
         @inlinable init() {}
     }
 
-    @usableFromInline var indices: [Key: Int] = [:]
+    @usableFromInline var slotOfKey: [Key: Int] = [:]
     @usableFromInline var slots: [Slot] = []
     @usableFromInline var free: [Int] = []
     /// The ends of the list; -1, like a missing link, if the table is empty.
@@ -21,15 +21,15 @@
 
     @inlinable package init() {}
 
-    @inlinable package var count: Int { indices.count }
+    @inlinable package var count: Int { slotOfKey.count }
     /// The least recently used entry.
     @inlinable package var oldest: (key: Key, value: Value)? { oldestSlot < 0 ? nil : slots[oldestSlot].entry }
 
-    @inlinable package func contains(_ key: Key) -> Bool { indices[key] != nil }
+    @inlinable package func contains(_ key: Key) -> Bool { slotOfKey[key] != nil }
 
     /// Accesses a value without using it: an existing entry keeps its position, and a new one becomes the oldest.
     @inlinable package subscript(key: Key) -> Value? {
-        get { indices[key].flatMap { slots[$0].entry?.value } }
+        get { slotOfKey[key].flatMap { slots[$0].entry?.value } }
         set {
             if let newValue { _ = store(key, newValue) } else { remove(key) }
         }
@@ -37,7 +37,7 @@
 
     /// Returns the value and makes its entry the most recently used.
     @discardableResult @inlinable package mutating func use(_ key: Key) -> Value? {
-        guard let slot = indices[key] else { return nil }
+        guard let slot = slotOfKey[key] else { return nil }
         makeNewest(slot)
         return slots[slot].entry?.value
     }
@@ -49,7 +49,7 @@
     }
 
     @discardableResult @inlinable package mutating func remove(_ key: Key) -> Value? {
-        guard let slot = indices.removeValue(forKey: key) else { return nil }
+        guard let slot = slotOfKey.removeValue(forKey: key) else { return nil }
         join(slots[slot].older, slots[slot].newer)
         free.append(slot)
         return slots[slot].entry.take()?.value
@@ -57,14 +57,14 @@
 
     /// Returns the entry's slot. A new entry becomes the oldest.
     @inlinable mutating func store(_ key: Key, _ value: Value) -> Int {
-        if let slot = indices[key] {
+        if let slot = slotOfKey[key] {
             slots[slot].entry = (key, value)
             return slot
         }
         let slot = free.popLast() ?? slots.count
         if slot == slots.count { slots.append(Slot()) }
         slots[slot].entry = (key, value)
-        indices[key] = slot
+        slotOfKey[key] = slot
         join(slot, oldestSlot)
         join(-1, slot)
         return slot
