@@ -7,8 +7,10 @@ from pathlib import Path
 PROCESSES = r"^ProcessTests\."
 # These measure time or processor use.
 TIMED = PROCESSES + r".*/(FailoverTests/|RegionsTests/|StartTests/nineNodesStartAndIdle)"
-# These use sockets, threads or timers inside the test process, so they must not be starved.
-REAL_TIME = r"^(AtollClient|FileService|FUSEMount|HTTPAPI|NFSServer|NodeRuntime|PacketRouter|Storage|Transport)Tests\."
+# These talk over sockets inside the test process. Beside tests that compute, their connections would time out.
+SOCKETS = r"^(AtollClient|FileService|HTTPAPI|NFSServer|Transport)Tests\."
+# These have time limits, so they must not run at a low priority.
+THREADS = r"^(FUSEMount|NodeRuntime|PacketRouter|Storage)Tests\."
 TIDY = r"^TidyTests\."
 
 # Process tests, longest first. The suites of one job run in turn: the NFS tests share the name of their client kernel.
@@ -52,7 +54,8 @@ def swift(bundle: Path, name: str, only: str, skip: list[str], parallel: bool = 
 
 
 def in_background(job: Job) -> Job:
-    return Job(job.name, ["nice", "-n", "19", *job.command], job.expected)
+    """Uses the idle scheduling class, because the compilers of `swift build` do not inherit a nice value."""
+    return Job(job.name, ["chrt", "--idle", "0", *job.command], job.expected)
 
 
 def stages(program: Path, scratch: Path) -> list[list[Queue]]:
@@ -66,14 +69,14 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
     waiting[1:1] = [make("test-python"), swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])]
-    waiting.append(make("docs-check"))
+    waiting += [swift(bundle, "threads", THREADS, []), make("docs-check")]
 
     computing = [make("test-client"), *(swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items())]
-    computing.append(swift(bundle, "cores", ".", [PROCESSES, REAL_TIME, TIDY, *COMPUTING_JOBS.values()]))
+    computing.append(swift(bundle, "cores", ".", [PROCESSES, SOCKETS, THREADS, TIDY, *COMPUTING_JOBS.values()]))
 
     return [
-        [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "real-time", REAL_TIME, [], parallel=True)])],
+        [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "sockets", SOCKETS, [], parallel=True)])],
         [Queue(1, [swift(bundle, "timed", TIMED, [])])],
         # Tests that start processes mostly wait. Those that only compute get the processor time that is left.
-        [Queue(min(processors + 1, 4), waiting), Queue(2, [in_background(job) for job in computing])],
+        [Queue(min(processors + 1, 4), waiting), Queue(max(processors - 1, 1), [in_background(job) for job in computing])],
     ]

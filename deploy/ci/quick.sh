@@ -20,7 +20,7 @@ trap 'rm -f "$log"' EXIT
 trap 'exit 130' INT TERM
 set -- --testing-library swift-testing --filter "^${target}Tests\\..*$filter"
 [ "$target" != Process ] || set -- "$@" --no-parallel
-{ "$bundle" "$@" 2>&1 </dev/null || true; } | tee "$log" | grep -vE '^(◇|✔ Test [^r])' || true
+{ NO_COLOR=1 "$bundle" "$@" 2>&1 </dev/null || true; } | tee "$log" | grep -vE '^(◇|✔ Test [^r])' || true
 if ! grep -q 'Test run with [1-9].* passed' "$log"; then
     grep -q 'Test run with [1-9]' "$log" || echo "no test of $target ran to its end; check FILTER" >&2
     exit 1

@@ -49,7 +49,7 @@ def report(result: Result) -> None:
     lines = result.output.splitlines()
     if result.failure:
         # The last lines stay, whatever they are: they name the test that was running at a crash.
-        lines = [line for line in lines[:-3] if not line.startswith(("◇", "✔"))] + lines[-3:]
+        lines = [line for line in lines[:-3] if not line.startswith(("◇", "✔")) and not line.endswith(" started.")] + lines[-3:]
     else:
         lines = [line for line in lines if line.startswith("➜")]
     for line in lines:
