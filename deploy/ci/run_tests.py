@@ -14,6 +14,7 @@ import plan
 
 JOB_TIMEOUT_S = 3600
 SLOWEST_SHOWN = 20
+FAILURE_LINES = 300
 SWIFT_TIME = re.compile(r"Test (?!run with|case )(?P<name>.+?) (?:with \d+ test cases? )?(?:passed|failed) after (?P<seconds>[\d.]+) ")
 PYTEST_TIME = re.compile(r"^(?P<seconds>[\d.]+)s call +(?P<name>.+)$", re.MULTILINE)
 
@@ -47,11 +48,14 @@ def run(job: plan.Job, logs: Path) -> Result:
 def report(result: Result) -> None:
     print(f"{result.seconds:6.0f} s  {result.job.name}: {'FAILED, ' + result.failure if result.failure else 'passed'}")
     lines = result.output.splitlines()
-    if result.failure:
-        # The last lines stay, whatever they are: they name the test that was running at a crash.
-        lines = [line for line in lines[:-3] if not line.startswith(("◇", "✔")) and not line.endswith(" started.")] + lines[-3:]
-    else:
+    if not result.failure:
+        # Skipped Swift tests, with their reasons.
         lines = [line for line in lines if line.startswith("➜")]
+    elif "Test run with" in result.output:
+        lines = [line for line in lines if line.startswith(("✘", "↳"))]
+    else:
+        # A crash, or a job that runs no Swift tests.
+        lines = lines[-FAILURE_LINES:]
     for line in lines:
         print(f"          {line}")
     sys.stdout.flush()
