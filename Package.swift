@@ -11,6 +11,9 @@ let mixed: [SwiftSetting] = [
 ]
 let strict = mixed + [.enableUpcomingFeature("MemberImportVisibility")]
 
+/// For targets with async code. With this LLVM pass on, Swift 6.3.1 crashes in some async functions that mix typed and untyped errors.
+let asyncWorkaround: [SwiftSetting] = [.unsafeFlags(["-Xllvm", "-sink-common-insts=false"], .when(configuration: .release))]
+
 /// The folders of `Sources`, from the bottom up. A target imports only from its own layer and those below it.
 enum Layer: String {
     case base = "Base"
@@ -24,12 +27,16 @@ enum Layer: String {
 }
 
 /// A target of Atoll with the project's language settings.
-func module(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = strict) -> Target {
+func module(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = strict + asyncWorkaround)
+    -> Target
+{
     .target(name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)", swiftSettings: settings)
 }
 
 /// A library behind commands of the program. Like the program, it imports several C modules.
-func tool(_ name: String, _ dependencies: [Target.Dependency]) -> Target { module(.tools, name, dependencies, settings: mixed) }
+func tool(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    module(.tools, name, dependencies, settings: mixed + asyncWorkaround)
+}
 
 /// A module map for a library of the system.
 func system(_ name: String) -> Target { .systemLibrary(name: name, path: "Sources/Base/\(name)") }
@@ -216,7 +223,7 @@ let package = Package(
                 "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "Console",
                 "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", arguments,
             ],
-            swiftSettings: mixed,
+            swiftSettings: mixed + asyncWorkaround,
             // Its instructions begin where a huge page can (`ProgramText`).
             linkerSettings: [.unsafeFlags(["-Xlinker", "-z", "-Xlinker", "max-page-size=0x200000"], .when(configuration: .release))]),
         .target(name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict),
