@@ -1,4 +1,5 @@
 import FileAPI
+import FileServer
 import NFSProtocol
 import Primitives
 import TestSupport
