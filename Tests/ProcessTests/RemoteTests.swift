@@ -26,7 +26,8 @@ extension Processes {
             let members = run(["members", "--node", node.name] + named, ["ATOLL_CLUSTER": "/nowhere"])
             #expect(members.status == 0 && members.output.split(separator: "\n").count >= 2, "\(members)")
             #expect(members.output.split(separator: "\n").allSatisfy { $0.hasPrefix(node.name + "\t") }, "\(members)")
-            let pairs = (LocalCluster.json(run(["regions", "--json"] + named, [:]))["pairs"] as? [[String: Any]]) ?? []
+            // Gossip probes in random order, so the last pair can be measured later than the default wait of 5 s.
+            let pairs = (LocalCluster.json(run(["regions", "--json", "--wait", "45"] + named, [:]))["pairs"] as? [[String: Any]]) ?? []
             #expect(pairs.count == 6 && pairs.allSatisfy { $0["map_ms"] is NSNull && $0["median_ms"] is Double }, "\(pairs)")
             let doctor = run(["doctor"], known)
             #expect(doctor.output.contains("3/3 nodes are ready") && doctor.output.contains("groups"), "\(doctor)")
