@@ -1,11 +1,10 @@
 """Opens report.html and simulation.html in headless Chromium. The program that ATOLL_BINARY names writes them in simulation."""
 
 import os
-import shutil
 import subprocess
 
 import pytest
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 
 WIDTH, HEIGHT = 1280, 800
 FIGURES = ["latency", "throughput", "availability"]
@@ -41,7 +40,7 @@ faults:
 
 def atoll(directory, *arguments):
     binary = os.environ.get("ATOLL_BINARY")
-    assert binary, "set ATOLL_BINARY to the atoll program, or run `make test-python`"
+    assert binary, "set ATOLL_BINARY to the atoll program, or run `make test-browser`"
     variables = {name: value for name, value in os.environ.items() if not name.startswith("ATOLL_")}
     variables["XDG_DATA_HOME"] = str(directory)
     command = [os.path.abspath(binary), *arguments, "--report", "out"]
@@ -67,14 +66,6 @@ def partition(tmp_path_factory):
     directory = tmp_path_factory.mktemp("partition")
     (directory / "partition.yaml").write_text(SCENARIO)
     return atoll(directory, "simulate", "./partition.yaml") / "simulation.html"
-
-
-@pytest.fixture(scope="module")
-def browser():
-    chromium = shutil.which("chromium")
-    assert chromium, "install Debian's chromium package, or run `make test-python`"
-    with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=chromium)
 
 
 @pytest.fixture

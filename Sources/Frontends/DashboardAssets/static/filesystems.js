@@ -1,0 +1,21 @@
+// How every page names a file system and links to it.
+import { badge } from "./dom.js";
+
+export const KIND_NAMES = { volume: "volume", nfs: "network file system" };
+
+/** An ephemeral file system has only an id. */
+export const labelOf = (filesystem) => filesystem.name ?? filesystem.id;
+
+/** /apps/WORKSPACE/NAME. The query selects among file systems of the same name. */
+export function pageOf(filesystem) {
+  const [environment, workspace = "default"] = filesystem.environment.split("/").reverse();
+  const query = `kind=${filesystem.kind}${environment === "main" ? "" : `&environment=${encodeURIComponent(environment)}`}`;
+  return `/apps/${encodeURIComponent(workspace)}/${encodeURIComponent(labelOf(filesystem))}?${query}`;
+}
+
+export const kindBadge = (kind) => badge(kind === "nfs" ? "NFS" : "Volume", kind);
+
+const HEALTH = { ok: ["Healthy", "good"], degraded: ["Degraded", "warn"], no_leader: ["No leader", "warn"], unavailable: ["No majority", "bad"] };
+
+/** The `health` of a Raft group. */
+export const healthBadge = (health) => badge(...(HEALTH[health] ?? ["Unknown"]));
