@@ -78,6 +78,7 @@ let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio
 let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-http-types")
 let hummingbird: Target.Dependency = .product(name: "Hummingbird", package: "hummingbird")
 let hummingbirdCore: Target.Dependency = .product(name: "HummingbirdCore", package: "hummingbird")
+let mustache: Target.Dependency = .product(name: "Mustache", package: "swift-mustache")
 let httpClient: Target.Dependency = .product(name: "AsyncHTTPClient", package: "async-http-client")
 let lifecycle: Target.Dependency = .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
@@ -92,6 +93,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
         .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1"),
+        .package(url: "https://github.com/hummingbird-project/swift-mustache", exact: "2.1.1"),
         .package(url: "https://github.com/swift-server/async-http-client", exact: "1.37.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
         .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
@@ -141,12 +143,14 @@ let package = Package(
             .client, "APIClient", ["Primitives", "Framing", "FileAPI", "APISchema", "FileService", httpClient, nioCore, nioHTTP1, nioPosix]),
         module(.client, "AtollClient", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", nioCore]),
 
+        .target(name: "DashboardAssets", path: "Sources/Frontends/DashboardAssets", exclude: ["static", "templates"]),
+        module(.frontends, "Dashboard", ["DashboardAssets", mustache]),
         module(.frontends, "FUSEMount", ["CFuse", "Primitives", "FileAPI", "FileService", "FileTrace", nioCore]),
         module(
             .frontends, "HTTPAPI",
             [
-                "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "APIClient", httpClient,
-                httpTypes, hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1,
+                "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "Transport", "APIClient",
+                "Dashboard", httpClient, httpTypes, hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1,
             ]),
         module(.frontends, "NFSProtocol", ["Primitives", "FileAPI"]),
         module(
@@ -206,7 +210,7 @@ let package = Package(
         tool(
             "NodeServer",
             [
-                "CLinux", "Primitives", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
+                "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
                 "Workloads", "Comparison", "Console", "LocalCluster", logging, yams,
             ]),
         tool(
@@ -251,7 +255,8 @@ let package = Package(
         tests(
             "HTTPAPI",
             [
-                "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "NodeAPI", "APIClient", httpClient, logging,
+                "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "NodeAPI", "APIClient", "Dashboard", httpClient,
+                httpTypes, logging,
                 nioCore, nioHTTP1, nioPosix,
             ]),
         tests("NFSProtocol", ["Primitives", "FileAPI", "Namespace", "FileServer", "Workloads", "Simulation", "Comparison"]),

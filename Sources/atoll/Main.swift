@@ -20,7 +20,9 @@ struct Atoll: AsyncParsableCommand {
         version: AtollVersion.text,
         groupedSubcommands: [
             CommandGroup(name: "Comparison and simulation", subcommands: [Compare.self, Builtin.self, Simulate.self, ReplayVerb.self]),
-            CommandGroup(name: "Cluster", subcommands: [Up.self, Down.self, Status.self, Members.self, Regions.self, Fault.self]),
+            CommandGroup(
+                name: "Cluster",
+                subcommands: [Up.self, Down.self, Status.self, DashboardCommand.self, Members.self, Regions.self, Fault.self]),
             CommandGroup(name: "Storage", subcommands: [NFS.self, Volume.self, App.self, Environment.self]),
             CommandGroup(
                 name: "Mount",

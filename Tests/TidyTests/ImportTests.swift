@@ -30,8 +30,12 @@ import Testing
         ],
         "APIClient": ["Primitives", "Framing", "FileAPI", "APISchema", "FileService"],
         "AtollClient": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient"],
+        "Dashboard": ["DashboardAssets"],
         "FUSEMount": ["CFuse", "Primitives", "FileAPI", "FileService", "FileTrace"],
-        "HTTPAPI": ["Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "APIClient"],
+        "HTTPAPI": [
+            "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "Transport", "APIClient",
+            "Dashboard",
+        ],
         "NFSProtocol": ["Primitives", "FileAPI"],
         "NFSServer": ["Primitives", "FileAPI", "FileService", "Catalog", "NodeAPI", "Storage", "Transport", "NFSProtocol"],
         "Workloads": ["Primitives", "FileAPI", "FileTrace"],
@@ -61,7 +65,8 @@ import Testing
             "APIClient", "FUSEMount", "Workloads", "Simulation", "Console", "LocalCluster", "MountHost", "Experiments",
         ],
         "NodeServer": [
-            "CLinux", "Primitives", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer", "Workloads",
+            "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
+            "Workloads",
             "Comparison", "Console", "LocalCluster",
         ],
         "Diagnostics": [

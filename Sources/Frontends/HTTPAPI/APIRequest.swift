@@ -16,6 +16,9 @@ struct APIRequest: Sendable {
     /// How long the node may take.
     let within: Duration
 
+    /// The bearer token, which the responder has verified.
+    var token: String { String(request.headers[.authorization]?.split(separator: " ", maxSplits: 1).last ?? "") }
+
     // MARK: Path
 
     func text(_ name: String) throws(FileFailure) -> String {

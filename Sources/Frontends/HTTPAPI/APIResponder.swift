@@ -4,6 +4,7 @@ internal import HTTPTypes
 internal import Hummingbird
 internal import Logging
 internal import NodeAPI
+internal import Primitives
 
 /// Matches, bounds and authenticates a request, calls its handler, and turns every error into JSON.
 struct APIResponder: HTTPResponder {
@@ -14,13 +15,13 @@ struct APIResponder: HTTPResponder {
     private let configuration: HTTPServerConfiguration
     private let load: RequestLoad
     private let logger: Logger
+    private let cookie: LoginCookie
+    private let dashboard: DashboardResponder
     /// For connections that carry operations alone.
     let operations: OperationsGate
     let forwarder: RequestForwarder
 
     init(service: any NodeService, configuration: HTTPServerConfiguration, logger: Logger) {
-        let routes = APIRoutes(service: service, configuration: configuration)
-        table = RouteTable(routes.all)
         authenticator = Authenticator(service: service, adminTokenHash: configuration.adminTokenHash)
         self.configuration = configuration
         self.logger = logger
@@ -28,12 +29,23 @@ struct APIResponder: HTTPResponder {
         forwarder = RequestForwarder(service: service, configuration: configuration)
         operations = OperationsGate(
             service: service, forwarder: forwarder, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
+        cookie = LoginCookie(adminTokenHash: configuration.adminTokenHash)
+        let links = LoginLinks()
+        dashboard = DashboardResponder(
+            service: service, authenticator: authenticator, cookie: cookie, links: links, assetDirectory: configuration.dashboardAssets)
+        var routes = LoginRoutes(authenticator: authenticator, cookie: cookie, links: links).all
+        routes +=
+            SurveyRoutes(service: service, configuration: configuration, authenticator: authenticator, connections: forwarder.client).all
+        routes += FaultRoutes(service: service, injector: configuration.faults).all
+        routes.append(ProbeRoute(service: service, connections: forwarder.client).route)
+        table = RouteTable(APIRoutes(service: service, configuration: configuration).all(with: routes))
     }
 
     /// An answer to HEAD has no content, whatever it says (RFC 9110 §9.3.2): bytes after its head would be taken
     /// for the beginning of the connection's next answer.
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
-        let response = try await answer(to: request)
+        var response = try await answer(to: request)
+        if request.headers.contains(.cookie), !response.headers.contains(.contentSecurityPolicy) { BrowserPolicy.protectData(&response) }
         return request.method == .head ? response.createHeadResponse() : response
     }
 
@@ -67,8 +79,10 @@ struct APIResponder: HTTPResponder {
         }
         let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         let path = parts[0]
+        let query = Self.query(parts.count > 1 ? parts[1] : "")
         switch table.match(request.method, path: path) {
         case .none:
+            if let page = try await dashboard.response(to: request, path: path, query: query) { return page }
             throw FileFailure(
                 .notFound, operation: request.method.rawValue, object: String(path.prefix(200)), cause: "there is no such route",
                 hint: "see /v1/openapi.json")
@@ -80,14 +94,24 @@ struct APIResponder: HTTPResponder {
             response.headers[.allow] = methods.joined(separator: ", ")
             return response
         case .found(let route, let parameters):
+            let request = route.access == .open ? request : try withCookieAsBearer(request)
             guard let principal = await admit(request, to: route) else { return Self.unauthorized(request) }
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
             let matched = APIRequest(
-                request: request, principal: principal, parameters: parameters, query: Self.query(parts.count > 1 ? parts[1] : ""),
-                within: try Self.timeout(of: request))
+                request: request, principal: principal, parameters: parameters, query: query, within: try Self.timeout(of: request))
             if let forwarded = try await forwarder.response(to: matched, route) { return forwarded }
             return try await route.handler(matched)
         }
+    }
+
+    /// Replaces a login cookie by the token in it, so that handlers and other nodes see an ordinary request.
+    private func withCookieAsBearer(_ request: Request) throws(FileFailure) -> Request {
+        guard request.headers[.authorization] == nil, let token = cookie.token(in: request.headers, now: .now()) else { return request }
+        try BrowserPolicy.requireOwnOrigin(request)
+        var head = request.head
+        head.headerFields[.authorization] = "Bearer \(token)"
+        head.headerFields[.cookie] = nil
+        return Request(head: head, body: request.body)
     }
 
     private func admit(_ request: Request, to route: APIRoute) async -> Principal? {

@@ -23,6 +23,7 @@ struct APIRoute: Sendable {
         case json = "application/json"
         case bytes = "application/octet-stream"
         case text = "text/plain"
+        case events = "text/event-stream"
         /// JSON, or bytes with the arguments in the query.
         case jsonOrBytes = "application/json, application/octet-stream"
     }
@@ -48,6 +49,8 @@ struct APIRoute: Sendable {
     var takesSchema: String?
     var givesSchema: String?
     var status = 200
+    /// Whether the header `atoll-node` forwards it, although it names no file system or session.
+    var followsNodeHeader = false
     var handler: @Sendable (APIRequest) async throws -> Response
 }
 

@@ -1,3 +1,4 @@
+package import NodeAPI
 package import Primitives
 
 /// Settings of the HTTP server of one node.
@@ -20,6 +21,12 @@ package struct HTTPServerConfiguration: Sendable {
     package var windowsInFlight: Int
     /// How long a connection may say nothing: between requests, or within one that is being sent.
     package var idleSeconds: Int
+    /// Set on a local cluster that allows faults.
+    package var faults: (any FaultInjector)?
+    /// The known positions of regions, by name.
+    package var regionPlaces: @Sendable () -> [String: RegionPlace] = { [:] }
+    /// For developers: read the dashboard's files from this directory on every request.
+    package var dashboardAssets: String?
 
     package init(
         host: String = "127.0.0.1", port: Int = 0, adminTokenHash: Digest, openMetrics: Bool = false, allowFaults: Bool = false,

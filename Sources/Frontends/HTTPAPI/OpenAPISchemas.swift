@@ -27,6 +27,7 @@ enum OpenAPISchemas {
             "feature_level": {"type": "integer"}, "supported_feature_level": {"type": "integer"},
             "groups": {"type": "array", "items": {"$ref": "#/components/schemas/Group"}}}},
         "Group": {"type": "object", "properties": {"group": {"type": "integer"}, "filesystem": {"type": ["string", "null"]},
+            "bytes": {"type": "integer"}, "files": {"type": "integer"},
             "role": {"type": "string"}, "term": {"type": "integer"}, "leader": {"type": ["integer", "null"]}, "commit_index": {"type": "integer"},
             "applied_index": {"type": "integer"}, "digest": {"type": ["string", "null"]}, "voters": {"type": "array", "items": {"type": "integer"}},
             "learners": {"type": "array", "items": {"type": "integer"}}, "version": {"type": "integer"},
@@ -197,7 +198,8 @@ enum OpenAPISchemas {
             "extents": {"type": "array", "items": {"type": "object"}}, "next_cookie": {"type": ["string", "null"]}, "handle": {"type": "string"}, "length": {"type": "integer"},
             "lag": {"type": "array", "description": "session outcome, volumes only", "items": {"$ref": "#/components/schemas/RegionLag"}}}},
         "Stored": {"type": "object", "properties": {"bytes": {"type": "integer"}, "receipt": {"$ref": "#/components/schemas/Receipt"},
-            "cost": {"$ref": "#/components/schemas/Cost"}}}
+            "cost": {"$ref": "#/components/schemas/Cost"}}},
+        \(DashboardSchemas.text)
         }
         """
     private static let causes = TimePart.Cause.allCases.map { "\"\($0.rawValue)\"" }.joined(separator: ", ")

@@ -63,6 +63,8 @@ struct Authenticator: Sendable {
     /// Nil where there is no token, or one that is unknown, revoked or expired.
     func principal(of request: Request) async -> Principal? { await principal(tokenHash: Self.tokenHash(request.headers[.authorization])) }
 
+    func principal(token: String) async -> Principal? { await principal(tokenHash: Self.tokenHash("Bearer \(token)")) }
+
     func principal(tokenHash hash: Digest?) async -> Principal? {
         guard let hash else { return nil }
         if hash == adminTokenHash { return .admin }

@@ -6,7 +6,7 @@ package import Primitives
 /// A node seen from itself.
 package struct NodeStatus: Sendable {
     /// The parts that are collected only on request.
-    package enum Detail: Sendable, Hashable { case digests, metrics }
+    package enum Detail: Sendable, Hashable { case digests, metrics, sizes }
 
     package struct Member: Sendable {
         package var id: NodeID

@@ -217,6 +217,7 @@ extension LiveNode: NodeService {
             metrics: [])
         status.featureLevel = view.featureLevel
         if detail == .metrics { status.metrics = await metrics(view) }
+        if detail == .sizes { status.groups = await addingSizes(to: status.groups) }
         return status
     }
 

@@ -115,9 +115,14 @@ private func readToken(_ path: String) throws -> String {
 }
 
 private func serverSettings(_ config: NodeConfig, token: String) -> HTTPServerConfiguration {
-    HTTPServerConfiguration(
+    var settings = HTTPServerConfiguration(
         host: config.listen.host, port: config.listen.http, adminTokenHash: SHA256.hash(Array(token.utf8)),
         openMetrics: config.http.openMetrics,
         allowFaults: config.http.allowFaults, requestLimit: config.http.requestLimit, windowBytes: config.http.windowBytes,
         windowsInFlight: config.http.windowsInFlight)
+    let local = config.http.allowFaults ? ClusterDirectory(around: config.dataDirectory) : nil
+    settings.faults = local.map(LocalFaults.init)
+    settings.regionPlaces = RegionPlaces(local).all
+    settings.dashboardAssets = ProcessInfo.processInfo.environment["ATOLL_DASHBOARD_ASSETS"]
+    return settings
 }

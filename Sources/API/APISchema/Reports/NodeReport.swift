@@ -109,6 +109,9 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
     package var version: VersionID
     /// Why the replica has halted and what to do; nil while it runs.
     package var halted: String?
+    /// Stored bytes and regular files of the file system, without its history. Reported only on request.
+    package var bytes: UInt64?
+    package var files: UInt64?
 
     package init(
         id: GroupID, filesystem: FilesystemID?, role: String, term: UInt64, leader: NodeID?, commitIndex: UInt64, appliedIndex: UInt64,
@@ -143,6 +146,8 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             writer.array { for node in learners { $0.value(node.rawValue) } }
             writer.field("version", version.rawValue)
             writer.field("halted", halted)
+            if let bytes { writer.field("bytes", bytes) }
+            if let files { writer.field("files", files) }
         }
     }
 
@@ -155,5 +160,7 @@ package struct GroupReport: Sendable, Hashable, JSONEncodable {
             learners: try json.nodes("learners"),
             version: VersionID(try json.unsigned("version")))
         halted = json["halted"]?.text
+        bytes = json["bytes"]?.uint64
+        files = json["files"]?.uint64
     }
 }

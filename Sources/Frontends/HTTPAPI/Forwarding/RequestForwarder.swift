@@ -25,7 +25,8 @@ struct RequestForwarder: Sendable {
 
     private let sessions = ForwardedSessions()
     private let router: RequestRouter
-    private let client: APIClient
+    /// The connections to other nodes.
+    let client: APIClient
 
     init(service: any NodeService, configuration: HTTPServerConfiguration) {
         router = RequestRouter(service: service, sessions: sessions)
@@ -139,9 +140,4 @@ struct RequestForwarder: Sendable {
             .unavailable, operation: method, object: "node", cause: "no node that holds the volume or the session is reachable",
             hint: "see `atoll status`")
     }
-}
-
-extension APIRequest {
-    /// The bearer token, which the responder has verified.
-    fileprivate var token: String { String(request.headers[.authorization]?.split(separator: " ", maxSplits: 1).last ?? "") }
 }

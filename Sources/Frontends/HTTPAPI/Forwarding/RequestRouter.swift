@@ -26,7 +26,9 @@ final class RequestRouter: Sendable {
     /// The HTTP addresses to try, best first. Nil if this node serves the request.
     func destinations(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) -> [String]? {
         let isOfFilesystem = route.path.hasPrefix("/v1/filesystems/{id}/")
-        guard isOfFilesystem || request.parameters["session"] != nil, request.hops < Self.hopLimit else { return nil }
+        guard isOfFilesystem || request.parameters["session"] != nil || route.followsNodeHeader, request.hops < Self.hopLimit else {
+            return nil
+        }
         if let text = request.request.headers[.atollNode] {
             guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
             if await ownID() != NodeID(number) { return Self.addresses(of: [NodeID(number)], await service.status()) }
@@ -60,7 +62,7 @@ final class RequestRouter: Sendable {
         }
         return status.members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
             .sorted { rank($0) < rank($1) }
-            .compactMap { member in member.endpoints.first { $0.name == "http" }?.address }
+            .compactMap(\.httpAddress)
     }
 }
 

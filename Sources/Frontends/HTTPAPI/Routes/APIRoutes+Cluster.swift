@@ -28,8 +28,10 @@ extension APIRoutes {
                 .text(MetricsText.text(await service.status(with: .metrics).metrics), type: "text/plain; version=0.0.4; charset=utf-8")
             },
             APIRoute(
-                method: .get, path: "/v1/status", name: "getStatus", about: "This node: state, endpoints, groups.", givesSchema: "Status"
-            ) { _ in .json(NodeReport(await service.status(with: .digests), process: Int(getpid()))) },
+                method: .get, path: "/v1/status", name: "getStatus", about: "This node: state, endpoints, groups.",
+                query: [.init(name: "sizes", type: "boolean", about: "report each replica's bytes and files in place of its digest")],
+                givesSchema: "Status"
+            ) { try await status($0) },
             APIRoute(
                 method: .get, path: "/v1/waits", name: "getWaits",
                 about: """
@@ -75,6 +77,18 @@ extension APIRoutes {
                 }
             },
         ]
+    }
+
+    private func status(_ request: APIRequest) async throws -> Response {
+        let wantsSizes = try request.flag("sizes")
+        var status = await service.status(with: wantsSizes ? .sizes : .digests)
+        if wantsSizes, !request.principal.isAdmin {
+            let catalog = await service.catalog()
+            status.groups.removeAll { group in
+                group.filesystem != nil && catalog.filesystem(of: group.id).map { request.principal.allows($0, write: false) } != true
+            }
+        }
+        return .json(NodeReport(status, process: Int(getpid())))
     }
 
     /// The same routes, failing while this node's replica of the catalog is halted: its names and tokens are out of date.

@@ -6,9 +6,10 @@ struct APIRoutes: Sendable {
     let service: any NodeService
     let configuration: HTTPServerConfiguration
 
-    var all: [APIRoute] {
+    /// `others` are the routes of types with state of their own.
+    func all(with others: [APIRoute]) -> [APIRoute] {
         let clientRoutes: [APIRoute] = filesystems + nfsState + apps + environments + tokens + sessionRoutes + files + [tree]
-        let routes: [APIRoute] = cluster + gossipKeys + nodes + requiringCatalog(clientRoutes) + faults + collection
+        let routes: [APIRoute] = cluster + gossipKeys + nodes + requiringCatalog(clientRoutes) + faults + collection + others
         return routes + [document(of: routes)]
     }
 

@@ -1,3 +1,4 @@
+import APISchema
 import Catalog
 package import FileAPI
 import Namespace
@@ -14,6 +15,17 @@ extension LiveNode: VolumeUsageService {
     package func estimate(_ rule: PruneRule, of volume: FilesystemID, at time: WallTime) async -> PruneEstimate? {
         guard let state = await loop.read({ $0.namespace(of: volume) }) else { return nil }
         return await historyMeter.estimate(rule, of: volume, state, at: time)
+    }
+
+    func addingSizes(to groups: [GroupReport]) async -> [GroupReport] {
+        await loop.read { state in
+            var sized = groups
+            for index in sized.indices {
+                guard let id = sized[index].filesystem, let statistics = state.namespace(of: id)?.statistics else { continue }
+                (sized[index].bytes, sized[index].files) = (statistics.allocated, statistics.files)
+            }
+            return sized
+        }
     }
 
     /// Adds version history to a full-disk error if history is the cause. Only the session's own volume is named: the caller's token

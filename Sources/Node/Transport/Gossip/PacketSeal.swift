@@ -1,13 +1,13 @@
 internal import COpenSSL
 
 /// AES-256-GCM (NIST SP 800-38D) by libcrypto.
-enum PacketSeal {
+package enum PacketSeal {
     static let keyLength = 32
-    static let nonceLength = 12
+    package static let nonceLength = 12
     static let tagLength = 16
 
     /// Ciphertext followed by the tag.
-    static func seal(_ plain: [UInt8], key: Secret, nonce: [UInt8], authenticated: [UInt8]) throws(TransportError) -> [UInt8] {
+    package static func seal(_ plain: [UInt8], key: Secret, nonce: [UInt8], authenticated: [UInt8]) throws(TransportError) -> [UInt8] {
         precondition(key.bytes.count == keyLength && nonce.count == nonceLength, "AES-256-GCM takes 32 bytes of key and 12 of nonce")
         guard let context = EVP_CIPHER_CTX_new() else { throw Libcrypto.failure("seal", "packet") }
         defer { EVP_CIPHER_CTX_free(context) }
@@ -26,7 +26,7 @@ enum PacketSeal {
     }
 
     /// The plain bytes; nil where the tag does not fit: another key, or a byte was changed.
-    static func open(_ sealed: ArraySlice<UInt8>, key: Secret, nonce: [UInt8], authenticated: [UInt8]) -> [UInt8]? {
+    package static func open(_ sealed: ArraySlice<UInt8>, key: Secret, nonce: [UInt8], authenticated: [UInt8]) -> [UInt8]? {
         guard sealed.count >= tagLength, nonce.count == nonceLength, let context = EVP_CIPHER_CTX_new() else { return nil }
         defer {
             EVP_CIPHER_CTX_free(context)

@@ -16,6 +16,8 @@ package struct Connection: Sendable {
         case region(String?)
         /// One from which the catalog can be changed.
         case any
+        /// One of the last region that runs. It outlives faults in the first region, which is the default primary.
+        case last
     }
 
     package let client: APIClient
@@ -46,6 +48,7 @@ package struct Connection: Sendable {
             // Those who can change something first, then whoever runs: it says what is the matter.
             candidates = await ClusterNodes(cluster, directory).usable() + candidates
         }
+        if case .last = choice { candidates = cluster.regions.reversed().flatMap { region in candidates.filter { $0.region == region } } }
         for node in candidates {
             guard let ready = ReadyFile.read(directory.ready(node.name)), ready.process.state == .running,
                 let http = LiveNetwork.http(ready, directory)

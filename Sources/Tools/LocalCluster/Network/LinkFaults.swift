@@ -10,9 +10,9 @@ import Transport
 package enum LinkFaults {
     package struct Fault: Sendable, Hashable, JSONEncodable {
         /// `partition`, `isolate` or `slow`.
-        var kind: String
-        var places: [String]
-        var roundTripMilliseconds: Double
+        package var kind: String
+        package var places: [String]
+        package var roundTripMilliseconds: Double
         var loss: Double
 
         package init(kind: String, places: [String], roundTripMilliseconds: Double = 0, loss: Double = 0) {

@@ -81,9 +81,13 @@ struct Up: AsyncParsableCommand {
         }
         table.show()
         let place = cluster.dataDirectory.map { " --data-dir \($0)" } ?? ""
+        let running = file.regions.reversed().flatMap { region in
+            file.nodes.filter { $0.region == region && directory.state(of: $0) == .running }
+        }
+        Terminal.line("")
+        if let node = running.first { Terminal.line("Dashboard: http://\(node.http) (log in with `atoll dashboard\(place)`)") }
         Terminal.line(
             """
-
             Data and logs: \(directory.path)
             Try:
               atoll status\(place)

@@ -1,0 +1,76 @@
+internal import Dashboard
+internal import FileAPI
+internal import HTTPTypes
+internal import Hummingbird
+internal import NIOCore
+internal import NodeAPI
+internal import Primitives
+
+/// Serves the dashboard's pages and static files, and redeems login links.
+struct DashboardResponder: Sendable {
+    private static let embeddedSite = Result { try DashboardSite(.embedded) }
+
+    let service: any NodeService
+    let authenticator: Authenticator
+    let cookie: LoginCookie
+    let links: LoginLinks
+    let assetDirectory: String?
+
+    /// Nil if the path is not the dashboard's.
+    func response(to request: Request, path: Substring, query: [(name: Substring, value: Substring)]) async throws(FileFailure) -> Response?
+    {
+        guard request.method == .get || request.method == .head else { return nil }
+        var response: Response?
+        if path.hasPrefix("/assets/") {
+            response = try staticFile(path.dropFirst("/assets/".count), request)
+        } else if path == "/login" {
+            // A HEAD, as from a link checker, must not use up the link.
+            response = try logIn(request, code: request.method == .get ? query.first { $0.name == "code" }?.value : nil)
+        } else if let page = DashboardPage(path: path) {
+            response = try await self.page(page, request)
+        }
+        guard var response else { return nil }
+        BrowserPolicy.protectPage(&response)
+        return response
+    }
+
+    private func site() throws(FileFailure) -> DashboardSite {
+        do {
+            return try assetDirectory.map { try DashboardSite(.read($0)) } ?? Self.embeddedSite.get()
+        } catch {
+            throw FileFailure(.ioError, operation: "load", object: "dashboard", cause: "\(error)")
+        }
+    }
+
+    private func staticFile(_ name: Substring, _ request: Request) throws(FileFailure) -> Response? {
+        guard let file = try site().staticFile(name) else { return nil }
+        let tag = "\"\(SHA256.hash(file.bytes).hex.prefix(16))\""
+        let headers: HTTPFields = [.contentType: file.contentType, .eTag: tag, .cacheControl: "no-cache"]
+        guard request.headers[.ifNoneMatch] != tag else { return Response(status: .notModified, headers: headers) }
+        return Response(status: .ok, headers: headers, body: ResponseBody(byteBuffer: ByteBuffer(bytes: file.bytes)))
+    }
+
+    private func logIn(_ request: Request, code: Substring?) throws(FileFailure) -> Response {
+        guard let code else { return Self.html(try site().loginHTML(notice: nil), status: .ok) }
+        guard let link = links.redeem(code) else {
+            return Self.html(try site().loginHTML(notice: "This login link has expired or was already used."), status: .unauthorized)
+        }
+        let login = try cookie.setting(token: link.token, now: .now(), request: request.headers)
+        return Response(status: .seeOther, headers: [.location: link.next, .setCookie: login])
+    }
+
+    private func page(_ page: DashboardPage, _ request: Request) async throws(FileFailure) -> Response {
+        guard let token = cookie.token(in: request.headers, now: .now()), await authenticator.principal(token: token) != nil else {
+            return Self.html(try site().loginHTML(notice: nil), status: .unauthorized)
+        }
+        let status = await service.status()
+        return Self.html(try site().html(of: page, cluster: status.clusterName, region: status.region.name), status: .ok)
+    }
+
+    private static func html(_ text: String, status: HTTPResponse.Status) -> Response {
+        var response = Response.text(text, type: "text/html; charset=utf-8")
+        response.status = status
+        if status == .unauthorized { response.headers[.wwwAuthenticate] = "Bearer" }
+        return response
+    }
+}

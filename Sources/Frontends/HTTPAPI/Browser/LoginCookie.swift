@@ -1,0 +1,55 @@
+internal import APISchema
+internal import FileAPI
+internal import HTTPTypes
+internal import Primitives
+internal import Transport
+
+/// A browser's login: its token and an expiry, encrypted with a key derived from the admin token.
+///
+/// Nodes keep no state for a login. It therefore works on every node, across restarts and without a majority, and it ends when its
+/// token is revoked.
+struct LoginCookie: Sendable {
+    static let lifetimeSeconds: Int64 = 12 * 3_600
+
+    /// Differs between clusters, because a browser sends a host's cookies to all its ports.
+    let name: String
+    private let key: Secret
+
+    init(adminTokenHash: Digest) {
+        key = Secret(SHA256.hash(Array("atoll login key \(adminTokenHash.hex)".utf8)).bytes)
+        name = "atoll-" + SHA256.hash(Array("atoll login name \(adminTokenHash.hex)".utf8)).hex.prefix(8)
+    }
+
+    /// The `Set-Cookie` value that logs in. `request` shows whether a proxy received it over HTTPS.
+    func setting(token: String, now: WallTime, request: HTTPFields) throws(FileFailure) -> String {
+        let nonce = (0..<PacketSeal.nonceLength).map { _ in UInt8.random(in: .min ... .max) }
+        let plain = Array("\(now.nanoseconds + Self.lifetimeSeconds * 1_000_000_000) \(token)".utf8)
+        guard let sealed = try? PacketSeal.seal(plain, key: key, nonce: nonce, authenticated: Array(name.utf8)) else {
+            throw FileFailure(.ioError, operation: "log in", object: "cookie", cause: "encryption failed")
+        }
+        let secure = request[.forwardedProtocol] == "https" ? "; Secure" : ""
+        return header(Hex.encode(nonce + sealed), seconds: Self.lifetimeSeconds) + secure
+    }
+
+    /// The `Set-Cookie` value that logs out.
+    var clearing: String { header("", seconds: 0) }
+
+    /// Nil if the request has no such cookie, or if it is altered or has expired.
+    func token(in request: HTTPFields, now: WallTime) -> String? {
+        let cookies: [Substring] = (request[.cookie] ?? "").split { $0 == ";" || $0 == " " }
+        guard let value = cookies.first(where: { $0.hasPrefix(name + "=") })?.dropFirst(name.count + 1), value.utf8.count <= 2_048,
+            let bytes = Hex.decode(String(value)),
+            let plain = PacketSeal.open(
+                bytes.dropFirst(PacketSeal.nonceLength), key: key, nonce: Array(bytes.prefix(PacketSeal.nonceLength)),
+                authenticated: Array(name.utf8))
+        else { return nil }
+        let parts = String(decoding: plain, as: UTF8.self).split(separator: " ", maxSplits: 1)
+        guard parts.count == 2, let expiry = Int64(parts[0]), now.nanoseconds < expiry else { return nil }
+        return String(parts[1])
+    }
+
+    /// Lax and not Strict, so that a login link works from another site. No GET changes anything.
+    private func header(_ value: String, seconds: Int64) -> String {
+        "\(name)=\(value); Path=/; Max-Age=\(seconds); HttpOnly; SameSite=Lax"
+    }
+}

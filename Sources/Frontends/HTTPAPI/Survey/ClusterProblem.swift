@@ -1,0 +1,111 @@
+internal import APISchema
+internal import Catalog
+internal import NodeAPI
+internal import Primitives
+
+/// Something that needs an operator's attention.
+struct ClusterProblem: Sendable, JSONEncodable {
+    /// A longer list ends with a count of the rest.
+    private static let limit = 30
+
+    var isCritical: Bool
+    var message: String
+    var hint: String
+    var node: NodeID?
+    var filesystem: FilesystemID?
+
+    func write(to writer: inout JSONWriter) {
+        writer.object {
+            $0.field("severity", isCritical ? "critical" : "warning")
+            $0.field("message", message)
+            $0.field("hint", hint)
+            $0.field("node", node?.rawValue)
+            $0.field("filesystem", filesystem?.description)
+        }
+    }
+
+    /// Critical problems come first.
+    static func all(in survey: ClusterSurvey, faults: [RegionFault]) -> [ClusterProblem] {
+        var found = ofCatalog(survey.catalogGroup).map { [$0] } ?? []
+        found += survey.nodes.flatMap { [ofState($0), ofDisk($0)].compactMap { $0 } }
+        found += faults.compactMap(ofFault)
+        found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0)) }
+        let versions = Set(survey.nodes.compactMap { $0.report?.version }).sorted()
+        if versions.count > 1 {
+            found.append(warning("Nodes run different versions: \(versions.joined(separator: ", ")).", "Finish the upgrade."))
+        }
+        found = found.filter(\.isCritical) + found.filter { !$0.isCritical }
+        guard found.count > limit else { return found }
+        return found.prefix(limit - 1) + [warning("\(found.count - limit + 1) more problems are not listed.", "")]
+    }
+
+    private static func critical(_ message: String, _ hint: String) -> ClusterProblem {
+        ClusterProblem(isCritical: true, message: message, hint: hint)
+    }
+
+    private static func warning(_ message: String, _ hint: String) -> ClusterProblem {
+        ClusterProblem(isCritical: false, message: message, hint: hint)
+    }
+
+    private static func ofCatalog(_ group: GroupSurvey) -> ClusterProblem? {
+        switch group.health {
+        case .unavailable:
+            critical("The catalog has no majority, so nothing can be created or deleted.", "Restart or reconnect the nodes that are down.")
+        case .noLeader: warning("The catalog has no leader.", "An election takes a few seconds. If this lasts, run `atoll doctor`.")
+        case .ok, .degraded, .unknown: nil
+        }
+    }
+
+    private static func ofState(_ node: ClusterSurvey.Node) -> ClusterProblem? {
+        let name = node.record.name
+        var problem: ClusterProblem?
+        if node.report?.state == "halted" {
+            problem = critical("Node \(name) has a halted replica.", "Run `atoll doctor` for the cause.")
+        } else if node.gossip == "suspect" {
+            problem = warning("Node \(name) is not responding to gossip.", "It is declared dead unless it responds within seconds.")
+        } else if !node.isUp {
+            problem = critical(
+                "Node \(name) is \(node.gossip == "left" ? "stopped" : "down or cut off").", "Restart it, or check its network.")
+        } else if node.report == nil {
+            problem = warning("Node \(name) did not report its status.", "Check its load, and that other nodes can reach its HTTP port.")
+        }
+        problem?.node = node.record.id
+        return problem
+    }
+
+    private static func ofDisk(_ node: ClusterSurvey.Node) -> ClusterProblem? {
+        guard node.isUp, let size = node.member?.diskBytes, let free = node.member?.freeBytes, free < size / 10 else { return nil }
+        let isFull = free < size / 100
+        return ClusterProblem(
+            isCritical: isFull, message: "The disk of node \(node.record.name) is over \(isFull ? 99 : 90) % full.",
+            hint: "Delete data or prune old versions, then run `atoll gc`.", node: node.record.id)
+    }
+
+    /// A killed region shows as its nodes' problems.
+    private static func ofFault(_ fault: RegionFault) -> ClusterProblem? {
+        let regions = fault.regions.joined(separator: " and ")
+        let effect: String
+        switch fault.kind {
+        case .isolate: effect = "cuts off \(regions)"
+        case .partition: effect = "cuts the link between \(regions)"
+        case .slow: effect = "slows the link between \(regions)"
+        case .kill: return nil
+        }
+        return warning("An injected fault \(effect).", "Run `atoll fault heal`.")
+    }
+
+    private static func ofFilesystem(_ record: FilesystemRecord, _ group: GroupSurvey) -> ClusterProblem? {
+        let name = "\(record.kind == .volume ? "Volume" : "Network file system") \(record.name ?? record.id.description)"
+        var problem: ClusterProblem
+        switch group.health {
+        case .unavailable where record.kind == .volume:
+            problem = critical("\(name) has no majority, so it cannot commit.", "Open mounts can still read their snapshots.")
+        case .unavailable:
+            problem = critical("\(name) is unavailable.", "It needs a majority of its replicas in \(record.region.name).")
+        case .noLeader: problem = warning("\(name) has no leader.", "An election takes a few seconds. If this lasts, run `atoll doctor`.")
+        case .ok, .degraded, .unknown: return nil
+        }
+        problem.filesystem = record.id
+        return problem
+    }
+}

@@ -1,0 +1,76 @@
+internal import APIClient
+internal import APISchema
+internal import Catalog
+internal import NodeAPI
+internal import Primitives
+
+/// The whole cluster as one node sees it: its catalog, its gossip state, and the reports of the nodes that respond.
+struct ClusterSurvey: Sendable {
+    /// How long another node may take to report.
+    static let timeout = Duration.milliseconds(1_500)
+
+    struct Node: Sendable {
+        var record: NodeRecord
+        /// Nil if gossip has not heard of the node.
+        var member: NodeStatus.Member?
+        /// Nil if the node did not respond.
+        var report: NodeReport?
+
+        var gossip: String { member?.status ?? "unknown" }
+        /// A busy node can miss the survey's timeout, so gossip's word counts too.
+        var isUp: Bool { report != nil || gossip == "alive" }
+    }
+
+    let status: NodeStatus
+    let catalog: CatalogState
+    /// The nodes that are not removed, by id.
+    let nodes: [Node]
+    /// The file systems that the caller may see, newest first.
+    let filesystems: [FilesystemRecord]
+    private let upNodes: Set<NodeID>
+    private let respondingNodes: Set<NodeID>
+    private var replicas: [GroupID: [NodeID: GroupReport]] = [:]
+
+    init(status: NodeStatus, catalog: CatalogState, reports: [NodeReport], principal: Principal) {
+        self.status = status
+        self.catalog = catalog
+        nodes = catalog.nodes.values.filter { $0.state != .removed }.map { record in
+            Node(record: record, member: status.members.first { $0.id == record.id }, report: reports.first { $0.node == record.id })
+        }
+        filesystems = catalog.filesystems(of: nil, in: nil).filter { principal.allows($0, write: false) }
+        upNodes = Set(nodes.filter(\.isUp).map(\.record.id))
+        respondingNodes = Set(reports.map(\.node))
+        for report in reports {
+            for group in report.groups { replicas[group.id, default: [:]][report.node] = group }
+        }
+    }
+
+    /// Takes at most `timeout`, and needs no majority. Nodes that gossip has declared dead are not queried.
+    static func collect(_ service: any NodeService, _ peers: Peers, _ principal: Principal) async -> ClusterSurvey {
+        let status = await service.status(with: .sizes)
+        let reports = await withTaskGroup(of: NodeReport?.self) { group in
+            for member in status.members where member.id != status.node && ["alive", "suspect"].contains(member.status) {
+                group.addTask { await peers.call(member, within: timeout) { try await $0.statusWithSizes() } }
+            }
+            var reports = [NodeReport(status, process: 0)]
+            for await case let report? in group { reports.append(report) }
+            return reports
+        }
+        return ClusterSurvey(status: status, catalog: await service.catalog(), reports: reports, principal: principal)
+    }
+
+    /// In the order in which their first nodes joined.
+    var regions: [RegionID] {
+        nodes.reduce(into: []) { if !$0.contains($1.record.region) { $0.append($1.record.region) } }
+    }
+
+    var catalogGroup: GroupSurvey { group(.catalog, voters: catalog.catalogPlan?.voters.map(\.node) ?? []) }
+
+    func group(of filesystem: FilesystemRecord) -> GroupSurvey { group(filesystem.group, voters: filesystem.plan.voters.map(\.node)) }
+
+    func responded(_ node: NodeID) -> Bool { respondingNodes.contains(node) }
+
+    private func group(_ id: GroupID, voters: [NodeID]) -> GroupSurvey {
+        GroupSurvey(voters: voters, replicas: replicas[id] ?? [:], up: upNodes, responding: respondingNodes)
+    }
+}

@@ -1,0 +1,30 @@
+internal import APIClient
+internal import NodeAPI
+internal import Primitives
+
+/// Calls the HTTP API of other nodes with the token of the request that is being served.
+struct Peers: Sendable {
+    let connections: APIClient
+    let token: String
+
+    /// Nil if the node has no known address, fails, or does not respond within `timeout`.
+    func call<Value: Sendable>(
+        _ member: NodeStatus.Member, within timeout: Duration, _ body: @escaping @Sendable (APIClient) async throws -> Value
+    ) async -> Value? {
+        guard let address = member.httpAddress else { return nil }
+        let client = connections.sharingConnections(address: address, token: token)
+        return await withTaskGroup(of: Value?.self) { group in
+            group.addTask { try? await body(client) }
+            group.addTask {
+                try? await Task.sleep(for: timeout)
+                return nil
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? nil
+        }
+    }
+}
+
+extension NodeStatus.Member {
+    var httpAddress: String? { endpoints.first { $0.name == "http" }?.address }
+}

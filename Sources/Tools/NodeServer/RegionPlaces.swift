@@ -1,0 +1,33 @@
+import Comparison
+import LocalCluster
+import NodeAPI
+import Primitives
+import Synchronization
+import Workloads
+
+/// The positions of regions by name: from a local cluster's map, otherwise from the built-in maps of cloud providers.
+final class RegionPlaces: Sendable {
+    private let directory: ClusterDirectory?
+    /// Parsing the maps would delay the node's start, so it waits for the first use.
+    private let cached = Mutex<[String: RegionPlace]?>(nil)
+
+    init(_ directory: ClusterDirectory?) { self.directory = directory }
+
+    func all() -> [String: RegionPlace] {
+        cached.withLock { cached in
+            let places = cached ?? load()
+            cached = places
+            return places
+        }
+    }
+
+    private func load() -> [String: RegionPlace] {
+        let builtIn = BuiltinFile.maps.filter { $0.name != "toy" }.compactMap { try? RegionMapFile.parse($0.text, name: $0.name) }
+        let own = directory.flatMap { try? RegionMapFile.read($0.map) }
+        var places: [String: RegionPlace] = [:]
+        for region in (builtIn + [own].compactMap { $0 }).flatMap(\.regions) where region.latitude != 0 || region.longitude != 0 {
+            places[region.id.name] = RegionPlace(title: region.title, latitude: region.latitude, longitude: region.longitude)
+        }
+        return places
+    }
+}
