@@ -132,11 +132,13 @@ import Testing
                         .replacing("{node}", with: "x")
                     let answer = try await fixture.raw(.RAW(value: method.name.uppercased()), url, token: nil)
                     let isOpen = method.value["security"]?.list?.isEmpty ?? true
-                    #expect(answer.status == (isOpen ? 200 : 401), "\(method.name) \(path.name)")
+                    // Logging in and out needs no token, but refuses a request that another site could have caused.
+                    let statusIfOpen = path.name == "/v1/login" ? 403 : 200
+                    #expect(answer.status == (isOpen ? statusIfOpen : 401), "\(method.name) \(path.name)")
                 }
             }
             #expect(Set(names).count == names.count)
-            #expect(names.count == 47)
+            #expect(names.count == 57)
             let text = JSONWriter.text { $0.value(document) }
             for reference in text.split(separator: "#/components/schemas/").dropFirst() {
                 let name = String(reference.prefix { $0 != "\"" })

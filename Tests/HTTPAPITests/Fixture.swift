@@ -6,6 +6,7 @@ import HTTPAPI
 import Logging
 import NIOCore
 import NIOHTTP1
+import NodeAPI
 import Primitives
 
 /// A server over a node of memory on a live socket, and a client of it.
@@ -18,11 +19,13 @@ struct Fixture: Sendable {
 
     /// Runs `body` against a server of its own, and ends it.
     static func run(
-        allowFaults: Bool = true, requestLimit: Int = 1_024, windowBytes: Int = 1 << 20, _ body: @Sendable (Fixture) async throws -> Void
+        allowFaults: Bool = true, requestLimit: Int = 1_024, windowBytes: Int = 1 << 20, faults: (any FaultInjector)? = nil,
+        _ body: @Sendable (Fixture) async throws -> Void
     ) async throws {
         let node = FakeNode()
-        let configuration = HTTPServerConfiguration(
+        var configuration = HTTPServerConfiguration(
             adminTokenHash: SHA256.hash(Array(token.utf8)), allowFaults: allowFaults, requestLimit: requestLimit, windowBytes: windowBytes)
+        configuration.faults = faults
         var logger = Logger(label: "test")
         logger.logLevel = .critical
         let server = try await HTTPServer.start(service: node, configuration: configuration, logger: logger)

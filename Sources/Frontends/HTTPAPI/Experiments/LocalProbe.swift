@@ -35,7 +35,11 @@ struct LocalProbe: Sendable {
         }
         do {
             let session = try await service.session(on: filesystem, options: options, within: timeLeft)
-            let elapsed = try await session.closing { session in try await ContinuousClock().measure { try await body(session.id) } }
+            let elapsed = try await session.closing { session in
+                // A mount has the root's attributes cached.
+                try await bounded(session.id).perform(.stat(path: .root, followLinks: false))
+                return try await ContinuousClock().measure { try await body(session.id) }
+            }
             return .succeeded(milliseconds: elapsed.inMilliseconds)
         } catch {
             return .failed(cause: (error as? FileFailure)?.cause ?? "\(error)")
