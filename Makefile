@@ -22,7 +22,7 @@ REPORT ?= atoll-report
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint python-environment test-python test-client quick bench-python
+    docs docs-check lint python-environment test-python test-browser test-client quick bench-python
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -35,7 +35,7 @@ build: packages
 	$(BUILD_ENV) swift build $(DEBUG) --build-tests
 
 # Every test. JOBS names some of the jobs of deploy/ci/plan.py.
-test: build test-packages
+test: build test-packages python-environment
 	./deploy/test.sh $(SCRATCH) $(JOBS)
 
 # The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.
@@ -47,7 +47,7 @@ ifdef ATOLL_BINARY
 TESTED_ATOLL := $(ATOLL_BINARY)
 else
 TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
-docs docs-check test-python test-client: build test-packages
+docs docs-check test-python test-browser test-client: build test-packages
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
@@ -61,11 +61,15 @@ docs-check:
 	./deploy/docs/cli_reference.py --check "$(TESTED_ATOLL)"
 	./deploy/docs/run_start.py "$(TESTED_ATOLL)"
 
-# The Python SDK's tests and examples, against real clusters, and the HTML reports in Chromium. PYTEST_ARGS chooses among them.
+# The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=
+PYTEST = ATOLL_BINARY="$(TESTED_ATOLL)" $(SCRATCH)/sdk/venv/bin/pytest --quiet --durations 10
 test-python: python-environment test-packages
-	ATOLL_BINARY="$(TESTED_ATOLL)" $(SCRATCH)/sdk/venv/bin/pytest --quiet --durations 10 --config-file Tests/PythonSDKTests/pytest.ini \
-	    Tests/PythonSDKTests Tests/BrowserTests $(PYTEST_ARGS)
+	$(PYTEST) Tests/PythonSDKTests $(PYTEST_ARGS)
+
+# The dashboard and the HTML reports in Chromium.
+test-browser: python-environment test-packages
+	$(PYTEST) Tests/BrowserTests $(PYTEST_ARGS)
 
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client:

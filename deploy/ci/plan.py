@@ -64,11 +64,13 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     processors = len(os.sched_getaffinity(0))
 
     def make(target: str) -> Job:
-        return Job(target, ["make", "--no-print-directory", target, f"SCRATCH={scratch}", f"ATOLL_BINARY={program}"])
+        # `make test` has prepared the environment. Installing into it again would break the jobs that are using it.
+        command = ["make", "--no-print-directory", "--old-file=python-environment"]
+        return Job(target, [*command, target, f"SCRATCH={scratch}", f"ATOLL_BINARY={program}"])
 
     suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
-    waiting[1:1] = [make("test-python"), swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])]
+    waiting[1:1] = [make("test-python"), swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()]), make("test-browser")]
     waiting += [swift(bundle, "threads", THREADS, []), make("docs-check")]
 
     computing = [make("test-client"), *(swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items())]
