@@ -17,9 +17,9 @@ function textWidth(text, weight = 600) {
 const rectangle = ({ x, y, width, height }, rx) => svg("rect", { x: x - width / 2, y: y - height / 2, width, height, rx });
 
 /** The world three times in a row, for a view across the date line. */
-function landShape(matrix) {
+function landShape() {
   const copies = [-3600, 0, 3600].map((x) => svg("use", { href: "/assets/world.svg#land", x }));
-  return svg("g", { class: "land", transform: `matrix(${matrix.join(" ")})` }, copies);
+  return svg("g", { class: "land" }, copies);
 }
 
 function regionLabel(region, box, point, detail) {
@@ -49,6 +49,8 @@ export function drawMap(container, { regions, links, selected, onSelect }) {
   const frame = { width: container.clientWidth, height: container.clientHeight };
   const isLocated = regions.length > 0 && regions.every((region) => region.latitude != null && region.longitude != null);
   const { points, land } = isLocated ? project(regions, frame) : ring(regions.length, frame);
+  // Not an attribute: a changed element is replaced and requests world.svg again, which fails while the node is unreachable.
+  container.style.setProperty("--land", land ? `matrix(${land})` : "none");
   const pointOf = (name) => points[regions.findIndex((region) => region.name === name)];
   const curves = links.map((link) => arc(pointOf(link.from), pointOf(link.to), points, frame));
   const curvePoints = curves.flatMap((curve) => curve.samples);
@@ -83,5 +85,5 @@ export function drawMap(container, { regions, links, selected, onSelect }) {
   const arcs = links.map((link, index) => svg("path", { class: `arc ${link.tone}`, d: curves[index].path }));
   const label = "Map of the regions. The table that follows has the same round trips.";
   const layers = [arcs, places, times].map((layer) => svg("g", {}, layer));
-  update(container, svg("svg", { role: "img", "aria-label": label }, land && landShape(land), layers));
+  update(container, svg("svg", { role: "img", "aria-label": label }, land && landShape(), layers));
 }

@@ -26,7 +26,7 @@ function row(filesystem) {
     el("th", { scope: "row" }, el("a", { class: "name", href: pageOf(filesystem) }, labelOf(filesystem))),
     el("td", { class: "wide-only" }, kindBadge(filesystem.kind)),
     el("td", { class: "wide-only name" }, filesystem.environment),
-    el("td", {}, group?.leader == null ? "–" : (nodeNames.get(group.leader) ?? `Node ${group.leader}`)),
+    el("td", { class: "leader" }, group?.leader == null ? "–" : (nodeNames.get(group.leader) ?? `Node ${group.leader}`)),
     el("td", { class: "wide-only" }, voters.length ? `${reachable.length} of ${voters.length} reachable` : "–"),
     el("td", {}, group ? healthBadge(group.health) : "–"),
   );

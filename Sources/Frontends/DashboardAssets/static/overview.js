@@ -100,7 +100,7 @@ onConnection((isConnected) => {
   if (isConnected) return;
   byId("attention-head").hidden = true;
   const text = "The cluster's state is unknown until this node responds.";
-  update(byId("problems"), el("p", { class: "summary-line muted" }, icon("alert"), text));
+  update(byId("problems"), el("p", { class: "summary-line muted" }, text));
   if (isLoaded) return;
   update(byId("map"), errorNotice("Cannot load the cluster's status", new Error("The node does not respond."), () => location.reload()));
   update(byId("nodes"));
