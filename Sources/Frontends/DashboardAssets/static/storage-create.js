@@ -1,0 +1,66 @@
+// The dialog that creates a file system.
+import { api } from "./api.js";
+import { byId, el, update } from "./dom.js";
+import { toast } from "./feedback.js";
+import { pageOf } from "./filesystems.js";
+import { onCluster } from "./live.js";
+
+const dialog = byId("create-dialog");
+const form = byId("create-form");
+const fields = form.elements;
+const submit = byId("create-submit");
+/** Repeating an unchanged request after a timeout finds the file system that it created, instead of "already exists". */
+let idempotencyKey;
+
+function showError(message) {
+  update(byId("create-error"), message);
+  byId("create-error").hidden = !message;
+}
+
+/** Not `disabled`, which would drop the focus. */
+function setBusy(isBusy) {
+  submit.ariaDisabled = isBusy;
+  update(submit, isBusy ? "Creating…" : "Create");
+}
+
+function edited() {
+  idempotencyKey = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  update(byId("region-label"), fields.kind.value === "nfs" ? "Primary region" : "Home region");
+  showError();
+}
+
+/** Offers `environments`, and starts from the `environment` and `kind` that the list shows. */
+export function openCreateDialog(environments, { environment, kind }) {
+  update(fields.environment, environments.map((name) => el("option", { value: name }, name)));
+  form.reset();
+  fields.environment.value = [environment, "main", environments[0]].find((name) => environments.includes(name));
+  fields.kind.value = kind || "volume";
+  edited();
+  dialog.showModal();
+}
+
+onCluster(({ regions }) => {
+  update(fields.region, regions.map(({ name, title }) => el("option", { value: name }, title ? `${name} (${title})` : name)));
+});
+
+form.addEventListener("input", edited);
+byId("create-cancel").addEventListener("click", () => dialog.close());
+
+form.addEventListener("submit", async (event) => {
+  event.preventDefault();
+  if (submit.ariaDisabled === "true") return;
+  const json = { ...Object.fromEntries(new FormData(form)), name: fields.name.value.trim() };
+  showError();
+  setBusy(true);
+  try {
+    const created = await api("POST", "/filesystems", { json, headers: { "idempotency-key": idempotencyKey }, timeoutMs: 15000 });
+    // Closing the dialog does not cancel a request that is in flight.
+    if (dialog.open) location.assign(pageOf(created));
+    else toast(`Created ${created.name}`);
+    dialog.close();
+  } catch (error) {
+    if (dialog.open) showError(error.message);
+    else toast(`Cannot create ${json.name}. ${error.message}`, "bad");
+  }
+  setBusy(false);
+});
