@@ -94,7 +94,7 @@ def test_stop_asks_first_and_deletes_what_the_app_owns(visit, api, start, own, e
     volume = own(app, "volume")
     expect(row.get_by_role("link")).to_have_text([volume])
     row.get_by_role("button", name="Stop train").press("Enter")
-    expect(dialog).to_contain_text(re.compile(f"permanently deletes.*1 ephemeral file system.*{volume}", re.DOTALL))
+    expect(dialog).to_contain_text(re.compile(f"permanently deletes.*ephemeral file system.*{volume}", re.DOTALL))
     screenshot(page, "apps-stop")
     dialog.get_by_role("button", name="Stop app").press("Enter")
     expect(rows(page)).to_contain_text([twin])

@@ -5,7 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from clusters import REGIONS, running_cluster, wait_for
+from clusters import REGIONS, running_cluster
 from dashboards import NARROW, overflows, scoped_token, screenshot
 from http_api import apis
 
@@ -61,7 +61,7 @@ def test_lists_both_kinds_with_location_size_and_health(visit, api, environment)
     page = visit(f"/storage?environment={environment}")
     expect(links(page)).to_have_text([scratch, "cache", "weights"])
     year = re.compile(r"\b20\d\d\b")
-    volume_cells = ["weights", "Volume", environment, "eu-west-1 + 2 regions", "3.0 KiB", "Healthy", year]
+    volume_cells = ["weights", "Volume", environment, "eu-west-1 +2", "3.0 KiB", "Healthy", year]
     expect(row(page, "weights").get_by_role("cell")).to_contain_text(volume_cells)
     expect(row(page, "cache").get_by_role("cell")).to_contain_text(["cache", "NFS", environment, "ap-northeast-1", "0 B", "Healthy", year])
     expect(page.get_by_role("row").filter(has_text="Ephemeral").get_by_role("link")).to_have_text([scratch])
@@ -267,7 +267,7 @@ def test_without_a_majority_the_list_remains_and_creating_fails(visitors, tmp_pa
         page = visitors.open(cluster, "/storage", address=api.address)
         dialog = open_dialog(page)
         api("POST", "/faults", json={"kind": "isolate", "regions": [api("GET", "/status").json()["region"]]})
-        wait_for(lambda: api("GET", "/cluster").json()["catalog"]["health"] == "unavailable")
+        expect(page.get_by_text("This node cannot reach a majority")).to_be_visible()
 
         dialog.get_by_label("Name").fill("more")
         create_button(dialog).click()

@@ -38,14 +38,14 @@ function consequences({ filesystems }) {
   if (filesystems.length === 0) return "The app's lease ends. It owns no file systems, so nothing is deleted.";
   const rest = filesystems.length - NAMED_LIMIT;
   const lines = [...filesystems.slice(0, NAMED_LIMIT), ...(rest > 0 ? [`and ${formatCount(rest)} more`] : [])];
-  const owned = formatCount(filesystems.length, "ephemeral file system");
+  const owned = filesystems.length === 1 ? "ephemeral file system" : `${formatCount(filesystems.length)} ephemeral file systems`;
   return `This permanently deletes the app's ${owned}, with all data:\n\n${lines.join("\n")}`;
 }
 
 /** Takes an id, because a row outlives the record that it was built from. */
 async function stop(id) {
   const app = apps.find((each) => each.id === id);
-  const action = () => api("POST", `/apps/${id}/stop`, { json: {}, timeoutMs: 15000 });
+  const action = () => api("POST", `/apps/${id}/stop`, { json: {}, timeoutMs: 30000 });
   if (!(await confirmAction({ title: `Stop ${app.name}?`, text: consequences(app), label: "Stop app", action }))) return;
   toast(`Stopped ${app.name}`);
   // The button that had the focus disappears with its row.
@@ -62,7 +62,7 @@ function runningRow(app) {
     cell("Environment", "name", app.environment),
     cell("Storage", null, ownedList(app)),
     cell("Tasks", "number", formatCount(app.tasks)),
-    cell("Lease", "number", `${formatCount(app.lease_s)} s`),
+    cell("Lease", "lease number", `${formatCount(app.lease_s)} s`),
     cell("Started", "muted", formatTime(app.created_at)),
     el("td", { class: "stop" }, rights.mayManage(app.environment) && el("button", button, "Stop")),
   );

@@ -11,6 +11,7 @@ const fields = form.elements;
 const submit = byId("create-submit");
 /** Repeating an unchanged request after a timeout finds the file system that it created, instead of "already exists". */
 let idempotencyKey;
+let hasMajority = true;
 
 function showError(message) {
   update(byId("create-error"), message);
@@ -39,7 +40,8 @@ export function openCreateDialog(environments, { environment, kind }) {
   dialog.showModal();
 }
 
-onCluster(({ regions }) => {
+onCluster(({ regions, catalog }) => {
+  hasMajority = catalog.health !== "unavailable";
   update(fields.region, regions.map(({ name, title }) => el("option", { value: name }, title ? `${name} (${title})` : name)));
 });
 
@@ -50,17 +52,22 @@ form.addEventListener("submit", async (event) => {
   event.preventDefault();
   if (submit.ariaDisabled === "true") return;
   const json = { ...Object.fromEntries(new FormData(form)), name: fields.name.value.trim() };
+  // Without a majority the request can only time out, so get the node's explanation sooner.
+  const timeoutMs = hasMajority ? 30000 : 3000;
   showError();
   setBusy(true);
   try {
-    const created = await api("POST", "/filesystems", { json, headers: { "idempotency-key": idempotencyKey }, timeoutMs: 15000 });
+    const created = await api("POST", "/filesystems", { json, headers: { "idempotency-key": idempotencyKey }, timeoutMs });
     // Closing the dialog does not cancel a request that is in flight.
     if (dialog.open) location.assign(pageOf(created));
     else toast(`Created ${created.name}`);
     dialog.close();
   } catch (error) {
-    if (dialog.open) showError(error.message);
-    else toast(`Cannot create ${json.name}. ${error.message}`, "bad");
+    // The node's hint for these is a terminal command.
+    const isTaken = ["already_exists", "wrong_kind"].includes(error.code);
+    const message = isTaken ? `A file system named ${json.name} exists in ${json.environment}; choose another name.` : error.message;
+    if (dialog.open) showError(message);
+    else toast(`Cannot create ${json.name}. ${message}`, "bad");
   }
   setBusy(false);
 });

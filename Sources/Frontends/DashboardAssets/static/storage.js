@@ -35,7 +35,7 @@ function showEnvironments(names, selected = fields.environment.value) {
 
 function locationCell({ region, location: regions }) {
   const others = regions.split(", ").length - 1;
-  const more = others > 0 && el("span", { class: "muted" }, ` + ${formatCount(others, "region")}`);
+  const more = others > 0 && el("span", { class: "muted" }, ` +${others}`);
   return el("td", { class: "wide-only", title: regions }, region, more);
 }
 
@@ -56,7 +56,7 @@ function row(filesystem) {
     el("td", { class: "wide-only name" }, environment),
     locationCell(filesystem),
     el("td", { class: "number", title: used?.files == null ? null : formatCount(used.files, "file") }, formatBytes(used?.bytes)),
-    el("td", {}, usage.has(id) ? healthBadge(used?.health) : badge("Checking…")),
+    el("td", { class: "health" }, usage.has(id) ? healthBadge(used?.health) : badge("Checking…")),
     el("td", { class: "created muted" }, formatTime(filesystem.created_at)),
   );
 }
