@@ -132,9 +132,10 @@ def test_killing_the_primary_region_stops_nfs_but_not_the_volume(visitors, world
 
 def test_slowing_a_link_and_cutting_off_a_region(visitors, world, nodes):
     page = visitors.open(world, "/compare", address=nodes[SECOND].address)
+    expect_healthy(page)
     active = page.get_by_role("status", name="Active faults")
     page.get_by_label("Link to slow").select_option(f"{PRIMARY} ↔ {SECOND}")
-    button(page, "Slow").click()
+    button(page, "Slow link").click()
     expect(active).to_have_text(f"{PRIMARY} ↔ {SECOND} +300 ms")
     wait_for(lambda: faults(nodes[SECOND]) == [("slow", sorted([PRIMARY, SECOND]))])
     expect(current_value(page, NFS, SECOND)).to_contain_text(re.compile(r" ([3-9]\d\d ms|\d\.\d s)"))
@@ -142,11 +143,11 @@ def test_slowing_a_link_and_cutting_off_a_region(visitors, world, nodes):
     page.get_by_label("Region to cut off").select_option(THIRD)
     button(page, "Cut off").click()
     expect(active).to_contain_text(f"{THIRD} cut off")
-    for kind in KINDS:
-        expect(current_value(page, kind, THIRD)).to_contain_text("Node down")
+    # The region still reads its own replica of the volume, and can write neither kind.
+    expect(current_value(page, NFS, THIRD)).to_contain_text("Failed")
+    expect(status(page, VOLUME)).to_contain_text("Reads succeed in all 3 regions, writes in 2")
     screenshot(page, "compare-cut-off")
 
-    expect(button(page, "Heal")).to_be_enabled()
     heal(page, nodes[SECOND])
     expect_healthy(page)
 
@@ -176,7 +177,7 @@ def test_pausing_and_leaving_remove_the_data(visitors, cluster, api, manager, na
 
     button(page, "Resume").click()
     probe_app(api, name, other_than=first["id"])
-    page.get_by_role("link", name="Apps").click()
+    page.goto("about:blank")
     wait_for(lambda: running_apps(api, name) == [] and filesystems(api, name) == [])
     # The page stopped its app; the lease did not have to expire.
     assert "finished" in [app["state"] for app in api("GET", "/apps", environment=name).json()["apps"] if app["id"] != first["id"]]
@@ -188,6 +189,8 @@ def test_the_probe_restarts_when_its_app_is_stopped(visitors, cluster, api, mana
     api("POST", f"/apps/{first['id']}/stop", json={})
     probe_app(api, name, other_than=first["id"])
     expect_healthy(page)
+    page.goto("about:blank")
+    wait_for(lambda: filesystems(api, name) == [])
 
 
 def test_a_read_only_token_gets_no_probe_and_no_buttons(visitors, cluster, api, name):

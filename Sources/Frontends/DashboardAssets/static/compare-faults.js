@@ -78,8 +78,10 @@ async function run(description, failure, action) {
 
 /** A node outside `region` that can serve this page, if possible outside the primary region too. */
 function nodeOutside(region) {
-  const usable = cluster.nodes.filter((node) => node.region !== region && node.reachable && node.http && node.state === "ready");
-  return usable.find((node) => node.region !== primaryRegion()) ?? usable[0];
+  const others = cluster.nodes.filter((node) => node.region !== region && node.http);
+  const ready = others.filter((node) => node.reachable && node.state === "ready");
+  // A busy node can miss one status request. If it is really down, `moveTo` fails and the page stays.
+  return ready.find((node) => node.region !== primaryRegion()) ?? ready[0] ?? others.find((node) => node.gossip === "alive");
 }
 
 function inject(fault) {

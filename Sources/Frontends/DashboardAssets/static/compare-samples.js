@@ -65,7 +65,7 @@ export function verdict(kind, round, cluster, leaderId) {
   const failing = regions((sample) => sample.node != null && (sample.read.error ?? sample.write.error) != null);
 
   if (reads + writes === 0) {
-    // A region that is only cut off may still serve its own clients, which the probe cannot see.
+    // An unreachable region may still serve its own clients, unless it is known to be killed.
     const isKilled = (region) => cluster.faults?.some((fault) => fault.kind === "kill" && fault.regions.includes(region));
     const scope = down.every(isKilled) ? "every region" : "every reachable region";
     const cause = kind === "nfs" && down.includes(primary) && `its primary, ${primary}, is ${isKilled(primary) ? "down" : "unreachable"}`;
