@@ -19,7 +19,8 @@ import Testing
             let again = try await client.createFilesystem(NewFilesystem(kind: .volume, name: "data", mode: .createIfMissing))
             #expect(again.id == volume.id)
             #expect(again.wasCreated == false)
-            #expect(await failure { _ = try await client.createFilesystem(NewFilesystem(kind: .volume, name: "data")) }?.code == .exists)
+            let duplicate = await failure { _ = try await client.createFilesystem(NewFilesystem(kind: .volume, name: "data")) }
+            #expect(duplicate?.code == .exists && duplicate?.hint == "choose another name")
             #expect(await failure { _ = try await client.createFilesystem(NewFilesystem(kind: .nfs, name: "data")) }?.code == .wrongKind)
             let share = try await client.createFilesystem(NewFilesystem(kind: .nfs, name: "share", region: RegionID("us-east-1")))
             #expect(share.location == "us-east-1")

@@ -28,15 +28,15 @@ import Testing
         let start = WallTime(nanoseconds: 1_000)
         let value = try cookie.setting(token: "a token", now: start, request: [:]).components(separatedBy: ";")[0]
         let end = start.nanoseconds + LoginCookie.lifetimeSeconds * 1_000_000_000
-        #expect(cookie.token(in: [.cookie: value], now: WallTime(nanoseconds: end - 1)) == "a token")
-        #expect(cookie.token(in: [.cookie: value], now: WallTime(nanoseconds: end)) == nil)
+        #expect(cookie.login(in: [.cookie: value], now: WallTime(nanoseconds: end - 1))?.token == "a token")
+        #expect(cookie.login(in: [.cookie: value], now: WallTime(nanoseconds: end))?.token == nil)
         let short = String(value.dropLast())
         let flipped = short + (value.hasSuffix("0") ? "1" : "0")
         for altered in [flipped, short, "\(cookie.name)=", "\(cookie.name)=zz"] {
-            #expect(cookie.token(in: [.cookie: altered], now: start) == nil)
+            #expect(cookie.login(in: [.cookie: altered], now: start)?.token == nil)
         }
         let other = LoginCookie(adminTokenHash: SHA256.hash([2]))
-        #expect(other.token(in: [.cookie: value.replacing(cookie.name, with: other.name)], now: start) == nil)
+        #expect(other.login(in: [.cookie: value.replacing(cookie.name, with: other.name)], now: start)?.token == nil)
         #expect(try cookie.setting(token: "t", now: start, request: [.forwardedProtocol: "https"]).hasSuffix("; Secure"))
     }
 
@@ -47,6 +47,20 @@ import Testing
         #expect(links.redeem(codes[1], now: start)?.token == "token 1")
         #expect(links.redeem(codes[1], now: start) == nil)
         #expect(links.redeem(codes[2], now: start + LoginLinks.lifetime) == nil)
+    }
+
+    @Test func aLoginCannotProlongItself() async throws {
+        try await Fixture.run { fixture in
+            let cookie = LoginCookie(adminTokenHash: SHA256.hash(Array(Fixture.token.utf8)))
+            let end = WallTime(nanoseconds: WallTime.now().nanoseconds + 3_600_000_000_000)
+            let old = try cookie.setting(token: Fixture.token, now: .now(), until: end, request: [:])
+            let headers = [("cookie", old), Self.csrf, ("atoll-login-expiry-ns", "\(Int64.max)")]
+            let link = try await fixture.raw(.POST, "/v1/login-links", headers: headers, token: nil)
+            let url = "http://\(fixture.address)\(try JSONParser.parse(Array(link.text.utf8)).string("path"))"
+            let response = try #require(try await fixture.client.relay(HTTPClientRequest(url: url), within: .seconds(20)))
+            let renewed = try #require(response.headers.first(name: "set-cookie"))
+            #expect(cookie.login(in: [.cookie: renewed], now: .now())?.expiry == end)
+        }
     }
 
     @Test(arguments: ["//example.org", "/\\\\example.org", "http://example.org/", "/a\\r\\nb: c", "/\\t/example.org", ""])

@@ -9,8 +9,32 @@ static const unsigned char access_js[] = {
 static const unsigned char api_js[] = {
 #embed "static/api.js"
 };
+static const unsigned char apps_css[] = {
+#embed "static/apps.css"
+};
+static const unsigned char apps_js[] = {
+#embed "static/apps.js"
+};
 static const unsigned char base_css[] = {
 #embed "static/base.css"
+};
+static const unsigned char compare_charts_js[] = {
+#embed "static/compare-charts.js"
+};
+static const unsigned char compare_faults_js[] = {
+#embed "static/compare-faults.js"
+};
+static const unsigned char compare_probe_js[] = {
+#embed "static/compare-probe.js"
+};
+static const unsigned char compare_samples_js[] = {
+#embed "static/compare-samples.js"
+};
+static const unsigned char compare_css[] = {
+#embed "static/compare.css"
+};
+static const unsigned char compare_js[] = {
+#embed "static/compare.js"
 };
 static const unsigned char components_css[] = {
 #embed "static/components.css"
@@ -27,9 +51,6 @@ static const unsigned char filesystems_js[] = {
 static const unsigned char format_js[] = {
 #embed "static/format.js"
 };
-static const unsigned char icons_svg[] = {
-#embed "static/icons.svg"
-};
 static const unsigned char layout_js[] = {
 #embed "static/layout.js"
 };
@@ -42,8 +63,41 @@ static const unsigned char login_js[] = {
 static const unsigned char logo_svg[] = {
 #embed "static/logo.svg"
 };
+static const unsigned char map_js[] = {
+#embed "static/map.js"
+};
+static const unsigned char overview_geometry_js[] = {
+#embed "static/overview-geometry.js"
+};
+static const unsigned char overview_leaders_js[] = {
+#embed "static/overview-leaders.js"
+};
+static const unsigned char overview_regions_js[] = {
+#embed "static/overview-regions.js"
+};
+static const unsigned char overview_css[] = {
+#embed "static/overview.css"
+};
+static const unsigned char overview_js[] = {
+#embed "static/overview.js"
+};
+static const unsigned char storage_create_js[] = {
+#embed "static/storage-create.js"
+};
+static const unsigned char storage_lists_js[] = {
+#embed "static/storage-lists.js"
+};
+static const unsigned char storage_css[] = {
+#embed "static/storage.css"
+};
+static const unsigned char storage_js[] = {
+#embed "static/storage.js"
+};
 static const unsigned char theme_js[] = {
 #embed "static/theme.js"
+};
+static const unsigned char world_svg[] = {
+#embed "static/world.svg"
 };
 static const unsigned char apps_mustache[] = {
 #embed "templates/apps.mustache"
@@ -53,6 +107,9 @@ static const unsigned char compare_mustache[] = {
 };
 static const unsigned char filesystem_mustache[] = {
 #embed "templates/filesystem.mustache"
+};
+static const unsigned char icons_mustache[] = {
+#embed "templates/icons.mustache"
 };
 static const unsigned char layout_mustache[] = {
 #embed "templates/layout.mustache"
@@ -72,21 +129,40 @@ static const unsigned char storage_mustache[] = {
 static const atoll_asset assets[] = {
     ASSET("static/access.js", access_js),
     ASSET("static/api.js", api_js),
+    ASSET("static/apps.css", apps_css),
+    ASSET("static/apps.js", apps_js),
     ASSET("static/base.css", base_css),
+    ASSET("static/compare-charts.js", compare_charts_js),
+    ASSET("static/compare-faults.js", compare_faults_js),
+    ASSET("static/compare-probe.js", compare_probe_js),
+    ASSET("static/compare-samples.js", compare_samples_js),
+    ASSET("static/compare.css", compare_css),
+    ASSET("static/compare.js", compare_js),
     ASSET("static/components.css", components_css),
     ASSET("static/dom.js", dom_js),
     ASSET("static/feedback.js", feedback_js),
     ASSET("static/filesystems.js", filesystems_js),
     ASSET("static/format.js", format_js),
-    ASSET("static/icons.svg", icons_svg),
     ASSET("static/layout.js", layout_js),
     ASSET("static/live.js", live_js),
     ASSET("static/login.js", login_js),
     ASSET("static/logo.svg", logo_svg),
+    ASSET("static/map.js", map_js),
+    ASSET("static/overview-geometry.js", overview_geometry_js),
+    ASSET("static/overview-leaders.js", overview_leaders_js),
+    ASSET("static/overview-regions.js", overview_regions_js),
+    ASSET("static/overview.css", overview_css),
+    ASSET("static/overview.js", overview_js),
+    ASSET("static/storage-create.js", storage_create_js),
+    ASSET("static/storage-lists.js", storage_lists_js),
+    ASSET("static/storage.css", storage_css),
+    ASSET("static/storage.js", storage_js),
     ASSET("static/theme.js", theme_js),
+    ASSET("static/world.svg", world_svg),
     ASSET("templates/apps.mustache", apps_mustache),
     ASSET("templates/compare.mustache", compare_mustache),
     ASSET("templates/filesystem.mustache", filesystem_mustache),
+    ASSET("templates/icons.mustache", icons_mustache),
     ASSET("templates/layout.mustache", layout_mustache),
     ASSET("templates/login.mustache", login_mustache),
     ASSET("templates/overview.mustache", overview_mustache),

@@ -106,10 +106,11 @@ struct APIResponder: HTTPResponder {
 
     /// Replaces a login cookie by the token in it, so that handlers and other nodes see an ordinary request.
     private func withCookieAsBearer(_ request: Request) throws(FileFailure) -> Request {
-        guard request.headers[.authorization] == nil, let token = cookie.token(in: request.headers, now: .now()) else { return request }
+        guard request.headers[.authorization] == nil, let login = cookie.login(in: request.headers, now: .now()) else { return request }
         try BrowserPolicy.requireOwnOrigin(request)
         var head = request.head
-        head.headerFields[.authorization] = "Bearer \(token)"
+        head.headerFields[.authorization] = "Bearer \(login.token)"
+        head.headerFields[.atollLoginExpiry] = String(login.expiry.nanoseconds)
         head.headerFields[.cookie] = nil
         return Request(head: head, body: request.body)
     }

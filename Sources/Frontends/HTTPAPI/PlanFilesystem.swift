@@ -30,8 +30,7 @@ enum PlanFilesystem {
             return try ReplicaPlanner(group: group, purpose: GroupPurpose(kind), policy: policy, table: table).plan(home: home)
         } catch {
             throw FileFailure(
-                .unavailable, operation: "\(kind.word) create", object: "'\(CatalogName.shown(name))'", cause: error.description,
-                hint: "start more nodes, or choose another region")
+                .unavailable, operation: "\(kind.word) create", object: "'\(CatalogName.shown(name))'", cause: error.description)
         }
     }
 }

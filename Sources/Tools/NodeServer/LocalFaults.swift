@@ -8,6 +8,15 @@ import NodeAPI
 struct LocalFaults: FaultInjector {
     let directory: ClusterDirectory
 
+    /// Nil unless the node belongs to a local cluster that allows faults. With network namespaces, the router injects link faults, so the
+    /// nodes there have no `allow_faults`.
+    init?(_ config: NodeConfig) {
+        guard let directory = ClusterDirectory(around: config.dataDirectory), let file = try? ClusterFile.read(directory, "node"),
+            file.id == config.cluster.id, config.http.allowFaults || file.network != .loopback
+        else { return nil }
+        self.directory = directory
+    }
+
     func active() -> [RegionFault] {
         let links = ((try? LinkFaults.read(directory)) ?? []).compactMap { fault in
             RegionFault.Kind(rawValue: fault.kind).map {
@@ -19,6 +28,11 @@ struct LocalFaults: FaultInjector {
 
     func inject(_ fault: RegionFault) async throws(FileFailure) {
         do {
+            let known = try ClusterFile.read(directory, "inject fault")?.regions ?? []
+            if let unknown = fault.regions.first(where: { !known.contains($0) }) {
+                throw CommandFailure.usage(
+                    "inject fault", unknown, "unknown region", hint: "the cluster has \(known.joined(separator: ", "))")
+            }
             if fault.kind == .kill { return try await RegionOutage.kill(fault.regions[0], directory, "inject fault") }
             let link = LinkFaults.Fault(
                 kind: fault.kind.rawValue, places: fault.regions, roundTripMilliseconds: fault.roundTripMilliseconds)
@@ -30,8 +44,10 @@ struct LocalFaults: FaultInjector {
 
     func heal() async throws(FileFailure) {
         do {
-            try await LinkFaults.heal(directory, "heal")
+            // A node that misses the new link rules must not keep the stopped nodes down. It gets them again afterwards.
+            let areLinksHealed = (try? await LinkFaults.heal(directory, "heal")) != nil
             try await RegionOutage.restartStopped(directory, "heal")
+            if !areLinksHealed { try await LinkFaults.heal(directory, "heal") }
         } catch {
             throw Self.failure(error)
         }

@@ -120,9 +120,9 @@ private func serverSettings(_ config: NodeConfig, token: String) -> HTTPServerCo
         openMetrics: config.http.openMetrics,
         allowFaults: config.http.allowFaults, requestLimit: config.http.requestLimit, windowBytes: config.http.windowBytes,
         windowsInFlight: config.http.windowsInFlight)
-    let local = config.http.allowFaults ? ClusterDirectory(around: config.dataDirectory) : nil
-    settings.faults = local.map(LocalFaults.init)
-    settings.regionPlaces = RegionPlaces(local).all
+    let faults = LocalFaults(config)
+    settings.faults = faults
+    settings.regionPlaces = RegionPlaces(faults?.directory).all
     settings.dashboardAssets = ProcessInfo.processInfo.environment["ATOLL_DASHBOARD_ASSETS"]
     return settings
 }

@@ -21,9 +21,9 @@ export function svg(tag, attributes = {}, ...children) {
   return build(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
 }
 
-/** A symbol of icons.svg. */
+/** A symbol of icons.mustache. */
 export function icon(name) {
-  return svg("svg", { class: "glyph", "aria-hidden": "true" }, svg("use", { href: `/assets/icons.svg#${name}` }));
+  return svg("svg", { class: "glyph", "aria-hidden": "true" }, svg("use", { href: `#icon-${name}` }));
 }
 
 /** @param {"good" | "warn" | "bad" | "volume" | "nfs" | ""} tone */

@@ -40,7 +40,7 @@ byId("theme").addEventListener("click", () => {
   const root = document.documentElement.dataset;
   const isDark = root.theme ? root.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
   root.theme = isDark ? "light" : "dark";
-  localStorage.setItem("theme", root.theme);
+  document.cookie = `atoll-theme=${root.theme}; Path=/; Max-Age=31536000; SameSite=Lax`;
 });
 
 byId("log-out").addEventListener("click", async () => {

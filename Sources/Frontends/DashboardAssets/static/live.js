@@ -20,11 +20,11 @@ export function onConnection(listener) {
   connectionListeners.push(listener);
 }
 
-/** Calls `listener` when file systems, apps or environments may have changed since the first event. */
+/** Calls `listener` when file systems, apps or environments may have changed. The first event counts as a change. */
 export function onCatalogChange(listener) {
   let index;
   onCluster((cluster) => {
-    if (index !== undefined && index !== cluster.catalog_index) listener();
+    if (index !== cluster.catalog_index) listener();
     index = cluster.catalog_index;
   });
 }

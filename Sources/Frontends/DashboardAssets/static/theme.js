@@ -1,7 +1,4 @@
-// Applies the stored theme before the first paint, so this is a blocking script and not a module.
-try {
-  const theme = localStorage.getItem("theme");
-  if (theme) document.documentElement.dataset.theme = theme;
-} catch {
-  // Storage is disabled: the system's theme applies.
-}
+// Applies the chosen theme before the first paint, so this is a blocking script and not a module.
+// It is kept in a cookie, which the nodes of a local cluster share.
+const theme = document.cookie.match(/\batoll-theme=(light|dark)/)?.[1];
+if (theme) document.documentElement.dataset.theme = theme;

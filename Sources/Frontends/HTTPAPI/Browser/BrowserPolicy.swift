@@ -4,6 +4,8 @@ internal import Hummingbird
 
 extension HTTPField.Name {
     static let atollCSRF = Self("atoll-csrf")!
+    /// Set by the node that reads a login cookie: when that login ends, in nanoseconds since 1970.
+    static let atollLoginExpiry = Self("atoll-login-expiry-ns")!
     static let fetchSite = Self("sec-fetch-site")!
     static let forwardedProtocol = Self("x-forwarded-proto")!
     fileprivate static let referrerPolicy = Self("referrer-policy")!

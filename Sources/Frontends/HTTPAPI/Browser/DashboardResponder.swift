@@ -55,12 +55,12 @@ struct DashboardResponder: Sendable {
         guard let link = links.redeem(code) else {
             return Self.html(try site().loginHTML(notice: "This login link has expired or was already used."), status: .unauthorized)
         }
-        let login = try cookie.setting(token: link.token, now: .now(), request: request.headers)
+        let login = try cookie.setting(token: link.token, now: .now(), until: link.loginExpiry, request: request.headers)
         return Response(status: .seeOther, headers: [.location: link.next, .setCookie: login])
     }
 
     private func page(_ page: DashboardPage, _ request: Request) async throws(FileFailure) -> Response {
-        guard let token = cookie.token(in: request.headers, now: .now()), await authenticator.principal(token: token) != nil else {
+        guard let token = cookie.login(in: request.headers, now: .now())?.token, await authenticator.principal(token: token) != nil else {
             return Self.html(try site().loginHTML(notice: nil), status: .unauthorized)
         }
         let status = await service.status()

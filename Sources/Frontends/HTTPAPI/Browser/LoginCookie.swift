@@ -20,22 +20,23 @@ struct LoginCookie: Sendable {
         name = "atoll-" + SHA256.hash(Array("atoll login name \(adminTokenHash.hex)".utf8)).hex.prefix(8)
     }
 
-    /// The `Set-Cookie` value that logs in. `request` shows whether a proxy received it over HTTPS.
-    func setting(token: String, now: WallTime, request: HTTPFields) throws(FileFailure) -> String {
+    /// The `Set-Cookie` value that logs in, at most `until` then. `request` shows whether a proxy received it over HTTPS.
+    func setting(token: String, now: WallTime, until: WallTime? = nil, request: HTTPFields) throws(FileFailure) -> String {
+        let expiry = min(now.nanoseconds + Self.lifetimeSeconds * 1_000_000_000, max(until?.nanoseconds ?? .max, now.nanoseconds))
         let nonce = (0..<PacketSeal.nonceLength).map { _ in UInt8.random(in: .min ... .max) }
-        let plain = Array("\(now.nanoseconds + Self.lifetimeSeconds * 1_000_000_000) \(token)".utf8)
+        let plain = Array("\(expiry) \(token)".utf8)
         guard let sealed = try? PacketSeal.seal(plain, key: key, nonce: nonce, authenticated: Array(name.utf8)) else {
             throw FileFailure(.ioError, operation: "log in", object: "cookie", cause: "encryption failed")
         }
         let secure = request[.forwardedProtocol] == "https" ? "; Secure" : ""
-        return header(Hex.encode(nonce + sealed), seconds: Self.lifetimeSeconds) + secure
+        return header(Hex.encode(nonce + sealed), seconds: (expiry - now.nanoseconds) / 1_000_000_000) + secure
     }
 
     /// The `Set-Cookie` value that logs out.
     var clearing: String { header("", seconds: 0) }
 
     /// Nil if the request has no such cookie, or if it is altered or has expired.
-    func token(in request: HTTPFields, now: WallTime) -> String? {
+    func login(in request: HTTPFields, now: WallTime) -> (token: String, expiry: WallTime)? {
         let cookies: [Substring] = (request[.cookie] ?? "").split { $0 == ";" || $0 == " " }
         guard let value = cookies.first(where: { $0.hasPrefix(name + "=") })?.dropFirst(name.count + 1), value.utf8.count <= 2_048,
             let bytes = Hex.decode(String(value)),
@@ -45,7 +46,7 @@ struct LoginCookie: Sendable {
         else { return nil }
         let parts = String(decoding: plain, as: UTF8.self).split(separator: " ", maxSplits: 1)
         guard parts.count == 2, let expiry = Int64(parts[0]), now.nanoseconds < expiry else { return nil }
-        return String(parts[1])
+        return (String(parts[1]), WallTime(nanoseconds: expiry))
     }
 
     /// Lax and not Strict, so that a login link works from another site. No GET changes anything.

@@ -11,6 +11,8 @@ final class LoginLinks: Sendable {
         var token: String
         /// The page that the link leads to.
         var next: String
+        /// The end of the login that created the link, if one did. A login must not be able to prolong itself.
+        var loginExpiry: WallTime?
         var expiry: ContinuousClock.Instant
     }
 
@@ -18,11 +20,12 @@ final class LoginLinks: Sendable {
     private let links = Mutex<[(codeHash: Digest, link: Link)]>([])
 
     /// Returns the link's code.
-    func add(token: String, next: String, now: ContinuousClock.Instant = .now) -> String {
+    func add(token: String, next: String, loginExpiry: WallTime? = nil, now: ContinuousClock.Instant = .now) -> String {
         let code = Hex.encode((0..<24).map { _ in UInt8.random(in: .min ... .max) })
         links.withLock { links in
             links = links.suffix(Self.limit - 1).filter { now < $0.link.expiry }
-            links.append((SHA256.hash(Array(code.utf8)), Link(token: token, next: next, expiry: now + Self.lifetime)))
+            links.append(
+                (SHA256.hash(Array(code.utf8)), Link(token: token, next: next, loginExpiry: loginExpiry, expiry: now + Self.lifetime)))
         }
         return code
     }

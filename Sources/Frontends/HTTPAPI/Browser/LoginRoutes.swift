@@ -55,7 +55,8 @@ struct LoginRoutes: Sendable {
         guard next.hasPrefix("/"), !next.hasPrefix("//"), next.utf8.count <= 2_048,
             next.utf8.allSatisfy({ (0x21...0x7e).contains($0) && $0 != UInt8(ascii: "\\") })
         else { throw JSON.invalid("next", "must be a percent-encoded path on this node") }
-        let code = links.add(token: request.token, next: next)
+        let loginExpiry = request.request.headers[.atollLoginExpiry].flatMap { Int64($0) }.map { WallTime(nanoseconds: $0) }
+        let code = links.add(token: request.token, next: next, loginExpiry: loginExpiry)
         return .json(status: .created) { writer in
             writer.object {
                 $0.field("path", "/login?code=\(code)")

@@ -41,7 +41,6 @@ package enum DashboardLink {
         return process.isRunning || process.terminationStatus == 0
     }
 
-    /// The page asks for the kind if both kinds have the name.
     private static func page(of filesystem: FilesystemReport) -> String {
         let parts = filesystem.environment.split(separator: "/").map { PercentCoding.encode($0.utf8) }
         let query = parts.last == "main" ? "" : "?environment=\(parts.last ?? "")"

@@ -20,25 +20,30 @@ package enum RegionOutage {
         }
     }
 
-    /// Starts the stopped nodes, and waits until they are ready.
-    ///
-    /// Each start is an `atoll fault restart` that then exits. A node is thus never the child of another node, which would not reap it.
+    /// Starts the stopped nodes, and waits until they are ready. Tries all of them, then throws the first failure.
     package static func restartStopped(_ directory: ClusterDirectory, _ operation: String) async throws {
-        let log = "\(directory.path)/restart.log"
+        var failure: (any Error)?
         for node in try ClusterFile.require(directory, operation).nodes where directory.state(of: node) == .gone {
-            unlink(log)
-            NodeLauncher.keepDescriptors()
-            let pid = try DetachedProcess.spawn(["fault", "restart", "\(node.id)", "--data-dir", directory.path], log: log)
-            // The command ends by itself within its own timeout. The task is unstructured, so that it is reaped after a cancellation too.
-            let status = await Task {
-                var status: Int32 = 0
-                while waitpid(pid, &status, WNOHANG) == 0 { try? await Task.sleep(for: .milliseconds(50)) }
-                return status
-            }.value
-            guard status == 0 else {
-                let cause = NodeLauncher.lastLines(log, 1).first?.trimmingPrefix("atoll: ")
-                throw CommandFailure(operation, node.name, cause.map(String.init) ?? "its restart \(NodeLauncher.words(status))")
-            }
+            do { try await restart(node, directory, operation) } catch { failure = failure ?? error }
+        }
+        if let failure { throw failure }
+    }
+
+    /// Runs `atoll fault restart`, which then exits. A node is thus never the child of another node, which would not reap it.
+    private static func restart(_ node: ClusterFile.Node, _ directory: ClusterDirectory, _ operation: String) async throws {
+        let log = "\(directory.path)/restart.log"
+        unlink(log)
+        NodeLauncher.keepDescriptors()
+        let pid = try DetachedProcess.spawn(["fault", "restart", "\(node.id)", "--data-dir", directory.path], log: log)
+        // The command ends by itself within its own timeout. The task is unstructured, so that it is reaped after a cancellation too.
+        let status = await Task {
+            var status: Int32 = 0
+            while waitpid(pid, &status, WNOHANG) == 0 { try? await Task.sleep(for: .milliseconds(50)) }
+            return status
+        }.value
+        guard status == 0 else {
+            let cause = NodeLauncher.lastLines(log, 1).first?.trimmingPrefix("atoll: ")
+            throw CommandFailure(operation, node.name, cause.map(String.init) ?? "its restart \(NodeLauncher.words(status))")
         }
     }
 }
