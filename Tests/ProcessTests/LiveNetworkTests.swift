@@ -1,4 +1,5 @@
 import APIClient
+import AsyncHTTPClient
 import Foundation
 import Testing
 
@@ -41,6 +42,7 @@ extension Processes {
             try await Self.faults(cluster, network)
             try await Self.filesWork(cluster, "two")
             #expect(cluster.run(["fault", "restart", cluster.nodes[1].name]).status == 0)
+            try await Self.dashboardHeals(cluster)
             // Another region, while the others run.
             let grown = cluster.run(["up", "--detach", "--regions", (Self.regions + ["sa-east-1"]).joined(separator: ",")])
             #expect(grown.status == 0, "\(grown)")
@@ -50,6 +52,17 @@ extension Processes {
             let whole = try LiveNetwork(cluster)
             #expect(cluster.run(["down"]).status == 0)
             #expect(whole.whatIsLeft(of: cluster) == "")
+        }
+
+        /// A node restarts another one in that node's own namespace.
+        static func dashboardHeals(_ cluster: LocalCluster) async throws {
+            #expect(cluster.run(["fault", "kill", cluster.nodes[0].name]).status == 0)
+            var request = HTTPClientRequest(url: "http://\(cluster.nodes[2].http)/v1/faults")
+            request.method = .DELETE
+            request.headers.add(name: "authorization", value: "Bearer \(cluster.token)")
+            #expect(try await HTTPClient.shared.execute(request, timeout: .seconds(120)).status == .noContent)
+            let health = HTTPClientRequest(url: "http://\(cluster.nodes[0].http)/healthz")
+            #expect(try await HTTPClient.shared.execute(health, timeout: .seconds(60)).status == .ok)
         }
 
         static func median(_ times: [Double]) -> Double { times.isEmpty ? .infinity : times[times.count / 2] }
