@@ -1,0 +1,56 @@
+// The Mount tab: snippets that mount this file system.
+import { byId, update } from "./dom.js";
+import { toast } from "./feedback.js";
+import { labelOf } from "./filesystems.js";
+import { isVolume, known } from "./fs-client.js";
+
+// The catalog allows only letters, digits, "-", "_" and "." in names, so the snippets need no quoting.
+function shell(filesystem) {
+  const { kind, environment } = filesystem;
+  const directory = `~/mnt/${labelOf(filesystem)}`;
+  const options = `${environment === "main" ? "" : ` --env ${environment}`}${known.mayWrite ? "" : " --read-only"}`;
+  return `mkdir -p ${directory}\natoll mount ${kind}/${labelOf(filesystem)} ${directory}${options}`;
+}
+
+function python({ id, name, environment }) {
+  const [variable, type, parameter] = isVolume() ? ["volume", "Volume", "volumes"] : ["nfs", "NetworkFileSystem", "network_file_systems"];
+  const scope = environment === "main" ? "" : `, environment_name="${environment}"`;
+  const mounted = known.mayWrite ? variable : `${variable}.with_mount_options(read_only=True)`;
+  return `import os
+
+import atoll
+
+app = atoll.App("example")
+${variable} = atoll.${type}.${name ? `from_name("${name}"${scope})` : `from_id("${id}")`}
+
+
+@app.function(${parameter}={"/data": ${mounted}})
+def list_files():
+    return os.listdir("/data")
+
+
+with app.run(${scope.slice(2)}):
+    print(list_files.remote())`;
+}
+
+async function copy(snippet) {
+  try {
+    await navigator.clipboard.writeText(snippet.textContent);
+    toast("Copied.");
+  } catch {
+    // Browsers offer the clipboard only over HTTPS and on localhost.
+    getSelection().selectAllChildren(snippet);
+    toast("Selected. Press Ctrl+C or ⌘C to copy.");
+  }
+}
+
+export const mountPanel = {
+  show() {
+    update(byId("shell-snippet"), shell(known.filesystem));
+    update(byId("python-snippet"), python(known.filesystem));
+    update(byId("connect-snippet"), `export ATOLL_ENDPOINT=${location.hostname}:${location.port || 80}\nexport ATOLL_TOKEN=YOUR_TOKEN`);
+  },
+  stop() {},
+};
+
+for (const button of document.querySelectorAll("[data-copy]")) button.addEventListener("click", () => copy(byId(button.dataset.copy)));
