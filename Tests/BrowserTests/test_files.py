@@ -116,6 +116,8 @@ def test_trash_icon_deletes_after_the_name_is_typed(visitors, cluster, api, name
     page.get_by_role("dialog").get_by_role("textbox").fill(name)
     with page.expect_request(re.compile(rf"/storage\?deleted={name}$")):
         button(page.get_by_role("dialog"), "Delete").click()
+    expect(page).to_have_title("Storage · Atoll")
+    page.wait_for_load_state()
     wait_for(lambda: api.http.get(filesystem).status_code == 404)
 
 

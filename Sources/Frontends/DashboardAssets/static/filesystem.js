@@ -146,7 +146,8 @@ async function start() {
     return showAbsent("alert", "File system not found", `There is no file system ${name} here. It may have been renamed or deleted.`);
   }
   known.mayWrite = rights.mayWrite(known.filesystem);
-  if (rights.mayManage(known.filesystem.environment)) setUpDelete();
+  known.mayManage = rights.mayManage(known.filesystem.environment);
+  if (known.mayManage) setUpDelete();
   setUpTabs();
   drawHead();
   onCluster((cluster) => {

@@ -6,7 +6,7 @@ export const READ_TIMEOUT_MS = 10_000;
 export const WRITE_TIMEOUT_MS = 30_000;
 
 /** `usage` is its entry of /v1/usage, and `cluster` the body of /v1/cluster. Both are null until they arrive. */
-export const known = { filesystem: null, mayWrite: false, usage: null, cluster: null };
+export const known = { filesystem: null, mayWrite: false, mayManage: false, usage: null, cluster: null };
 
 export const isVolume = () => known.filesystem.kind === "volume";
 

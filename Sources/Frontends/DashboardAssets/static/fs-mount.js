@@ -15,16 +15,18 @@ function shell(filesystem) {
 function python({ id, name, environment }) {
   const [variable, type, parameter] = isVolume() ? ["volume", "Volume", "volumes"] : ["nfs", "NetworkFileSystem", "network_file_systems"];
   const scope = environment === "main" ? "" : `, environment_name="${environment}"`;
-  const mounted = known.mayWrite ? variable : `${variable}.with_mount_options(read_only=True)`;
-  return `import os
-
-import atoll
-
+  const handle = `${variable} = atoll.${type}.${name ? `from_name("${name}"${scope})` : `from_id("${id}")`}`;
+  const start = `import os\n\nimport atoll\n\n${handle}`;
+  // This token cannot start an app.
+  if (!known.mayManage) {
+    const options = known.mayWrite ? "" : ".with_mount_options(read_only=True)";
+    return `${start}\n\nwith ${variable}${options}.mount("mnt") as path:\n    print(os.listdir(path))`;
+  }
+  return `${start}
 app = atoll.App("example")
-${variable} = atoll.${type}.${name ? `from_name("${name}"${scope})` : `from_id("${id}")`}
 
 
-@app.function(${parameter}={"/data": ${mounted}})
+@app.function(${parameter}={"/data": ${variable}})
 def list_files():
     return os.listdir("/data")
 
