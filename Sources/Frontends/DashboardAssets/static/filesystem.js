@@ -137,9 +137,9 @@ async function poll() {
 }
 
 async function start() {
-  const rights = await access();
+  let rights;
   try {
-    known.filesystem = await find();
+    [rights, known.filesystem] = await Promise.all([access(), find()]);
   } catch (error) {
     if (error.status === 403) return showAbsent("lock", "No access", `Your token does not allow you to see ${name}.`);
     if (error.code !== "not_found" && error.code !== "invalid") throw error;

@@ -42,7 +42,8 @@ export function drawHead() {
 
   tile("size", formatBytes(usage?.bytes));
   tile("file-count", formatCount(usage?.files));
-  if (isVolume()) tile("location", formatCount(filesystem.location.split(", ").length, "region"), filesystem.location);
+  const regions = filesystem.location.split(", ").flatMap((region) => [", ", el("span", { class: "nowrap" }, region)]);
+  if (isVolume()) tile("location", formatCount(regions.length / 2, "region"), regions.slice(1));
   else tile("location", filesystem.location, "Primary region");
   // "POLICY: 2 of 3 voters (REGIONS)". A network file system has no policy.
   const [, policy, quorum] = filesystem.durability.match(/^(?:(.+?): )?(.*?)(?: \(.*)?$/s);

@@ -65,11 +65,11 @@ async function loadVersions(signal, draw) {
   if (versions[0].version === 0) {
     return draw(emptyState("history", "No commits yet", "Each commit creates a version that you can browse, compare and roll back to."));
   }
-  const more = limit < VERSIONS_MAX - 1 && el("button", { type: "button", onclick: showMore }, "Show older versions");
-  const count = el("span", { class: "muted" }, `The newest ${formatCount(limit, "version")}`);
+  const hasMore = versions.length > limit && limit < VERSIONS_MAX - 1;
+  const more = hasMore && el("button", { type: "button", onclick: showMore }, "Show older versions");
   draw(
     table("Versions", COLUMNS, versions.map(versionRow).slice(0, limit)),
-    versions.length > limit && el("div", { class: "card-foot" }, count, more),
+    el("div", { class: "card-foot" }, el("span", { class: "muted" }, "Select a version to see its changes."), more),
   );
 }
 

@@ -9,8 +9,8 @@ const LAG_COLUMNS = {
   Region: "nowrap lead",
   State: "",
   Version: "number wide-only",
-  Commits: "number",
-  Data: "number wide-only",
+  "Commits behind": "number wide-only",
+  "Data behind": "number wide-only",
   Lag: "number",
 };
 const REPLICA_COLUMNS = { Node: "nowrap lead", State: "", Region: "nowrap wide-only", Role: "", Version: "number wide-only" };
@@ -31,9 +31,7 @@ function replicaRow({ node, region, voter, reachable, version }) {
 
 async function load(signal, draw) {
   const { lag, latest } = await reading(signal, (perform) => perform("session_status"));
-  const note =
-    `Commits and data that each region still lacks of v${latest}, as this node knows it. ` +
-    "An unreachable region shows its last report.";
+  const note = `Lag is relative to v${latest}, the newest version that this node knows. An unreachable region shows its last report.`;
   draw(
     tableCard("Lag by region", LAG_COLUMNS, lag.map(lagRow), note),
     known.usage && tableCard("Replicas", REPLICA_COLUMNS, known.usage.replicas.map(replicaRow)),
