@@ -22,7 +22,7 @@ REPORT ?= atoll-report
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint python-environment test-python test-browser test-client quick bench-python
+    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -86,6 +86,11 @@ lint: python-environment
 # The SDK's transfers beside the command line's, and the cost of a function call.
 bench-python: release python-environment
 	$(SCRATCH)/sdk/venv/bin/python deploy/python/bench.py $$(./deploy/binary-path.sh $(SCRATCH)/release release)
+
+# The time to the dashboard's first page of a long list and of a large directory.
+bench-dashboard: release python-environment test-packages
+	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
+	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/bench_first_page.py
 
 # Every figure of docs/benchmarks.md that is measured on this machine, beside its aim. BENCH_PARTS chooses.
 bench: release

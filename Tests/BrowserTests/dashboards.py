@@ -1,9 +1,12 @@
 """Logged-in browser windows on a cluster's dashboard."""
 
+import contextlib
 import os
 import subprocess
 from pathlib import Path
 from urllib.parse import urlsplit
+
+from playwright.sync_api import Error
 
 NARROW = {"width": 375, "height": 720}
 
@@ -61,6 +64,10 @@ class Visitors:
 
     def close(self):
         for context in self.contexts:
+            # Closing a context can hang while one of its pages is navigating.
+            for page in context.pages:
+                with contextlib.suppress(Error):
+                    page.goto("about:blank")
             context.close()
 
     def _check_message(self, message):

@@ -77,7 +77,7 @@ def test_lists_an_app_and_links_to_what_it_owns(visit, start, own, environment):
     expect(row).to_contain_text("Transcribes new episodes")
     screenshot(page, "apps")
     row.get_by_role("link", name=share).click()
-    expect(page).to_have_url(f"/apps/default/{share}?kind=nfs&environment={environment}")
+    expect(page).to_have_url(f"/apps/default/{share}?environment={environment}")
 
 
 def test_stop_asks_first_and_deletes_what_the_app_owns(visit, api, start, own, environment):

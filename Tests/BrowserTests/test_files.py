@@ -68,8 +68,8 @@ def test_addresses_and_snippets_follow_the_environment(visitors, cluster, api, n
     screenshot(page, "filesystem-not-found")
 
     for address, environment in {
+        f"/apps/default/data?environment={name}": name,
         f"/apps/{name}/data": name,
-        f"/apps/default/data?environment={name}&kind=volume": name,
         f"/apps/default/{ids[name]}": name,
         f"/apps/{name}-w/data": f"{name}-w/main",
         f"/apps/{name}-w/data?environment=staging": f"{name}-w/staging",

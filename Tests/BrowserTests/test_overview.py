@@ -145,7 +145,7 @@ def test_leaders_follow_the_catalog_and_link_to_their_pages(page, world_api, nam
     url = world_api.create(name)
     leader = row(page, "Leaders by file system", name)
     expect(leader).to_contain_text(re.compile("|".join([SERVING, SECOND, THIRD])))
-    expect(leader.get_by_role("link")).to_have_attribute("href", f"/apps/default/{name}?kind=volume")
+    expect(leader.get_by_role("link")).to_have_attribute("href", f"/apps/default/{name}")
     expect(page.get_by_role("table", name="Nodes")).to_contain_text("1 file system")
     world_api("DELETE", url)
     expect(page.get_by_role("heading", name="No file systems")).to_be_visible()

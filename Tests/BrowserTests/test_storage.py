@@ -67,7 +67,7 @@ def test_lists_both_kinds_with_location_size_and_health(visit, api, environment)
     expect(page.get_by_role("row").filter(has_text="Ephemeral").get_by_role("link")).to_have_text([scratch])
     screenshot(page, "storage")
     page.get_by_role("link", name="cache").click()
-    expect(page).to_have_url(f"/apps/default/cache?kind=nfs&environment={environment}")
+    expect(page).to_have_url(f"/apps/default/cache?environment={environment}")
 
 
 def test_filters_are_kept_in_the_url(visit, api, environment):
@@ -153,7 +153,7 @@ def test_creates_by_keyboard_alone(visit, api, environment):
     screenshot(page, "storage-create")
     for key in ["Tab", "Tab", "Enter"]:
         page.keyboard.press(key)
-    expect(page).to_have_url(f"/apps/default/typed?kind=nfs&environment={environment}")
+    expect(page).to_have_url(f"/apps/default/typed?environment={environment}")
     assert [(each["name"], each["kind"], each["region"]) for each in listed(api, environment)] == [("typed", "nfs", "eu-west-1")]
 
 
@@ -170,7 +170,7 @@ def test_the_dialog_shows_errors_and_recovers(visit, api, environment):
 
     dialog.get_by_label("Name").fill("free")
     create_button(dialog).click()
-    expect(page).to_have_url(f"/apps/default/free?kind=volume&environment={environment}")
+    expect(page).to_have_url(f"/apps/default/free?environment={environment}")
     assert [each["name"] for each in listed(api, environment)] == ["free", "taken"]
 
 
@@ -189,7 +189,7 @@ def test_a_retry_after_a_lost_response_succeeds(visit, api, environment):
     expect(dialog.get_by_role("alert")).to_contain_text("outcome is unknown")
     page.unroute_all(behavior="wait")
     create_button(dialog).click()
-    expect(page).to_have_url(f"/apps/default/once?kind=volume&environment={environment}")
+    expect(page).to_have_url(f"/apps/default/once?environment={environment}")
     assert len(listed(api, environment)) == 1
 
 

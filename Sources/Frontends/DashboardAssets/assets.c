@@ -45,11 +45,59 @@ static const unsigned char dom_js[] = {
 static const unsigned char feedback_js[] = {
 #embed "static/feedback.js"
 };
+static const unsigned char filesystem_css[] = {
+#embed "static/filesystem.css"
+};
+static const unsigned char filesystem_js[] = {
+#embed "static/filesystem.js"
+};
 static const unsigned char filesystems_js[] = {
 #embed "static/filesystems.js"
 };
 static const unsigned char format_js[] = {
 #embed "static/format.js"
+};
+static const unsigned char fs_area_js[] = {
+#embed "static/fs-area.js"
+};
+static const unsigned char fs_client_js[] = {
+#embed "static/fs-client.js"
+};
+static const unsigned char fs_conflicts_js[] = {
+#embed "static/fs-conflicts.js"
+};
+static const unsigned char fs_edits_js[] = {
+#embed "static/fs-edits.js"
+};
+static const unsigned char fs_files_js[] = {
+#embed "static/fs-files.js"
+};
+static const unsigned char fs_head_js[] = {
+#embed "static/fs-head.js"
+};
+static const unsigned char fs_history_js[] = {
+#embed "static/fs-history.js"
+};
+static const unsigned char fs_mount_js[] = {
+#embed "static/fs-mount.js"
+};
+static const unsigned char fs_nfs_state_js[] = {
+#embed "static/fs-nfs-state.js"
+};
+static const unsigned char fs_paths_js[] = {
+#embed "static/fs-paths.js"
+};
+static const unsigned char fs_place_js[] = {
+#embed "static/fs-place.js"
+};
+static const unsigned char fs_preview_js[] = {
+#embed "static/fs-preview.js"
+};
+static const unsigned char fs_replication_js[] = {
+#embed "static/fs-replication.js"
+};
+static const unsigned char fs_uploads_js[] = {
+#embed "static/fs-uploads.js"
 };
 static const unsigned char layout_js[] = {
 #embed "static/layout.js"
@@ -105,6 +153,15 @@ static const unsigned char apps_mustache[] = {
 static const unsigned char compare_mustache[] = {
 #embed "templates/compare.mustache"
 };
+static const unsigned char filesystem_files_mustache[] = {
+#embed "templates/filesystem-files.mustache"
+};
+static const unsigned char filesystem_mount_mustache[] = {
+#embed "templates/filesystem-mount.mustache"
+};
+static const unsigned char filesystem_volume_mustache[] = {
+#embed "templates/filesystem-volume.mustache"
+};
 static const unsigned char filesystem_mustache[] = {
 #embed "templates/filesystem.mustache"
 };
@@ -141,8 +198,24 @@ static const atoll_asset assets[] = {
     ASSET("static/components.css", components_css),
     ASSET("static/dom.js", dom_js),
     ASSET("static/feedback.js", feedback_js),
+    ASSET("static/filesystem.css", filesystem_css),
+    ASSET("static/filesystem.js", filesystem_js),
     ASSET("static/filesystems.js", filesystems_js),
     ASSET("static/format.js", format_js),
+    ASSET("static/fs-area.js", fs_area_js),
+    ASSET("static/fs-client.js", fs_client_js),
+    ASSET("static/fs-conflicts.js", fs_conflicts_js),
+    ASSET("static/fs-edits.js", fs_edits_js),
+    ASSET("static/fs-files.js", fs_files_js),
+    ASSET("static/fs-head.js", fs_head_js),
+    ASSET("static/fs-history.js", fs_history_js),
+    ASSET("static/fs-mount.js", fs_mount_js),
+    ASSET("static/fs-nfs-state.js", fs_nfs_state_js),
+    ASSET("static/fs-paths.js", fs_paths_js),
+    ASSET("static/fs-place.js", fs_place_js),
+    ASSET("static/fs-preview.js", fs_preview_js),
+    ASSET("static/fs-replication.js", fs_replication_js),
+    ASSET("static/fs-uploads.js", fs_uploads_js),
     ASSET("static/layout.js", layout_js),
     ASSET("static/live.js", live_js),
     ASSET("static/login.js", login_js),
@@ -161,6 +234,9 @@ static const atoll_asset assets[] = {
     ASSET("static/world.svg", world_svg),
     ASSET("templates/apps.mustache", apps_mustache),
     ASSET("templates/compare.mustache", compare_mustache),
+    ASSET("templates/filesystem-files.mustache", filesystem_files_mustache),
+    ASSET("templates/filesystem-mount.mustache", filesystem_mount_mustache),
+    ASSET("templates/filesystem-volume.mustache", filesystem_volume_mustache),
     ASSET("templates/filesystem.mustache", filesystem_mustache),
     ASSET("templates/icons.mustache", icons_mustache),
     ASSET("templates/layout.mustache", layout_mustache),

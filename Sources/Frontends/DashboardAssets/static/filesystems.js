@@ -6,11 +6,11 @@ export const KIND_NAMES = { volume: "volume", nfs: "network file system" };
 /** An ephemeral file system has only an id. */
 export const labelOf = (filesystem) => filesystem.name ?? filesystem.id;
 
-/** /apps/WORKSPACE/NAME. The query selects among file systems of the same name. */
+/** /apps/WORKSPACE/NAME. The query names an environment other than main. */
 export function pageOf(filesystem) {
   const [environment, workspace = "default"] = filesystem.environment.split("/").reverse();
-  const query = `kind=${filesystem.kind}${environment === "main" ? "" : `&environment=${encodeURIComponent(environment)}`}`;
-  return `/apps/${encodeURIComponent(workspace)}/${encodeURIComponent(labelOf(filesystem))}?${query}`;
+  const query = environment === "main" ? "" : `?environment=${encodeURIComponent(environment)}`;
+  return `/apps/${encodeURIComponent(workspace)}/${encodeURIComponent(labelOf(filesystem))}${query}`;
 }
 
 export const kindBadge = (kind) => badge(kind === "nfs" ? "NFS" : "Volume", kind);
