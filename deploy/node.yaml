@@ -14,18 +14,25 @@ listen:
   host: 0.0.0.0
   peer: 7400
   gossip: 7400
+  # The API and the dashboard (docs/guides/https.md). Plain HTTP is for this machine only.
+  https: 7443
   http: 7480
+  http_host: 127.0.0.1
 advertise_host: 10.0.1.10
 # The first nodes of the cluster, the same list on all of them. A node that joins later leaves it out and names seeds.
 bootstrap:
-  - {id: 1, name: fra-1, region: eu-central-1, peer: "10.0.1.10:7400", gossip: "10.0.1.10:7400", http: "10.0.1.10:7480"}
-  - {id: 2, name: iad-1, region: us-east-1, peer: "10.0.2.10:7400", gossip: "10.0.2.10:7400", http: "10.0.2.10:7480"}
-  - {id: 3, name: nrt-1, region: ap-northeast-1, peer: "10.0.3.10:7400", gossip: "10.0.3.10:7400", http: "10.0.3.10:7480"}
+  - {id: 1, name: fra-1, region: eu-central-1, peer: "10.0.1.10:7400", gossip: "10.0.1.10:7400"}
+  - {id: 2, name: iad-1, region: us-east-1, peer: "10.0.2.10:7400", gossip: "10.0.2.10:7400"}
+  - {id: 3, name: nrt-1, region: ap-northeast-1, peer: "10.0.3.10:7400", gossip: "10.0.3.10:7400"}
 seeds: ["10.0.2.10:7400", "10.0.3.10:7400"]
 limits:
   cache_bytes: 4294967296
   disk_reserve_bytes: 10737418240
   weight: 500
-# NFS for kernels, where every machine that reaches the port is trusted (docs/guides/nfs.md).
+# NFS for kernels, from the networks that the rules name (docs/guides/nfs.md).
 # nfs:
 #   port: 2049
+#   default_access: none
+#   privileged_ports: true
+#   rules:
+#     - {network: 10.0.0.0/16, access: read-write}

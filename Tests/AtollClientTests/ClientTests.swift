@@ -13,7 +13,7 @@ import Testing
         try await body(folder)
     }
 
-    @Test(arguments: [[], ["node"], ["https://node:1"], ["node:70000"], ["node/path:1"]])
+    @Test(arguments: [[], ["node"], ["ftp://node:1"], ["node:70000"], ["node/path:1"]])
     func invalidEndpointsAreRejected(endpoints: [String]) async {
         #expect(await code { try await Client.connect(endpoints: endpoints, token: "") } == .invalid)
     }

@@ -114,7 +114,7 @@ def test_a_data_directory_that_cannot_be_created(user_cluster, tmp_path):
 
 
 def test_bad_endpoints_and_tokens(tmp_path, monkeypatch):
-    for endpoint in ("localhost", "https://localhost:1", "localhost:0", "localhost:65536", "localhost:1/v1"):
+    for endpoint in ("localhost", "ftp://localhost:1", "localhost:0", "localhost:65536", "localhost:1/v1"):
         with pytest.raises(InvalidError, match="invalid endpoint"):
             atoll.Client(endpoint, "token")
     for token in (None, "two\nlines"):

@@ -13,7 +13,7 @@ extension APIClient {
     /// A URL that logs a browser in with this client's token, and leads to the page at `next`.
     package func loginLink(to next: String) async throws(FileFailure) -> String {
         let call = Call(.POST, "/v1/login-links", object: "login link").with { writer in writer.object { $0.field("next", next) } }
-        return "http://\(address)\(try await json(call).string("path"))"
+        return APIAddress.origin(address) + (try await json(call).string("path"))
     }
 
     /// Times a read and a write on this node.

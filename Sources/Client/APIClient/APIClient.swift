@@ -3,6 +3,7 @@ internal import AsyncHTTPClient
 internal import FileAPI
 internal import NIOCore
 internal import NIOHTTP1
+internal import NIOSSL
 internal import Primitives
 
 /// How a client behaves; the defaults suit a person at a terminal.
@@ -44,24 +45,29 @@ package struct APIClientOptions: Sendable {
 ///
 /// End it with `shutdown`.
 package struct APIClient: Sendable {
-    /// Such as `127.0.0.1:8080`.
+    /// Such as `127.0.0.1:8080` or `https://10.0.1.10:7443` (`APIAddress`).
     package let address: String
     package let options: APIClientOptions
     let token: String
+    let trust: ClientTrust
     let http: HTTPClient
     let operations: OperationConnections?
     let observer: (any CallObserver)?
 
     /// `observer` hears of every call.
     package init(
-        address: String, token: String, options: APIClientOptions = APIClientOptions(), observer: (any CallObserver)? = nil
+        address: String, token: String, options: APIClientOptions = APIClientOptions(), trust: ClientTrust = ClientTrust(),
+        observer: (any CallObserver)? = nil
     ) {
         self.address = address
         self.token = token
         self.options = options
+        self.trust = trust
         self.observer = observer
         var configuration = HTTPClient.Configuration()
-        configuration.timeout.connect = .nanoseconds(options.connectTimeout.inNanoseconds)
+        // The TLS handshake takes a second round trip.
+        let connectTimeout = options.connectTimeout * (APIAddress.isSecure(address) ? 2 : 1)
+        configuration.timeout.connect = .nanoseconds(connectTimeout.inNanoseconds)
         // Nothing moves for so long: the connection is dead. Above all that a node may take for one request.
         configuration.timeout.read = .milliseconds(APILimits.timeoutMillisecondsMaximum + 15_000)
         configuration.timeout.write = options.writeTimeout.map { .nanoseconds($0.inNanoseconds) }
@@ -73,11 +79,13 @@ package struct APIClient: Sendable {
         configuration.decompression = .disabled
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         operations =
-            options.streamsOperations ? OperationConnections(address: address, token: token, connectTimeout: options.connectTimeout) : nil
+            options.streamsOperations
+            ? OperationConnections(address: address, token: token, trust: trust, connectTimeout: options.connectTimeout) : nil
     }
 
     private init(address: String, token: String, sharing other: APIClient) {
         (self.address, self.token, options, http, operations, observer) = (address, token, other.options, other.http, nil, nil)
+        trust = other.trust
     }
 
     /// A client that uses this one's connection pool. It ends with this one and needs no `shutdown`.
@@ -85,9 +93,9 @@ package struct APIClient: Sendable {
         APIClient(address: address, token: token, sharing: self)
     }
 
-    /// A client of another node of the cluster, with the same token.
+    /// A client of another node of the cluster, with the same token and CAs.
     package func sibling(_ address: String, options: APIClientOptions) -> APIClient {
-        APIClient(address: address, token: token, options: options)
+        APIClient(address: address, token: token, options: options, trust: trust)
     }
 
     package func shutdown() async {
@@ -164,7 +172,7 @@ package struct APIClient: Sendable {
         while true {
             do throws(FileFailure) { return try await once() } catch let failed {
                 guard failed.code.isRetryable, isRepeatable || failed.wasNotSent, failed.code != .wouldBlock, failed.code != .busy,
-                    clock.now + pause < giveUp
+                    !failed.isAboutTLS, clock.now + pause < giveUp
                 else { throw failed.withoutMark }
                 observed.willRepeat(after: failed.withoutMark)
                 do {
@@ -179,7 +187,8 @@ package struct APIClient: Sendable {
 
     /// Sends once; an error status is thrown as its failure.
     func send(_ call: Call) async throws(FileFailure) -> HTTPClientResponse {
-        var request = HTTPClientRequest(url: "http://\(address)\(call.path)")
+        var request = HTTPClientRequest(url: APIAddress.origin(address) + call.path)
+        request.tlsConfiguration = try trust.configuration(for: address)
         request.method = call.method
         request.headers.add(name: "authorization", value: "Bearer \(token)")
         let timeout = bound(of: call)
@@ -198,7 +207,7 @@ package struct APIClient: Sendable {
             response = try await http.execute(
                 request, deadline: .now() + .nanoseconds((left ?? call.deadline ?? timeout + .seconds(5)).inNanoseconds))
         } catch {
-            throw FileFailure(error, call: call, address: address)
+            throw await describeFailure(of: call, error)
         }
         guard (200..<300).contains(response.status.code) else {
             let body = try await collect(response, call)

@@ -3,6 +3,7 @@ internal import FileAPI
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+internal import NIOSSL
 internal import Primitives
 
 extension FileFailure {
@@ -23,7 +24,7 @@ extension FileFailure {
         switch error {
         case let failure as FileFailure: self = failure
         case is NeverSent: self = make(.unavailable, "no connection to \(address) for operations", hint: "see `atoll status`" + Self.mark)
-        case let error as HTTPClientError where error == .connectTimeout || error == .getConnectionFromPoolTimeout:
+        case let error as HTTPClientError where [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout].contains(error):
             self = make(.unavailable, "no connection to \(address) in time", hint: "see `atoll status`" + Self.mark)
         case let error as HTTPClientError where error == .deadlineExceeded || error == .readTimeout || error == .writeTimeout:
             // Nothing of an upload is kept before its last byte has come.
@@ -45,7 +46,11 @@ extension FileFailure {
         case let error as IOError where error.errnoCode == 111:
             self = make(
                 .unavailable, "nothing listens at \(address)", hint: "is the cluster up? see `atoll status` and `atoll up`" + Self.mark)
-        case is IOError, is ChannelError, is HTTPParserError:
+        case NIOSSLError.handshakeFailed:
+            self = make(
+                .unavailable, "\(address) did not complete the TLS handshake",
+                hint: "is this the node's listen.https port? see `atoll status`" + Self.mark)
+        case is IOError, is ChannelError, is HTTPParserError, is NIOSSLError, is BoringSSLError:
             self = make(
                 .unavailable, "the connection to \(address) broke before the response arrived",
                 hint: call.isRepeatable

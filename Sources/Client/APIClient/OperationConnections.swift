@@ -5,6 +5,7 @@ internal import Framing
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+internal import NIOSSL
 internal import Primitives
 internal import Synchronization
 
@@ -29,11 +30,13 @@ final class OperationConnections: Sendable {
     private let numbers = Atomic<UInt64>(0)
     private let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
     private let (address, token): (String, String)
+    private let trust: ClientTrust
     private let connectTimeout: TimeAmount
 
-    init(address: String, token: String, connectTimeout: Duration) {
+    init(address: String, token: String, trust: ClientTrust, connectTimeout: Duration) {
         self.address = address
         self.token = token
+        self.trust = trust
         self.connectTimeout = .nanoseconds(connectTimeout.inNanoseconds)
     }
 
@@ -129,18 +132,21 @@ final class OperationConnections: Sendable {
     }
 
     private func connect() async throws -> OperationConnection? {
-        let colon = address.lastIndex(of: ":") ?? address.endIndex
-        let host = address[..<colon].filter { $0 != "[" && $0 != "]" }
-        let port = Int(address[colon...].dropFirst()) ?? 80
+        let authority = APIAddress.authority(address)
+        let place = HostPort(authority) ?? HostPort(host: authority, port: 80)
+        let tls = try trust.configuration(for: address).map { try NIOSSLContext(configuration: $0) }
         let request = HTTPRequestHead(
-            version: .http1_1, method: .GET, uri: OperationStream.path, headers: ["host": address, "authorization": "Bearer \(token)"])
+            version: .http1_1, method: .GET, uri: OperationStream.path, headers: ["host": authority, "authorization": "Bearer \(token)"])
         let upgrade = NIOTypedHTTPClientUpgradeConfiguration(upgradeRequestHead: request, upgraders: [Upgrader()]) { channel in
             channel.close(promise: nil)
             return channel.eventLoop.makeSucceededFuture(nil)
         }
         let limit = connectTimeout
-        let upgraded = try await ClientBootstrap(group: loop).connectTimeout(limit).connect(host: host, port: port) { channel in
+        let upgraded = try await ClientBootstrap(group: loop).connectTimeout(limit).connect(host: place.host, port: place.port) { channel in
             channel.eventLoop.makeCompletedFuture {
+                if let tls {
+                    try channel.pipeline.syncOperations.addHandler(NIOSSLClientHandler(context: tls, serverHostname: place.serverName))
+                }
                 let upgraded = try channel.pipeline.syncOperations.configureUpgradableHTTPClientPipeline(
                     configuration: NIOUpgradableHTTPClientPipelineConfiguration(upgradeConfiguration: upgrade))
                 // A node that takes connections may say nothing.

@@ -18,12 +18,16 @@ public struct Client: Sendable {
         /// The bytes that each open volume may keep in an unnamed file in `TMPDIR` or `/var/tmp`, to replay staged changes after a
         /// failover. The first 128 MiB stay in memory. Zero disables the file.
         public var spoolSize: UInt64
+        /// A PEM file of certificate authorities that `https://` endpoints may use, in addition to the system's. With nil, the file that
+        /// `ATOLL_CA_FILE` names.
+        public var caFile: String?
 
         /// Creates options, by default with a timeout of 30 seconds and a spool of 64 GiB.
-        public init(environment: String? = nil, timeout: Duration = .seconds(30), spoolSize: UInt64 = 64 << 30) {
+        public init(environment: String? = nil, timeout: Duration = .seconds(30), spoolSize: UInt64 = 64 << 30, caFile: String? = nil) {
             self.environment = environment
             self.timeout = timeout
             self.spoolSize = spoolSize
+            self.caFile = caFile
         }
     }
 
@@ -34,7 +38,7 @@ public struct Client: Sendable {
     /// Connects to the first endpoint that answers, checks the token, and learns the other nodes of that node's region.
     ///
     /// - Parameters:
-    ///   - endpoints: HTTP addresses of nodes, as `HOST:PORT` or `http://HOST:PORT`, in order of preference.
+    ///   - endpoints: Addresses of nodes, as `https://HOST:PORT`, `http://HOST:PORT` or `HOST:PORT`, in order of preference.
     ///   - token: The admin token, or a token that the cluster has issued.
     ///   - options: The environment and the limits.
     public static func connect(endpoints: [String], token: String, options: Options = Options()) async throws(AtollError) -> Client {
@@ -68,7 +72,7 @@ public struct Client: Sendable {
 
     private init(_ addresses: [String], _ token: String, _ options: Options) async throws {
         self.options = options
-        endpoints = try Endpoints(addresses, token: token, timeout: options.timeout)
+        endpoints = try Endpoints(addresses, token: token, caFile: options.caFile, timeout: options.timeout)
         try await endpoints.discover()
     }
 

@@ -10,11 +10,12 @@ final class Endpoints: Sendable {
     private static let probeTimeout = Duration.seconds(3)
 
     private let token: String
+    private let trust: ClientTrust
     private let timeout: Duration
     /// The node that answered last comes first.
     private let addresses: Mutex<[String]>
 
-    init(_ endpoints: [String], token: String, timeout: Duration) throws {
+    init(_ endpoints: [String], token: String, caFile: String?, timeout: Duration) throws {
         guard !endpoints.isEmpty else { throw FileFailure(.invalid, "no endpoint was given") }
         guard (.milliseconds(1) ... .milliseconds(APILimits.timeoutMillisecondsMaximum)).contains(timeout) else {
             throw FileFailure(.invalid, "the timeout must be between 1 ms and 10 minutes")
@@ -23,21 +24,22 @@ final class Endpoints: Sendable {
             throw FileFailure(.invalid, "the token contains a character that is not printable ASCII")
         }
         let parsed = try endpoints.map { text in
-            var address = text.dropFirst(text.hasPrefix("http://") ? "http://".count : 0)
-            if address.hasSuffix("/") { address.removeLast() }
-            guard !address.contains("/"), HostPort(String(address)) != nil else {
+            guard let address = APIAddress.parse(text) else {
                 throw FileFailure(.invalid, "\"\(text)\" is not a valid host:port")
             }
-            return String(address)
+            return address
         }
         self.token = token
+        trust = ClientTrust(caFile: caFile)
         self.timeout = timeout
         addresses = Mutex(parsed)
     }
 
     /// Adds the other nodes of the first answering node's region.
     func discover() async throws {
-        let found = try await request { RegionNodes.addresses(of: try await $0.members(), in: try await $0.status().region.name) }
+        let found = try await request {
+            RegionNodes.addresses(of: try await $0.members(), in: try await $0.status().region.name, like: $0.address)
+        }
         addresses.withLock { known in known += found.filter { !known.contains($0) } }
     }
 
@@ -46,7 +48,9 @@ final class Endpoints: Sendable {
         let end = ContinuousClock.now + timeout
         var pause = Duration.milliseconds(20)
         while true {
-            for address in addresses.withLock({ $0 }) {
+            let candidates = addresses.withLock { $0 }
+            var refusals = 0
+            for address in candidates {
                 var wasSent = false
                 do {
                     _ = try await withClient(address, until: min(end, .now + Self.probeTimeout)) { try await $0.members() }
@@ -57,6 +61,8 @@ final class Endpoints: Sendable {
                     guard let failure = error as? FileFailure, [.unavailable, .timedOut, .overloaded].contains(failure.code),
                         isIdempotent || !wasSent, .now + pause * 2 < end, !Task.isCancelled
                     else { throw error }
+                    if failure.isAboutTLS { refusals += 1 }
+                    guard refusals < candidates.count else { throw error }
                 }
             }
             try await Task.sleep(for: pause)
@@ -67,7 +73,7 @@ final class Endpoints: Sendable {
     private func withClient<Value>(_ address: String, until end: ContinuousClock.Instant, _ body: (APIClient) async throws -> Value)
         async throws -> Value
     {
-        let client = APIClient(address: address, token: token, options: APIClientOptions(retryFor: .zero, end: end))
+        let client = APIClient(address: address, token: token, options: APIClientOptions(retryFor: .zero, end: end), trust: trust)
         do {
             let value = try await body(client)
             await client.shutdown()

@@ -1,8 +1,19 @@
 package import NodeAPI
 package import Primitives
+package import Transport
 
 /// Settings of the HTTP server of one node.
 package struct HTTPServerConfiguration: Sendable {
+    package struct HTTPS: Sendable {
+        let address: HostPort
+        let certificate: ServerCertificate
+
+        package init(address: HostPort, certificate: ServerCertificate) {
+            self.address = address
+            self.certificate = certificate
+        }
+    }
+
     /// Address to listen on; loopback unless the node's configuration says otherwise.
     package var host: String
     /// 0 takes a free port.
@@ -27,6 +38,10 @@ package struct HTTPServerConfiguration: Sendable {
     package var regionPlaces: @Sendable () -> [String: RegionPlace] = { [:] }
     /// For developers: read the dashboard's files from this directory on every request.
     package var dashboardAssets: String?
+    /// Nil: HTTPS is not served.
+    package var https: HTTPS?
+    /// The cluster's CA, trusted along with the system's in requests to other nodes.
+    package var caFile: String?
 
     package init(
         host: String = "127.0.0.1", port: Int = 0, adminTokenHash: Digest, openMetrics: Bool = false, allowFaults: Bool = false,

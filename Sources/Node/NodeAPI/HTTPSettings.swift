@@ -10,6 +10,9 @@ package struct HTTPSettings: Sendable, Hashable, Codable {
     package var windowBytes = 1 << 20
     /// Windows in flight per stream. Default 4, range 1 to 64. Advice: round trip × wanted rate ÷ window.
     package var windowsInFlight = 4
+    /// The certificate chain and key (mode 0600) of the HTTPS listener, in PEM format. Default: the node's own, in `tls_dir`.
+    package var certificateFile: String?
+    package var keyFile: String?
 
     package init() {}
 
@@ -19,6 +22,8 @@ package struct HTTPSettings: Sendable, Hashable, Codable {
         case requestLimit = "request_limit"
         case windowBytes = "window_bytes"
         case windowsInFlight = "windows_in_flight"
+        case certificateFile = "certificate_file"
+        case keyFile = "key_file"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -28,5 +33,7 @@ package struct HTTPSettings: Sendable, Hashable, Codable {
         requestLimit = try values.decodeIfPresent(Int.self, forKey: .requestLimit) ?? requestLimit
         windowBytes = try values.decodeIfPresent(Int.self, forKey: .windowBytes) ?? windowBytes
         windowsInFlight = try values.decodeIfPresent(Int.self, forKey: .windowsInFlight) ?? windowsInFlight
+        certificateFile = try values.decodeIfPresent(String.self, forKey: .certificateFile)
+        keyFile = try values.decodeIfPresent(String.self, forKey: .keyFile)
     }
 }

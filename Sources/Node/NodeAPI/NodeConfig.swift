@@ -52,6 +52,13 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         /// UDP between nodes.
         package var gossip: Int = 7400
         package var http: Int = 7480
+        /// Nil: HTTPS is not served.
+        package var https: Int?
+        /// Overrides of `host` for one listener.
+        package var peerHost: String?
+        package var gossipHost: String?
+        package var httpHost: String?
+        package var httpsHost: String?
         package init() {}
     }
 
@@ -63,7 +70,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         /// `host:port`, as others reach it.
         package var peer: String
         package var gossip: String
-        package var http: String
+        package var http: String?
         package init(id: UInt64, name: String, region: String, peer: String, gossip: String, http: String) {
             self.id = id
             self.name = name
@@ -113,8 +120,8 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         self.adminTokenFile = adminTokenFile
     }
 
-    /// The host that others are told.
-    package var advertisedHost: String { advertiseHost ?? listen.host }
+    /// The host announced for listeners on `listen.host`.
+    package var advertisedHost: String { advertisedHost(for: nil) }
 
     package enum CodingKeys: String, CodingKey, CaseIterable {
         case node, cluster, listen, seeds, bootstrap, http, nfs, limits
@@ -148,7 +155,13 @@ package struct NodeConfig: Sendable, Hashable, Codable {
 }
 
 extension NodeConfig.Listen {
-    package enum CodingKeys: String, CodingKey, CaseIterable { case host, peer, gossip, http }
+    package enum CodingKeys: String, CodingKey, CaseIterable {
+        case host, peer, gossip, http, https
+        case peerHost = "peer_host"
+        case gossipHost = "gossip_host"
+        case httpHost = "http_host"
+        case httpsHost = "https_host"
+    }
 
     package init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
@@ -157,5 +170,10 @@ extension NodeConfig.Listen {
         peer = try values.decodeIfPresent(Int.self, forKey: .peer) ?? peer
         gossip = try values.decodeIfPresent(Int.self, forKey: .gossip) ?? gossip
         http = try values.decodeIfPresent(Int.self, forKey: .http) ?? http
+        https = try values.decodeIfPresent(Int.self, forKey: .https)
+        peerHost = try values.decodeIfPresent(String.self, forKey: .peerHost)
+        gossipHost = try values.decodeIfPresent(String.self, forKey: .gossipHost)
+        httpHost = try values.decodeIfPresent(String.self, forKey: .httpHost)
+        httpsHost = try values.decodeIfPresent(String.self, forKey: .httpsHost)
     }
 }

@@ -128,15 +128,25 @@ struct NodeParts {
         _ config: NodeConfig, _ id: NodeID, _ region: RegionID, incarnation: UInt64, disk: DiskSpace
     ) throws -> MemberRecord {
         let mine = config.bootstrap.first { $0.id == config.node.id }
-        func endpoint(_ known: String?, _ port: Int) -> Endpoint? {
-            known.flatMap { Endpoint($0) } ?? UInt16(exactly: port).map { Endpoint(host: config.advertisedHost, port: $0) }
+        func endpoint(_ known: String?, _ host: String?, _ port: Int) -> Endpoint? {
+            known.flatMap { Endpoint($0) } ?? UInt16(exactly: port).map { Endpoint(host: config.advertisedHost(for: host), port: $0) }
         }
-        guard let gossip = endpoint(mine?.gossip, config.listen.gossip), let peer = endpoint(mine?.peer, config.listen.peer) else {
+        let listen = config.listen
+        guard let gossip = endpoint(mine?.gossip, listen.gossipHost, listen.gossip),
+            let peer = endpoint(mine?.peer, listen.peerHost, listen.peer)
+        else {
             throw NodeStartError("node \(id): cannot advertise its endpoints; set listen.peer and listen.gossip")
         }
         var named = [NamedEndpoint(NamedEndpoint.gossip, gossip), NamedEndpoint(NamedEndpoint.peer, peer)]
-        if let http = endpoint(mine?.http, config.listen.http), http.port != 0 { named.append(NamedEndpoint("http", http)) }
-        if let port = config.nfs?.port, port != 0, let nfs = endpoint(nil, port) { named.append(NamedEndpoint("nfs", nfs)) }
+        if config.advertisesHTTP, let http = endpoint(mine?.http, listen.httpHost, listen.http), http.port != 0 {
+            named.append(NamedEndpoint("http", http))
+        }
+        if let port = listen.https, port != 0, let https = endpoint(nil, listen.httpsHost, port) {
+            named.append(NamedEndpoint("https", https))
+        }
+        if let port = config.nfs?.port, port != 0, let nfs = endpoint(nil, config.nfs?.host, port) {
+            named.append(NamedEndpoint("nfs", nfs))
+        }
         return MemberRecord(
             id: id, region: region, endpoints: named, incarnation: incarnation / 1_000_000_000, run: incarnation,
             facts: MemberFacts(
@@ -144,7 +154,7 @@ struct NodeParts {
     }
 
     private static func endpoints(_ founder: NodeConfig.Member) -> [NodeEndpoint] {
-        [("gossip", founder.gossip), ("http", founder.http), ("peer", founder.peer)].compactMap { key, text in
+        [("gossip", founder.gossip), ("http", founder.http ?? ""), ("peer", founder.peer)].compactMap { key, text in
             Endpoint(text).map { NodeEndpoint(key: key, host: $0.host, port: $0.port) }
         }
     }

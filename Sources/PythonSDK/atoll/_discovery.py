@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TextIO
 
 from . import _output, _program, _threads
+from ._api import tls
 from ._api.nodes import Node
 from .exception import AuthError, InvalidError, ServiceError
 
@@ -24,11 +25,12 @@ class Cluster:
     nodes: tuple[Node, ...]
     token: str = field(repr=False)
     directory: str | None = None
+    ca_file: str | None = None
 
 
-def find() -> Cluster:
+def find(ca_file: str | None = None) -> Cluster:
     if endpoint := os.environ.get("ATOLL_ENDPOINT"):
-        return remote(endpoint, None)
+        return remote(endpoint, None, ca_file)
     if directory := os.environ.get("ATOLL_CLUSTER"):
         return local(Path(directory))
     if Path("atoll-data").exists():
@@ -36,17 +38,21 @@ def find() -> Cluster:
     return _user_cluster()
 
 
-def remote(endpoint: str, token: str | None) -> Cluster:
-    address = endpoint.removeprefix("http://").removesuffix("/")
+def remote(endpoint: str, token: str | None, ca_file: str | None = None) -> Cluster:
+    scheme = tls.SCHEME if endpoint.startswith(tls.SCHEME) else ""
+    address = endpoint.removeprefix(scheme or "http://").removesuffix("/")
+    if scheme and _ADDRESS.fullmatch(f"{address}:443"):
+        address += ":443"
     match = _ADDRESS.fullmatch(address)
     if match is None or not 0 < int(match[2]) < 65536:
-        raise InvalidError(f"invalid endpoint {endpoint!r}: expected the HOST:PORT of a node's HTTP API")
+        raise InvalidError(f"invalid endpoint {endpoint!r}: expected the HOST:PORT of a node's HTTP API, or https://HOST:PORT")
     if token is None:
         file = os.environ.get("ATOLL_TOKEN_FILE")
         token = _read_token(Path(file)) if file else os.environ.get("ATOLL_TOKEN", "")
     if not re.fullmatch(r"[!-~]+", token.strip()):
         raise AuthError(f"no valid token for {address}; set ATOLL_TOKEN or ATOLL_TOKEN_FILE")
-    return Cluster((Node(address, None),), token.strip())
+    ca_file = ca_file or os.environ.get("ATOLL_CA_FILE")
+    return Cluster((Node(scheme + address, None),), token.strip(), ca_file=os.path.abspath(ca_file) if ca_file else None)
 
 
 def local(directory: Path) -> Cluster:

@@ -20,7 +20,8 @@ class Client:
 
     Without `endpoint` or `data_dir`, the cluster is found as the command line finds it. `region` is where requests go first.
     `environment` and `workspace` default to ATOLL_ENVIRONMENT and ATOLL_WORKSPACE, and `region` to ATOLL_REGION. A call that no node
-    can serve is retried for `retry_for` seconds.
+    can serve is retried for `retry_for` seconds. For an `https://` endpoint, `ca_file` (default ATOLL_CA_FILE) holds
+    certificate authorities to trust in addition to the system's.
     """
 
     _default: ClassVar["Client | None"] = None
@@ -35,6 +36,7 @@ class Client:
         environment: str | None = None,
         workspace: str | None = None,
         retry_for: float = 30,
+        ca_file: _names.PathLike | None = None,
     ) -> None:
         if endpoint is not None and data_dir is not None:
             raise InvalidError("endpoint and data_dir name two clusters; pass one of them")
@@ -42,7 +44,8 @@ class Client:
             raise InvalidError("token needs an endpoint")
         if not isinstance(retry_for, (int, float)) or not 0 <= retry_for < math.inf:
             raise InvalidError(f"invalid retry_for {retry_for!r}: expected a finite number of seconds, 0 or more")
-        self._found = None if endpoint is None else _discovery.remote(endpoint, token)
+        self._ca_file = None if ca_file is None else os.path.abspath(ca_file)
+        self._found = None if endpoint is None else _discovery.remote(endpoint, token, self._ca_file)
         self._directory = None if data_dir is None else Path(data_dir).absolute()
         self._region = region or os.environ.get("ATOLL_REGION") or None
         self._environment = _names.check_environment(environment)
@@ -84,7 +87,7 @@ class Client:
     def _cluster(self) -> _discovery.Cluster:
         with self._lock:
             if self._found is None:
-                self._found = _discovery.find() if self._directory is None else _discovery.local(self._directory)
+                self._found = _discovery.find(self._ca_file) if self._directory is None else _discovery.local(self._directory)
             return self._found
 
     @property
@@ -94,7 +97,10 @@ class Client:
             # A forked process must not share its parent's connections.
             if self._connection is None or self._connection[0] != os.getpid():
                 cluster = self._learned() or cluster
-                self._connection = (os.getpid(), Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for))
+                self._connection = (
+                    os.getpid(),
+                    Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for, cluster.ca_file),
+                )
             return self._connection[1]
 
     def _resolve_environment(self, name: str | None) -> str:
@@ -114,7 +120,7 @@ class Client:
         """A copy for another process. It knows every node, so it can fail over from its first request."""
         cluster = self._cluster
         child = Client(region=region or self._region, environment=environment, workspace="default", retry_for=self._retry_for)
-        child._found = _discovery.Cluster(self._transport.nodes.known(), cluster.token, cluster.directory)
+        child._found = dataclasses.replace(cluster, nodes=self._transport.nodes.known())
         return child
 
     def _child_variables(self, region: str | None) -> dict[str, str]:
@@ -124,6 +130,8 @@ class Client:
         variables = {name: value for name, value in os.environ.items() if name not in replaced}
         if cluster.directory is not None:
             return {**variables, "ATOLL_CLUSTER": cluster.directory}
+        if cluster.ca_file is not None:
+            variables["ATOLL_CA_FILE"] = cluster.ca_file
         addresses = [member.address for member in self._transport.members() if member.is_alive and member.region == region]
         if region is not None and not addresses:
             raise ServiceError(f"no node of {region} is running; see `atoll status`")

@@ -22,7 +22,13 @@ extension MountRun {
         guard !isVolume || settings.at == nil && !settings.readOnly, let left = MountRecord.left(point, of: found.id.description),
             let number = UInt64(left.session)
         else { return nil }
-        let node = nodes.node(left.address)
+        guard let address = try await address(of: left, connection) else {
+            guard isVolume else { return nil }
+            throw CommandFailure(
+                "mount", point.path, "the previous mount here used plain HTTP at \(left.address), and may have left staged changes",
+                hint: "mount once with --endpoint \(left.address) to recover them, or use another mount point")
+        }
+        let node = nodes.node(address)
         guard isVolume else {
             // A node that does not answer ends it by itself, once it is idle for long enough.
             try? await node.client.closeSession(SessionID(number), isPatient: false, within: .seconds(5))
@@ -49,6 +55,14 @@ extension MountRun {
         return (status.session, node)
     }
 
+    /// The address of the previous mount's node. Nil if this mount uses HTTPS and that node has no known HTTPS address.
+    private func address(of left: MountRecord, _ connection: Connection) async throws -> String? {
+        let own = connection.client.address
+        guard APIAddress.isSecure(own), !APIAddress.isSecure(left.address) else { return left.address }
+        let member = try await connection.client.members().first { APIAddress.isAmong($0.endpoints, left.address) }
+        return member.flatMap { APIAddress.choose(from: $0.endpoints, like: own) }
+    }
+
     /// Nil where the session has ended, or its node.
     private func status(of session: SessionID, _ node: RegionNodes.Node, _ connection: Connection) async throws -> SessionStatus? {
         let end = ContinuousClock.now + Self.silence
@@ -63,7 +77,7 @@ extension MountRun {
             if failure.isOfSession || failure.code == .stale { return nil }
             let isThere = try await connection.client.members().contains { member in
                 ["alive", "suspect"].contains(member.status)
-                    && member.endpoints.contains { $0.name == "http" && $0.address == node.address }
+                    && APIAddress.isAmong(member.endpoints, node.address)
             }
             guard isThere else {
                 Terminal.error(

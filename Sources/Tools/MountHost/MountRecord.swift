@@ -32,6 +32,8 @@ package struct MountRecord: Codable, Sendable {
     var device: String?
     /// The absolute path of the file with the mount's token.
     var tokenFile: String?
+    /// The absolute path of the mount's CA file.
+    var caFile: String?
     /// A warning that has reached only the log; `atoll unmount` prints it.
     var warning: String?
 

@@ -116,7 +116,8 @@ package struct MountRun: Sendable {
             MountRecord(
                 mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
-                state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection)), at: point)
+                state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection),
+                caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }), at: point)
         delegate.onMove.set { record.moved(to: $0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }

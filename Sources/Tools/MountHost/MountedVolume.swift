@@ -34,6 +34,7 @@ struct MountedVolume {
         let cluster = target.cluster
         guard cluster.endpoint == nil else { return target }
         let directory = ClusterDirectory(cluster.dataDirectory)
+        if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
         var node = Node(endpoint: record.address, tokenFile: cluster.tokenFile)
         if let file = record.tokenFile, Self.isReadableFile(file) {
             node.tokenFile = cluster.tokenFile ?? file

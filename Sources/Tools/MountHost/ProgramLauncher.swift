@@ -69,6 +69,10 @@ package struct ProgramLauncher {
             // Absolute, so that it still names the cluster after the program changes its directory.
             variables.updateValue(ClusterDirectory(cluster.dataDirectory).path, forKey: "ATOLL_CLUSTER")
         }
+        if let endpoint = cluster.endpoint {
+            variables.updateValue(endpoint, forKey: "ATOLL_ENDPOINT")
+            if let file = cluster.tokenFile { variables.updateValue(LocalFiles.absolute(file), forKey: "ATOLL_TOKEN_FILE") }
+        }
         let line = try Self.reenteringDirectory(points) + words()
         let watch = RunWatch(points)
         try watch.start()

@@ -19,7 +19,7 @@ package enum JoinConfiguration {
             tls_dir: \(directory)
             gossip_key_file: \(directory)/gossip-keys
             admin_token_file: \(directory)/admin-token
-            listen: {host: 0.0.0.0, peer: 7400, gossip: 7400, http: 7480}
+            listen: {host: 0.0.0.0, peer: 7400, gossip: 7400, https: 7443, http: 7480, http_host: 127.0.0.1}
             advertise_host: \(address)
             seeds: [\(list)]
             limits: {weight: 100}

@@ -35,6 +35,8 @@ package enum ReadConfig {
         config.gossipKeyFile = LocalFiles.absolute(config.gossipKeyFile, from: base)
         config.adminTokenFile = LocalFiles.absolute(config.adminTokenFile, from: base)
         config.linkRulesFile = config.linkRulesFile.map { LocalFiles.absolute($0, from: base) }
+        config.http.certificateFile = config.http.certificateFile.map { LocalFiles.absolute($0, from: base) }
+        config.http.keyFile = config.http.keyFile.map { LocalFiles.absolute($0, from: base) }
         try config.check(file: path)
         return config
     }

@@ -30,14 +30,23 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     logger[metadataKey: "node"] = "\(config.node.name)"
     logger[metadataKey: "region"] = "\(config.node.region)"
     let token = try readToken(config.adminTokenFile)
+    let https = try httpsSettings(config)
     let stop = StopRequest(endsWithInput: endsWithInput)
     let node = try await LiveNode.start(config: config, logger: logger)
     let server: HTTPServer
     do {
-        server = try await HTTPServer.start(service: node, configuration: serverSettings(config, token: token), logger: logger)
+        var settings = serverSettings(config, token: token)
+        settings.https = https
+        server = try await HTTPServer.start(service: node, configuration: settings, logger: logger)
     } catch {
         await node.shutdown()
         throw error
+    }
+    let listen = config.listen
+    var bound: Logger.Metadata = ["http": "\(HostPort(host: listen.httpHost ?? listen.host, port: server.port))"]
+    if let port = server.httpsPort {
+        bound["https"] = "\(HostPort(host: listen.httpsHost ?? listen.host, port: port))"
+        node.announce("https", address: HostPort(host: config.advertisedHost(for: listen.httpsHost), port: port).description)
     }
     let nfs: NFSServer?
     do {
@@ -51,10 +60,11 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     await node.ready(within: .seconds(8))
     if let readyFile {
         var endpoints = node.endpoints.map { Endpoint(name: $0.name, address: $0.address) }.filter { $0.name != "http" }
-        endpoints.append(Endpoint(name: "http", address: HostPort(host: config.advertisedHost, port: server.port).description))
+        let host = config.advertisesHTTP ? config.advertisedHost(for: listen.httpHost) : listen.httpHost ?? listen.host
+        endpoints.append(Endpoint(name: "http", address: HostPort(host: host, port: server.port).description))
         try ReadyFile(process: .current(), id: config.node.id, endpoints: endpoints).write(to: readyFile)
     }
-    logger.notice("ready", metadata: ["http": "\(HostPort(host: config.listen.host, port: server.port))"])
+    logger.notice("ready", metadata: bound)
     Thread.detachNewThread { ProgramText.useHugePages() }
 
     let ended = await withTaskGroup(of: Result<String, any Error>.self) { group in
@@ -86,16 +96,26 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     _ = try ended.get()
 }
 
+/// Nil if the configuration has no HTTPS listener.
+private func httpsSettings(_ config: NodeConfig) throws -> HTTPServerConfiguration.HTTPS? {
+    guard let port = config.listen.https else { return nil }
+    let certificate = try ServerCertificate(
+        certificateFile: config.http.certificateFile ?? "\(config.tlsDirectory)/\(TLSIdentity.certificateFile)",
+        keyFile: config.http.keyFile ?? "\(config.tlsDirectory)/\(TLSIdentity.keyFile)")
+    let address = HostPort(host: config.listen.httpsHost ?? config.listen.host, port: port)
+    return HTTPServerConfiguration.HTTPS(address: address, certificate: certificate)
+}
+
 /// The NFS server, where the configuration wants one.
 private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) async throws -> NFSServer? {
     guard let settings = config.nfs else { return nil }
     let configuration = try NFSServerConfiguration(
-        host: config.listen.host, settings: settings, node: NodeID(config.node.id), dataDirectory: config.dataDirectory,
+        host: settings.host ?? config.listen.host, settings: settings, node: NodeID(config.node.id), dataDirectory: config.dataDirectory,
         identity: "atoll \(config.cluster.id) n\(config.node.id)",
         scope: "atoll \(config.cluster.id)", certificate: try TLSIdentity.load(from: config.tlsDirectory))
     let server = try await NFSServer.start(service: node, configuration: configuration, logger: logger)
     node.addMetrics { server.metrics }
-    node.announce("nfs", address: HostPort(host: config.advertisedHost, port: server.port).description)
+    node.announce("nfs", address: HostPort(host: config.advertisedHost(for: settings.host), port: server.port).description)
     return server
 }
 
@@ -116,10 +136,11 @@ private func readToken(_ path: String) throws -> String {
 
 private func serverSettings(_ config: NodeConfig, token: String) -> HTTPServerConfiguration {
     var settings = HTTPServerConfiguration(
-        host: config.listen.host, port: config.listen.http, adminTokenHash: SHA256.hash(Array(token.utf8)),
+        host: config.listen.httpHost ?? config.listen.host, port: config.listen.http, adminTokenHash: SHA256.hash(Array(token.utf8)),
         openMetrics: config.http.openMetrics,
         allowFaults: config.http.allowFaults, requestLimit: config.http.requestLimit, windowBytes: config.http.windowBytes,
         windowsInFlight: config.http.windowsInFlight)
+    settings.caFile = "\(config.tlsDirectory)/\(TLSIdentity.authorityFile)"
     let faults = LocalFaults(config)
     settings.faults = faults
     settings.regionPlaces = RegionPlaces(faults?.directory).all

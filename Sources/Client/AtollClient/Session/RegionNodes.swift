@@ -56,7 +56,7 @@ package final class RegionNodes: Sendable {
     /// they may come back.
     package func learn(from node: Node) async {
         guard let members = try? await node.probe.members() else { return }
-        let named = Self.addresses(of: members, in: region)
+        let named = Self.addresses(of: members, in: region, like: origin.address)
         state.withLock { state in
             var seen: Set<String> = []
             let all = [node.address] + named + state.addresses
@@ -64,10 +64,10 @@ package final class RegionNodes: Sendable {
         }
     }
 
-    /// The HTTP addresses of the region's live members, sorted.
-    static func addresses(of members: [MemberReport], in region: String) -> [String] {
+    /// The API addresses of the region's live members, sorted, for a client that was given `address`.
+    static func addresses(of members: [MemberReport], in region: String, like address: String) -> [String] {
         members.filter { $0.region.name == region && ["alive", "suspect"].contains($0.status) }
-            .compactMap { member in member.endpoints.first { $0.name == "http" }?.address }.sorted()
+            .compactMap { APIAddress.choose(from: $0.endpoints, like: address) }.sorted()
     }
 
     package func shutdown() async { await Self.shutDown(state.withLock { Array($0.nodes.values) }) }

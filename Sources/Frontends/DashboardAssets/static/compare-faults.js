@@ -1,7 +1,7 @@
 // The buttons that inject and heal faults on a local cluster, and the marks that faults leave on the charts.
 import { api } from "./api.js";
 import { badge, byId, el, update } from "./dom.js";
-import { moveTo, onCluster } from "./live.js";
+import { moveTo, onCluster, originOf } from "./live.js";
 
 const SLOW_MS = 300;
 const MARKS_KEPT = 50;
@@ -78,7 +78,7 @@ async function run(description, failure, action) {
 
 /** A node outside `region` that can serve this page, if possible outside the primary region too. */
 function nodeOutside(region) {
-  const others = cluster.nodes.filter((node) => node.region !== region && node.http);
+  const others = cluster.nodes.filter((node) => node.region !== region && originOf(node));
   const ready = others.filter((node) => node.reachable && node.state === "ready");
   // A busy node can miss one status request. If it is really down, `moveTo` fails and the page stays.
   return ready.find((node) => node.region !== primaryRegion()) ?? ready[0] ?? others.find((node) => node.gossip === "alive");

@@ -46,11 +46,17 @@ async function copy(snippet) {
   }
 }
 
+function connect() {
+  const isSecure = location.protocol === "https:";
+  const endpoint = isSecure ? location.origin : `${location.hostname}:${location.port || 80}`;
+  return `export ATOLL_ENDPOINT=${endpoint}\nexport ATOLL_TOKEN=YOUR_TOKEN${isSecure ? "\nexport ATOLL_CA_FILE=ca.pem" : ""}`;
+}
+
 export const mountPanel = {
   show() {
     update(byId("shell-snippet"), shell(known.filesystem));
     update(byId("python-snippet"), python(known.filesystem));
-    update(byId("connect-snippet"), `export ATOLL_ENDPOINT=${location.hostname}:${location.port || 80}\nexport ATOLL_TOKEN=YOUR_TOKEN`);
+    update(byId("connect-snippet"), connect());
   },
   stop() {},
 };

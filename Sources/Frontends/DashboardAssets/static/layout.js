@@ -2,7 +2,7 @@
 import { api } from "./api.js";
 import { byId, el, update } from "./dom.js";
 import { toast } from "./feedback.js";
-import { onCluster, onConnection } from "./live.js";
+import { onCluster, onConnection, originOf } from "./live.js";
 
 let cluster;
 
@@ -12,8 +12,8 @@ function showBanner(...children) {
 }
 
 function showUnreachable() {
-  const others = cluster?.nodes.filter((node) => node.id !== cluster.node && node.reachable && node.http).slice(0, 3) ?? [];
-  const links = others.map((node) => el("a", { href: `http://${node.http}${location.pathname}${location.search}` }, node.name));
+  const others = cluster?.nodes.filter((node) => node.id !== cluster.node && node.reachable && originOf(node)).slice(0, 3) ?? [];
+  const links = others.map((node) => el("a", { href: originOf(node) + location.pathname + location.search }, node.name));
   showBanner(
     el("strong", {}, "The node that serves this page is unreachable."),
     " What you see may be out of date. Retrying…",

@@ -29,10 +29,16 @@ export function onCatalogChange(listener) {
   });
 }
 
+/** The origin of another node's dashboard, or null. A page served over HTTPS never leads to plain HTTP. */
+export function originOf(node) {
+  if (node.http && location.protocol !== "https:") return `http://${node.http}`;
+  return node.https ? `https://${node.https}` : null;
+}
+
 /** Continues on another node, logged in, at `path`. The serving node must still be reachable. */
 export async function moveTo(node, path = location.pathname + location.search) {
   const link = await api("POST", "/login-links", { json: { next: path }, headers: { "atoll-node": node.id } });
-  location.assign(`http://${node.http}${link.path}`);
+  location.assign(originOf(node) + link.path);
 }
 
 function schedule(action, ms) {

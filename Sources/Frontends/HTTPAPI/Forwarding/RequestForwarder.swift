@@ -32,7 +32,7 @@ struct RequestForwarder: Sendable {
         router = RequestRouter(service: service, sessions: sessions)
         var options = APIClientOptions(connectTimeout: .seconds(2), retryFor: .zero, connectionLimit: configuration.requestLimit)
         options.writeTimeout = .seconds(configuration.idleSeconds)
-        client = APIClient(address: "", token: "", options: options)
+        client = APIClient(address: "", token: "", options: options, trust: ClientTrust(caFile: configuration.caFile))
     }
 
     func shutdown() async { await client.shutdown() }
@@ -43,7 +43,7 @@ struct RequestForwarder: Sendable {
         let target = try Self.target(of: request, route)
         let (address, reply): (String, HTTPClientResponse)
         do {
-            (address, reply) = try await send(request, to: addresses.map { ($0, "http://\($0)\(target)") })
+            (address, reply) = try await send(request, to: addresses.map { ($0, APIAddress.origin($0) + target) })
         } catch let failure as FileFailure {
             guard await router.hasLostSession(of: request) else { throw failure }
             throw FileFailure(
@@ -124,6 +124,7 @@ struct RequestForwarder: Sendable {
         -> (String, HTTPClientResponse)
     {
         let method = request.request.method.rawValue
+        var refusal: FileFailure?
         for (address, url) in destinations {
             var copy = HTTPClientRequest(url: url)
             copy.method = HTTPMethod(rawValue: method)
@@ -132,9 +133,19 @@ struct RequestForwarder: Sendable {
                 copy.headers.add(name: field.name.canonicalName, value: field.value)
             }
             copy.headers.add(name: APIHeader.hops, value: String(request.hops + 1))
-            if let reply = try await client.sharingConnections(address: address, token: "").relay(copy, within: within) {
-                return (address, reply)
+            do throws(FileFailure) {
+                if let reply = try await client.sharingConnections(address: address, token: "").relay(copy, within: within) {
+                    return (address, reply)
+                }
+            } catch {
+                guard error.isAboutTLS else { throw error }
+                refusal = error
             }
+        }
+        if let refusal {
+            throw FileFailure(
+                .unavailable, operation: method, object: "node", cause: "cannot forward the request: \(refusal.cause)",
+                hint: "replace that node's HTTPS certificate")
         }
         throw FileFailure(
             .unavailable, operation: method, object: "node", cause: "no node that holds the volume or the session is reachable",

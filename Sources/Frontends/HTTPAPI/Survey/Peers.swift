@@ -26,5 +26,8 @@ struct Peers: Sendable {
 }
 
 extension NodeStatus.Member {
-    var httpAddress: String? { endpoints.first { $0.name == "http" }?.address }
+    /// Where other nodes send requests: the HTTPS listener if the member has one.
+    var httpAddress: String? { endpoint("https").map(APIAddress.secure) ?? endpoint("http") }
+
+    func endpoint(_ name: String) -> String? { endpoints.first { $0.name == name }?.address }
 }

@@ -63,7 +63,8 @@ struct ClusterReport: JSONEncodable {
         writer.field("rtt_ms", node.member?.roundTrip?.inMilliseconds)
         writer.field("disk_bytes", node.member?.diskBytes)
         writer.field("free_bytes", node.member?.freeBytes)
-        writer.field("http", node.member?.httpAddress)
+        writer.field("http", node.member?.endpoint("http"))
+        writer.field("https", node.member?.endpoint("https"))
         writer.field("leads", leads)
     }
 }

@@ -33,13 +33,18 @@ extension NodeConfig {
             ("data_dir", dataDirectory), ("tls_dir", tlsDirectory), ("gossip_key_file", gossipKeyFile),
             ("admin_token_file", adminTokenFile),
         ] where path.isEmpty { throw fail(key, "must not be empty") }
-        guard !listen.host.isEmpty else {
-            throw fail("listen.host", "must not be empty; 127.0.0.1 for this machine only, 0.0.0.0 for all interfaces")
+        for (key, host) in [
+            ("listen.host", listen.host), ("listen.peer_host", listen.peerHost), ("listen.gossip_host", listen.gossipHost),
+            ("listen.http_host", listen.httpHost), ("listen.https_host", listen.httpsHost), ("nfs.host", nfs?.host),
+        ] where host == "" {
+            throw fail(key, "must not be empty; 127.0.0.1 for this machine only, 0.0.0.0 for all interfaces")
         }
         for (key, port) in [("listen.peer", listen.peer), ("listen.gossip", listen.gossip), ("listen.http", listen.http)] {
             try range(key, port, 0...65_535)
         }
         guard listen.peer == 0 || listen.peer != listen.http else { throw fail("listen.http", "is the same port as listen.peer") }
+        if let port = listen.https { try range("listen.https", port, 0...65_535) }
+        try checkHTTPS(file)
         try checkMembers(file)
         if let nfs {
             try range("nfs.port", nfs.port, 0...65_535)
@@ -72,6 +77,23 @@ extension NodeConfig {
         try range("limits.repair_bytes_per_s", limits.repairBytesPerSecond, 64 << 10...10 << 30)
     }
 
+    private func checkHTTPS(_ file: String) throws(ConfigError) {
+        func fail(_ key: String, _ reason: String) -> ConfigError { ConfigError(file: file, key: key, reason: reason) }
+        let files = [("http.certificate_file", http.certificateFile), ("http.key_file", http.keyFile)]
+        guard let port = listen.https else {
+            for (key, value) in files + [("listen.https_host", listen.httpsHost)] where value != nil {
+                throw fail(key, "has no effect without listen.https; set that to a port, such as 7443")
+            }
+            return
+        }
+        for (key, other) in [("listen.http", listen.http), ("listen.peer", listen.peer), ("nfs.port", nfs?.port ?? 0)] {
+            guard port == 0 || port != other else { throw fail("listen.https", "is the same port as \(key)") }
+        }
+        for (key, value) in files where value == nil && files.contains(where: { $0.1 != nil }) {
+            throw fail(key, "is missing; set both http.certificate_file and http.key_file, or neither")
+        }
+    }
+
     private func checkRules(_ rules: [NFSSettings.Rule], _ file: String) throws(ConfigError) {
         func fail(_ key: String, _ reason: String) -> ConfigError { ConfigError(file: file, key: "nfs.rules\(key)", reason: reason) }
         guard rules.count <= 256 else { throw fail("", "must have at most 256 rules") }
@@ -99,7 +121,7 @@ extension NodeConfig {
             guard member.id == UInt64(index) + 1 else { throw fail("\(key).id", "ids must be 1, 2, … in order; expected \(index + 1)") }
             guard Self.isName(member.name) else { throw fail("\(key).name", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
             guard Self.isName(member.region) else { throw fail("\(key).region", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
-            for (name, address) in [("peer", member.peer), ("gossip", member.gossip), ("http", member.http)] {
+            for case (let name, let address?) in [("peer", member.peer), ("gossip", member.gossip), ("http", member.http)] {
                 guard HostPort(address) != nil else { throw fail("\(key).\(name)", "\"\(address.prefix(80))\" is not a valid host:port") }
             }
         }

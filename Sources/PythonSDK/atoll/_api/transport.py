@@ -1,7 +1,6 @@
 """HTTP requests, with retries and failover between nodes."""
 
 import contextlib
-import ssl
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -11,7 +10,7 @@ import httpx
 
 from .. import _threads
 from ..exception import ExecutionError, InvalidError, ServiceError, TimeoutError
-from . import errors
+from . import errors, tls
 from .nodes import Member, Nodes
 
 T = TypeVar("T")
@@ -41,15 +40,15 @@ class Request:
 class Transport:
     """Sends requests to the nodes of one cluster. Safe for concurrent use."""
 
-    def __init__(self, nodes: Nodes, token: str, retry_for: float) -> None:
+    def __init__(self, nodes: Nodes, token: str, retry_for: float, ca_file: str | None = None) -> None:
         self.nodes = nodes
         self._retry_for = retry_for
         self._learned_at: float | None = None
         # Like the command line, the SDK ignores proxy variables: a proxy would see the token.
         limits = httpx.Limits(max_connections=256, max_keepalive_connections=64, keepalive_expiry=30)
-        # The API has no TLS, and the default context would load every root certificate.
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        self._http = httpx.Client(headers={"authorization": f"Bearer {token}"}, limits=limits, trust_env=False, verify=context)
+        self._trust = tls.Trust(ca_file)
+        self._needs_tls = nodes.known()[0].address.startswith(tls.SCHEME)
+        self._http = httpx.Client(headers={"authorization": f"Bearer {token}"}, limits=limits, trust_env=False, verify=self._trust.context)
 
     def call(self, request: Request) -> JSON:
         """Send a request that is safe to repeat."""
@@ -78,10 +77,13 @@ class Transport:
     @contextlib.contextmanager
     def stream(self, node: str, request: Request, content: Iterable[bytes] | None = None) -> Iterator[httpx.Response]:
         _threads.checkpoint()
+        is_secure = node.startswith(tls.SCHEME)
+        if is_secure:
+            self._trust.load()
         try:
             with self._http.stream(
                 request.method,
-                f"http://{node}/v1{request.url}",
+                f"{'' if is_secure else 'http://'}{node}/v1{request.url}",
                 params={name: value for name, value in request.query.items() if value is not None},
                 headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000))},
                 json=request.json,
@@ -94,6 +96,8 @@ class Transport:
                 self.nodes.succeeded(node)
                 yield response
         except (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout) as error:
+            if refusal := tls.refusal(error, request.subject, node):
+                raise refusal from None
             raise errors.NotSentError(f"cannot {request.subject}: no connection to {node} ({error}); see `atoll status`") from None
         except httpx.TimeoutException:
             raise TimeoutError(f"cannot {request.subject}: {node} did not answer within {request.timeout:g} s") from None
@@ -114,11 +118,12 @@ class Transport:
         view = self.send(node, Request("GET", "/members", "reach the cluster", timeout=2))
         if "members" not in view:
             raise ExecutionError(f"cannot reach the cluster: {node} is not Atoll's HTTP API; check the endpoint")
-        entries = sorted(
-            (entry for entry in view["members"] if "http" in entry["endpoints"] and entry["status"] != "left"),
-            key=lambda entry: entry["id"],
-        )
-        members = [Member(entry["endpoints"]["http"], entry["region"], entry["status"] == "alive") for entry in entries]
+        entries = sorted((entry for entry in view["members"] if entry["status"] != "left"), key=lambda entry: entry["id"])
+        members = [
+            Member(address, entry["region"], entry["status"] == "alive")
+            for entry in entries
+            if (address := tls.choose_address(entry["endpoints"], self._needs_tls))
+        ]
         regions = list(dict.fromkeys(entry["region"] for entry in view["members"]))
         if self.nodes.region is not None and self.nodes.region not in regions:
             raise InvalidError(f"unknown region {self.nodes.region!r}; the cluster has {', '.join(regions)}")
@@ -138,6 +143,7 @@ class Retry:
         self._deadline: float | None = None
         self._pause = 0.02
         self._best_error: Exception | None = None
+        self._refused: set[str] = set()
 
     def next_node(self) -> str:
         learned_at = self._transport._learned_at
@@ -149,6 +155,10 @@ class Retry:
     def failed(self, node: str, error: Exception) -> None:
         """Wait before the next attempt, or raise if time is up."""
         self._transport.nodes.failed(node)
+        if isinstance(error, tls.HandshakeError):
+            self._refused.add(node)
+            if all(known.address in self._refused for known in self._transport.nodes.known()):
+                raise ServiceError(str(error)) from None
         if isinstance(error, errors.NotSentError):
             self._transport.nodes.unreachable(node)
         # A node's own explanation is more useful than a refused connection, which also hides that the outcome is unknown.

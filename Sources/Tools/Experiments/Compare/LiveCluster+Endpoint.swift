@@ -29,7 +29,7 @@ extension LiveCluster {
         ]
         var hasMetrics = (try? await probe.metrics()) != nil
         for member in others {
-            if let address = member.endpoints.first(where: { $0.name == "http" })?.address {
+            if let address = APIAddress.choose(from: member.endpoints, like: remote.address) {
                 let client = probe.sharingConnections(address: address, token: remote.token)
                 if let status = try? await client.status(), status.node == member.id, status.cluster == own.cluster {
                     places.append(Place(name: "\(member.id)", region: member.region, address: address, token: remote.token))

@@ -70,10 +70,11 @@ package struct ClusterNodes: Sendable {
                 return ClusterNodes(
                     nodes: catalog.map { node in
                         func address(_ name: String) -> String { node.endpoints.first { $0.name == name }?.address ?? "-" }
+                        let api = APIAddress.choose(from: node.endpoints, like: remote.address) ?? "-"
                         // The node that was named is asked where it was found, whatever it calls itself.
                         return ClusterFile.Node(
                             id: node.id.rawValue, name: node.name, region: node.region.name, peer: address("peer"),
-                            gossip: address("gossip"), http: node.id == report.node ? remote.address : address("http"), nfs: address("nfs"))
+                            gossip: address("gossip"), http: node.id == report.node ? remote.address : api, nfs: address("nfs"))
                     }, seen: seen, token: remote.token)
             }
             result = .success(nodes)

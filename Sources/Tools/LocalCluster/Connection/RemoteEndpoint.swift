@@ -1,10 +1,11 @@
+import APIClient
 import Console
 import Foundation
 import Primitives
 
 /// A node that the command line or the environment names, of a cluster that need not be on this machine.
 package struct RemoteEndpoint: Sendable {
-    /// `host:port`.
+    /// `host:port` or `https://host:port`.
     package let address: String
     /// Empty where none is given.
     package let token: String
@@ -16,8 +17,7 @@ package struct RemoteEndpoint: Sendable {
         let environment = ProcessInfo.processInfo.environment
         let source = options.endpoint == nil ? "ATOLL_ENDPOINT" : "--endpoint"
         guard let text = options.endpoint ?? (options.dataDirectory == nil ? environment["ATOLL_ENDPOINT"] : nil) else { return nil }
-        let address = text.hasPrefix("http://") ? String(text.dropFirst("http://".count)) : text
-        guard HostPort(address) != nil else {
+        guard let address = APIAddress.parse(text) else {
             throw CommandFailure.usage(operation, source, "\"\(text)\" is not a valid host:port", hint: "give the HTTP address of a node")
         }
         var token = environment["ATOLL_TOKEN"] ?? ""

@@ -41,7 +41,7 @@ struct NodeList: AsyncParsableCommand {
         for node in shown {
             table.add(
                 "\(node.id.rawValue)", node.name, node.region.name, node.state, status(node), "\(node.weight)", "\(node.votes)",
-                "\(node.replicas)", node.endpoints.first { $0.name == "http" }?.address ?? "-", node.holds ?? "-")
+                "\(node.replicas)", APIAddress.choose(from: node.endpoints, like: "") ?? "-", node.holds ?? "-")
         }
         table.show()
     }

@@ -1,3 +1,4 @@
+import APIClient
 import APISchema
 import ArgumentParser
 import Console
@@ -18,7 +19,8 @@ struct EndpointOptions: ParsableArguments, ClusterSelection {
 
     @Option(
         help: ArgumentHelp(
-            "Connect to this node of any cluster instead of the local cluster (or set ATOLL_ENDPOINT).", valueName: "host:port"))
+            "Connect to this node of any cluster instead of the local cluster (or set ATOLL_ENDPOINT). For TLS, begin with https://.",
+            valueName: "host:port"))
     var endpoint: String?
 
     @Option(
@@ -27,10 +29,14 @@ struct EndpointOptions: ParsableArguments, ClusterSelection {
             valueName: "file"))
     var tokenFile: String?
 
+    @Option(help: ArgumentHelp("CA certificates to trust for https://, besides the system's (or set ATOLL_CA_FILE).", valueName: "file"))
+    var caFile: String?
+
     func validate() throws {
         guard endpoint == nil || cluster.dataDirectory == nil else {
             throw ValidationError("--endpoint and --data-dir are mutually exclusive; specify only one")
         }
+        if let caFile { ClientTrust.setDefaultFile(caFile) }
     }
 
     var dataDirectory: String? { cluster.dataDirectory }

@@ -1,0 +1,37 @@
+package import APISchema
+internal import Primitives
+
+/// The address of a node's API as text: `HOST:PORT` for plain HTTP, `https://HOST:PORT` for HTTPS.
+package enum APIAddress {
+    private static let securePrefix = "https://"
+
+    /// Normalizes what a user typed. Nil if it is not an address. The port of an HTTPS address defaults to 443.
+    package static func parse(_ text: String) -> String? {
+        var rest = text.dropFirst(isSecure(text) ? securePrefix.count : text.hasPrefix("http://") ? "http://".count : 0)
+        if rest.hasSuffix("/") { rest.removeLast() }
+        guard !rest.contains("/") else { return nil }
+        guard isSecure(text) else { return HostPort(String(rest)) == nil ? nil : String(rest) }
+        return (HostPort(String(rest)) ?? HostPort("\(rest):443")).map { secure($0.description) }
+    }
+
+    package static func isSecure(_ address: String) -> Bool { address.hasPrefix(securePrefix) }
+
+    package static func secure(_ hostPort: String) -> String { securePrefix + hostPort }
+
+    /// The scheme and authority of the address's URLs.
+    package static func origin(_ address: String) -> String { isSecure(address) ? address : "http://\(address)" }
+
+    /// The address of another node, for a client that was given `address`. A client of HTTPS never falls back to plain HTTP.
+    package static func choose(from endpoints: [Endpoint], like address: String) -> String? {
+        let https = endpoints.first { $0.name == "https" }.map { secure($0.address) }
+        return isSecure(address) ? https : endpoints.first { $0.name == "http" }?.address ?? https
+    }
+
+    /// Whether `address` is one of these endpoints.
+    package static func isAmong(_ endpoints: [Endpoint], _ address: String) -> Bool {
+        endpoints.contains { $0.name == (isSecure(address) ? "https" : "http") && $0.address == authority(address) }
+    }
+
+    /// `HOST:PORT`.
+    static func authority(_ address: String) -> String { String(address.dropFirst(isSecure(address) ? securePrefix.count : 0)) }
+}

@@ -1,0 +1,86 @@
+internal import FileAPI
+internal import Foundation
+internal import NIOCore
+internal import NIOSSL
+internal import Synchronization
+
+/// The certificate authorities that a client trusts for HTTPS: the system's, and those in one more file.
+///
+/// The file is first read when an HTTPS request needs it. It is reread while in use, so that mounts and nodes follow a change of CA.
+package final class ClientTrust: Sendable {
+    package static let variable = "ATOLL_CA_FILE"
+    private static let rereadInterval = Duration.seconds(1)
+    private static let sizeMax = 1 << 20
+
+    private struct Loaded {
+        let pem: [UInt8]
+        let configuration: TLSConfiguration
+        var readAt: ContinuousClock.Instant
+    }
+
+    let caFile: String?
+    private let loaded = Mutex<Loaded?>(nil)
+
+    /// `caFile` holds certificates in PEM format. Nil stands for the file that `ATOLL_CA_FILE` names, if any.
+    package init(caFile: String? = nil) { self.caFile = caFile ?? Self.defaultFile }
+
+    package static var defaultFile: String? { path(in: variable) }
+
+    /// Makes `path` the default for this process and its children. Call it before any client is created.
+    package static func setDefaultFile(_ path: String) {
+        setenv(variable, path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path, 1)
+    }
+
+    /// Nil for a plain HTTP address. Once the file has been read, a version that is missing or invalid is ignored.
+    func configuration(for address: String) throws(FileFailure) -> TLSConfiguration? {
+        guard APIAddress.isSecure(address) else { return nil }
+        let known = loaded.withLock { $0 }
+        if let known, ContinuousClock.now < known.readAt + Self.rereadInterval { return known.configuration }
+        var current: Loaded
+        do throws(FileFailure) { current = try load(known) } catch {
+            guard let known else { throw error }
+            current = known
+        }
+        current.readAt = .now
+        loaded.withLock { [current] in $0 = current }
+        return current.configuration
+    }
+
+    private func load(_ known: Loaded?) throws(FileFailure) -> Loaded {
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        configuration.minimumTLSVersion = .tlsv12
+        configuration.shutdownTimeout = .seconds(1)
+        configuration.trustRoots = Self.systemRoots
+        guard let caFile else { return Loaded(pem: [], configuration: configuration, readAt: .now) }
+        func failure(_ reason: String) -> FileFailure {
+            FileFailure(
+                .invalid, operation: "read", object: "", cause: "cannot use the CA file \(caFile): \(reason)",
+                hint: "set --ca-file or \(Self.variable) to the cluster's ca.pem")
+        }
+        guard let file = fopen(caFile, "re") else { throw failure(String(cString: strerror(errno))) }
+        defer { fclose(file) }
+        var pem = [UInt8](repeating: 0, count: Self.sizeMax)
+        let count = fread(&pem, 1, Self.sizeMax, file)
+        pem = Array(pem[..<count])
+        if let known, known.pem == pem { return known }
+        guard count > 0, let authorities = try? NIOSSLCertificate.fromPEMBytes(pem), !authorities.isEmpty else {
+            throw failure("it contains no certificate in PEM format")
+        }
+        configuration.additionalTrustRoots = [.certificates(authorities)]
+        return Loaded(pem: pem, configuration: configuration, readAt: .now)
+    }
+
+    /// A directory of hashed names is preferred to a bundle, because it is read on demand. A minimal container has neither.
+    private static let systemRoots: NIOSSLTrustRoots = {
+        let files = FileManager.default
+        if let bundle = path(in: "SSL_CERT_FILE"), files.isReadableFile(atPath: bundle) { return .file(bundle) }
+        let directory = "/etc/ssl/certs"
+        if (try? files.contentsOfDirectory(atPath: directory))?.contains(where: { $0.hasSuffix(".0") }) == true { return .file(directory) }
+        let bundles = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"]
+        return bundles.first { files.isReadableFile(atPath: $0) }.map { .file($0) } ?? .certificates([])
+    }()
+
+    private static func path(in variable: String) -> String? {
+        ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
+    }
+}

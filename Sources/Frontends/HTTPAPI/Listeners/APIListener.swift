@@ -1,0 +1,113 @@
+internal import FileAPI
+internal import HTTPTypes
+internal import Hummingbird
+internal import HummingbirdCore
+internal import Logging
+internal import NIOCore
+internal import NodeAPI
+internal import Primitives
+internal import ServiceLifecycle
+internal import Transport
+
+/// One port of the HTTP server, plain or with TLS.
+struct APIListener: Sendable {
+    /// The port that was bound.
+    let port: Int
+    private let group: ServiceGroup
+    private let running: Task<Void, any Error>
+
+    /// Returns when the port is bound. With a `certificate` it serves HTTPS.
+    static func start(
+        at address: HostPort, certificate: ServerCertificate?, responder: APIResponder, logger: Logger
+    ) async throws(FileFailure) -> APIListener {
+        let (ports, announce) = AsyncStream.makeStream(of: Int.self, bufferingPolicy: .bufferingNewest(1))
+        var quiet = logger
+        // Hummingbird logs its own start at `info`; the node does that itself.
+        quiet.logLevel = max(logger.logLevel, .warning)
+        let gate = responder.operations
+        let server = HTTPServerBuilder { answer in
+            let http = HTTP1Channel(responder: answer, configuration: .init(idleTimeout: .seconds(Int64(gate.idleSeconds))))
+            return ListenerChannel(api: APIChannel(http: http, gate: gate), certificate: certificate)
+        }
+        let application = Application(
+            responder: ListenerResponder(api: responder, isSecure: certificate != nil),
+            server: server,
+            configuration: .init(address: .hostname(address.host, port: address.port), backlog: 1_024),
+            onServerRunning: { channel in
+                announce.yield(channel.localAddress?.port ?? 0)
+                announce.finish()
+            },
+            eventLoopGroupProvider: gate.service.eventLoop.map { .shared($0) } ?? .singleton,
+            logger: quiet)
+        let group = ServiceGroup(configuration: .init(services: [application], gracefulShutdownSignals: [], logger: quiet))
+        let running = Task {
+            let watch = Task { await certificate?.watch(logger: logger) }
+            defer {
+                watch.cancel()
+                announce.finish()
+            }
+            try await group.run()
+        }
+        for await port in ports { return APIListener(port: port, group: group, running: running) }
+        throw await failure(of: running, at: "\(address.host):\(address.port)", name: certificate == nil ? "http" : "https")
+    }
+
+    private static func failure(of running: Task<Void, any Error>, at place: String, name: String) async -> FileFailure {
+        do {
+            try await running.value
+            return FileFailure(.ioError, operation: "listen", object: place, cause: "the server exited immediately")
+        } catch let error as IOError where error.errnoCode == 98 {
+            return FileFailure(
+                .busy, operation: "listen", object: place, cause: "the port is in use",
+                hint: "stop the other program or choose another \(name) port")
+        } catch {
+            return FileFailure(
+                .ioError, operation: "listen", object: place, cause: "\(error)", hint: "check the \(name) address in the configuration")
+        }
+    }
+
+    /// Takes no new connections, and waits at most `within` for the requests in progress.
+    func stop(within: Duration) async {
+        await group.triggerGracefulShutdown()
+        let running = running
+        await withTaskGroup(of: Void.self) { tasks in
+            tasks.addTask { _ = try? await running.value }
+            tasks.addTask {
+                try? await Task.sleep(for: within)
+                if !Task.isCancelled { running.cancel() }
+            }
+            await tasks.next()
+            tasks.cancelAll()
+        }
+    }
+}
+
+/// Puts the scheme check, and TLS if there is a certificate, in front of the API's handlers.
+private struct ListenerChannel: ServerChildChannel {
+    let api: APIChannel
+    let certificate: ServerCertificate?
+
+    func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
+        channel.eventLoop.makeCompletedFuture {
+            try channel.pipeline.syncOperations.addHandler(SchemeCheck(expectsTLS: certificate != nil))
+            try certificate?.begin(channel.pipeline.syncOperations)
+        }.flatMap { api.setup(channel: channel, logger: logger) }
+    }
+
+    func handle(value: HTTP1Channel.Value, logger: Logger) async { await api.handle(value: value, logger: logger) }
+}
+
+/// Marks requests that arrived over TLS as a proxy would, so that the login cookie gets the `Secure` attribute.
+private struct ListenerResponder: HTTPResponder {
+    typealias Context = BasicRequestContext
+
+    let api: APIResponder
+    let isSecure: Bool
+
+    func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
+        guard isSecure else { return try await api.respond(to: request, context: context) }
+        var head = request.head
+        head.headerFields[.forwardedProtocol] = "https"
+        return try await api.respond(to: Request(head: head, body: request.body), context: context)
+    }
+}

@@ -1,0 +1,94 @@
+internal import Glibc
+package import Logging
+package import NIOCore
+internal import NIOSSL
+internal import Synchronization
+
+/// The certificate and key of the HTTPS listener. New connections get the latest valid pair in the files.
+package final class ServerCertificate: Sendable {
+    private struct Loaded: Sendable {
+        let pem: [UInt8]
+        let context: NIOSSLContext
+        /// Seconds since 1970.
+        let validity: (start: Int, end: Int)
+
+        /// Nil while the certificate is valid.
+        var dateProblem: String? {
+            let now = Int(time(nil))
+            return validity.end < now ? "the certificate has expired" : now < validity.start ? "the certificate is not valid yet" : nil
+        }
+    }
+
+    private let certificateFile: String
+    private let keyFile: String
+    private let current: Mutex<Loaded>
+
+    /// Accepts an expired certificate: the node must still start and serve its replicas.
+    package init(certificateFile: String, keyFile: String) throws(TransportError) {
+        let loaded = try Self.load(certificateFile, keyFile)
+        self.certificateFile = certificateFile
+        self.keyFile = keyFile
+        current = Mutex(loaded)
+    }
+
+    /// Adds TLS to a new connection. Call it on the connection's event loop.
+    package func begin(_ pipeline: ChannelPipeline.SynchronousOperations) throws {
+        try pipeline.addHandler(NIOSSLServerHandler(context: current.withLock { $0.context }))
+    }
+
+    /// Checks the files every second until the task is cancelled. Each problem is logged once.
+    package func watch(logger: Logger) async {
+        var reported: String?
+        while !Task.isCancelled {
+            var problem: (message: Logger.Message, cause: String)?
+            do throws(TransportError) {
+                if try reload() { logger.notice("reloaded the HTTPS certificate", metadata: ["file": "\(certificateFile)"]) }
+                if let cause = current.withLock({ $0.dateProblem }) { problem = ("clients will refuse the HTTPS certificate", cause) }
+            } catch {
+                problem = ("keeping the previous HTTPS certificate", error.description)
+            }
+            if let problem, problem.cause != reported {
+                logger.warning(problem.message, metadata: ["file": "\(certificateFile)", "cause": "\(problem.cause)"])
+            }
+            reported = problem?.cause
+            try? await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    /// False if the certificate file is unchanged.
+    private func reload() throws(TransportError) -> Bool {
+        guard try PrivateFile.read(certificateFile, secret: false) != current.withLock({ $0.pem }) else { return false }
+        let next = try Self.load(certificateFile, keyFile)
+        if let cause = next.dateProblem { throw TransportError(.identity, "read", certificateFile, cause: cause) }
+        current.withLock { $0 = next }
+        return true
+    }
+
+    private static func load(_ certificateFile: String, _ keyFile: String) throws(TransportError) -> Loaded {
+        func invalid(_ file: String, _ cause: String) -> TransportError {
+            TransportError(.identity, "read", file, cause: cause, advice: "HTTPS needs a certificate chain and its unencrypted key")
+        }
+        let pem = try PrivateFile.read(certificateFile, secret: false)
+        let keyPEM = try PrivateFile.read(keyFile, secret: true)
+        guard !pem.isEmpty, let chain = try? NIOSSLCertificate.fromPEMBytes(pem), let leaf = chain.first else {
+            throw invalid(certificateFile, "it contains no certificate in PEM format")
+        }
+        guard !keyPEM.isEmpty, let key = try? NIOSSLPrivateKey(bytes: keyPEM, format: .pem) else {
+            throw invalid(keyFile, "it contains no private key in PEM format")
+        }
+        let pair = try KeyPair(pem: keyPEM, object: keyFile)
+        guard try Certificate(pem: pem, object: certificateFile).belongs(to: pair) else {
+            throw invalid(keyFile, "the key does not match \(certificateFile)")
+        }
+        var configuration = TLSConfiguration.makeServerConfiguration(
+            certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(key))
+        configuration.minimumTLSVersion = .tlsv12
+        configuration.applicationProtocols = ["http/1.1"]
+        configuration.shutdownTimeout = .seconds(1)
+        // Clients present no certificate, so the system's CAs need not be loaded.
+        configuration.trustRoots = .certificates([])
+        let context: NIOSSLContext
+        do { context = try NIOSSLContext(configuration: configuration) } catch { throw invalid(certificateFile, describe(error)) }
+        return Loaded(pem: pem, context: context, validity: (Int(leaf.notValidBefore), Int(leaf.notValidAfter)))
+    }
+}
