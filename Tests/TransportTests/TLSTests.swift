@@ -68,7 +68,7 @@ import Testing
         }
         let d = try await makePeer(1)
         let error = await #expect(throws: TransportError.self) { try await d.network.sync(host: "127.0.0.1", port: c.port, payload: []) }
-        #expect(error?.code == .refused && error?.cause.contains("reached n2 of cluster other") == true)
+        #expect(error?.code == .otherCluster && error?.cause.contains("reached n2 of cluster other") == true)
         await stop(c, d)
     }
 

@@ -116,6 +116,7 @@ package struct NodeStatus: Sendable {
     /// The cluster's feature level, and the highest that this node supports.
     package var featureLevel = FeatureLevel.baseline
     package var supportedFeatureLevel = FeatureLevel.newest
+    package var certificateExpiry: CertificateExpiry?
     package init(
         node: NodeID, region: RegionID, clusterName: String, version: String, state: String, uptime: Duration, dataDirectory: String,
         endpoints: [(name: String, address: String)], members: [Member], groups: [GroupReport], regions: [RegionPair], metrics: [Metric]

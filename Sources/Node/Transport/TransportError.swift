@@ -12,6 +12,8 @@ package struct TransportError: Error, Hashable, Sendable, CustomStringConvertibl
         case unreachable
         /// The peer answered and refused, or we refused it.
         case refused
+        /// The peer presented a certificate of another cluster. Retrying does not help.
+        case otherCluster
         /// Bytes from outside that are no frame of ours.
         case malformed
         /// A wait reached its bound.

@@ -4,18 +4,15 @@ import Console
 import Foundation
 import LocalCluster
 import Primitives
-import Transport
 import Workloads
 
 /// What is known of a cluster's health, from its nodes and, where it is a local one, from its directory.
 struct ClusterExamination {
     let cluster: ClusterNodes
 
-    /// Before a certificate ends it should be issued anew.
-    private static let notice: TimeInterval = 30 * 86_400
-
     func findings() async -> [Finding] {
         let asked = await cluster.poll { client in try await client.status() }
+        let certificates = CertificateExamination(cluster: cluster).findings(asked.answers.map { ($0.node.name, $0.answer) })
         if asked.answers.isEmpty, !asked.refused.isEmpty {
             let advice: String =
                 cluster.local.map { "check that \($0.directory.tokenFile) belongs to this cluster" }
@@ -119,23 +116,6 @@ struct ClusterExamination {
         return [
             Finding(.doubtful, "versions", "this program and the nodes run mixed versions: \(distinct.sorted().joined(separator: ", "))")
         ]
-    }
-
-    private var certificates: [Finding] {
-        guard let local = cluster.local else { return [] }
-        return local.file.nodes.compactMap { node in
-            do {
-                let expires = try TLSIdentity.load(from: local.directory.tls(node.name)).expires
-                let end = Date(timeIntervalSince1970: Double(expires.nanoseconds) / 1e9)
-                let left = end.timeIntervalSinceNow
-                guard left < Self.notice else { return nil }
-                return Finding(
-                    left < 0 ? .wrong : .doubtful, "certificate of \(node.name)",
-                    "\(left < 0 ? "expired" : "expires") \(end.formatted(.iso8601)); renew it with `atoll ca issue`")
-            } catch {
-                return Finding(.wrong, "certificate of \(node.name)", "cannot load the certificate: \(error)")
-            }
-        }
     }
 
     /// The links must be as the map says: within 2 ms or 3 %.

@@ -1,3 +1,4 @@
+import APISchema
 import Console
 import Foundation
 import Primitives
@@ -23,13 +24,14 @@ package enum Certificates {
     }
 
     /// Writes a node's key and certificate, and the cluster's shared secrets, to `output`. Returns the cluster's id.
-    package static func issue(node: UInt64, hosts: [String], from authority: String, to output: String) throws -> String {
+    package static func issue(node: UInt64, hosts: [String], days: Int, from authority: String, to output: String) throws -> String {
+        try check(days: days, "ca issue")
         guard !TLSIdentity.exists(in: output) else {
             throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
         }
         do {
             let identity = try ClusterAuthority.load(from: authority).issue(
-                node: NodeID(node), hosts: hosts + ["localhost", "127.0.0.1", "::1"])
+                node: NodeID(node), hosts: hosts + ["localhost", "127.0.0.1", "::1"], validity: .days(days))
             try LocalFiles.makeDirectory(output, mode: 0o700)
             try identity.save(to: output)
             try copySecrets(from: authority, to: output)
@@ -39,16 +41,36 @@ package enum Certificates {
         }
     }
 
-    package static func issue(client: String, from authority: String, to output: String) throws {
+    package static func issue(client: String, days: Int, from authority: String, to output: String) throws {
+        try check(days: days, "ca issue")
         guard !ClientIdentity.exists(in: output) else {
             throw CommandFailure.usage("ca issue", output, "an identity already exists", hint: "choose another directory")
         }
         do {
-            let identity = try ClusterAuthority.load(from: authority).issue(client: client)
+            let identity = try ClusterAuthority.load(from: authority).issue(client: client, validity: .days(days))
             try LocalFiles.makeDirectory(output, mode: 0o700)
             try identity.save(to: output)
         } catch let error as TransportError {
             throw CommandFailure("ca issue", authority, error.description)
+        }
+    }
+
+    /// Renews the certificate in `directory`. Returns whose it is, its file, and its new expiry in RFC 3339.
+    package static func renew(in directory: String, days: Int?, from authority: String) throws -> (
+        holder: String, path: String, expires: String
+    ) {
+        if let days { try check(days: days, "ca renew") }
+        do throws(TransportError) {
+            let renewed = try ClusterAuthority.load(from: authority).renew(in: directory, days: days)
+            return (renewed.holder, renewed.path, renewed.expires.rfc3339)
+        } catch {
+            throw CommandFailure("ca renew", error.object, error.cause, hint: error.advice)
+        }
+    }
+
+    private static func check(days: Int, _ operation: String) throws {
+        guard (1...3_650).contains(days) else {
+            throw CommandFailure.usage(operation, "--days \(days)", "out of range", hint: "specify 1 to 3650 days")
         }
     }
 

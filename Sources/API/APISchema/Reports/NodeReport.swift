@@ -17,6 +17,8 @@ package struct NodeReport: Sendable, Hashable {
     /// The cluster's feature level, and the highest that the node supports; nil from a node that predates feature levels.
     package var featureLevel: UInt64?
     package var supportedFeatureLevel: UInt64?
+    /// Nil from a node of an older version.
+    package var certificateExpiry: CertificateExpiry?
 
     package init(
         node: NodeID, region: RegionID, cluster: String, version: String, state: String, process: Int, uptimeSeconds: Double,
@@ -79,6 +81,7 @@ extension NodeReport: JSONEncodable {
             $0.field("groups", groups)
             $0.field("feature_level", featureLevel)
             $0.field("supported_feature_level", supportedFeatureLevel)
+            if let certificateExpiry { $0.field("certificate_expiry_s", certificateExpiry) }
         }
     }
 
@@ -91,6 +94,7 @@ extension NodeReport: JSONEncodable {
             groups: try json.rows("groups") { json throws(FileFailure) in try GroupReport(json: json) })
         featureLevel = json["feature_level"]?.uint64
         supportedFeatureLevel = json["supported_feature_level"]?.uint64
+        certificateExpiry = json["certificate_expiry_s"].flatMap { CertificateExpiry(json: $0) }
     }
 }
 

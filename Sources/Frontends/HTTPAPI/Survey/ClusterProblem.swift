@@ -28,6 +28,7 @@ struct ClusterProblem: Sendable, JSONEncodable {
     static func all(in survey: ClusterSurvey, faults: [RegionFault]) -> [ClusterProblem] {
         var found = ofCatalog(survey.catalogGroup).map { [$0] } ?? []
         found += survey.nodes.flatMap { [ofState($0), ofDisk($0)].compactMap { $0 } }
+        found += survey.nodes.flatMap(ofCertificates)
         found += faults.compactMap(ofFault)
         found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0)) }
         let versions = Set(survey.nodes.compactMap { $0.report?.version }).sorted()
@@ -79,6 +80,15 @@ struct ClusterProblem: Sendable, JSONEncodable {
         return ClusterProblem(
             isCritical: isFull, message: "The disk of node \(node.record.name) is over \(isFull ? 99 : 90) % full.",
             hint: "Delete data or prune old versions, then run `atoll gc`.", node: node.record.id)
+    }
+
+    private static func ofCertificates(_ node: ClusterSurvey.Node) -> [ClusterProblem] {
+        guard let expiry = node.report?.certificateExpiry else { return [] }
+        return expiry.warnings(at: .now()).map {
+            ClusterProblem(
+                isCritical: $0.isExpired, message: "The \($0.subject) of node \(node.record.name) \($0.event).",
+                hint: "Renew it with `\($0.command)`.", node: node.record.id)
+        }
     }
 
     /// A killed region shows as its nodes' problems.

@@ -38,15 +38,13 @@ final class SyncExchange: Sendable {
         ask(endpoint, Tag.join, request) { [post] (answer: Result<JoinReply, TransportError>) in
             switch answer {
             case .success(let reply): post(.joinReply(reply))
-            case .failure(let error): post(.joinReply(Self.isForeign(error) ? .refused("node join: \(error)") : .later("\(error)")))
+            case .failure(let error): post(.joinReply(error.code == .otherCluster ? .refused("node join: \(error)") : .later("\(error)")))
             }
         }
     }
 
-    /// Whether the seed is of another cluster: to ask again does not help.
-    private static func isForeign(_ error: TransportError) -> Bool {
-        error.cause.contains("authority") || error.cause.contains("of cluster") || error.cause.contains("to reach cluster")
-    }
+    /// The encoded response that refuses a request to join.
+    static func joinRefusal(_ reason: String) -> [UInt8] { tagged(Tag.join, JoinReply.refused(reason)) }
 
     private func ask<Answer: XDRCodable & SendableMetatype>(
         _ endpoint: Endpoint, _ tag: UInt32, _ question: some XDRCodable,

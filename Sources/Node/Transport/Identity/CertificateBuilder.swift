@@ -65,13 +65,10 @@ struct Certificate: ~Copyable {
     private static func unsigned(
         _ subject: [(field: String, value: String)], _ key: borrowing KeyPair, _ validity: CertificateValidity
     ) throws(TransportError) -> OpaquePointer {
-        // 63 bits: positive, and well within the 20 bytes of RFC 5280 §4.1.2.2.
-        let serial = max(1, try randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } >> 1)
+        let serial = try randomSerial()
         guard let certificate = X509_new() else { throw Libcrypto.failure("make certificate", "X.509") }
         var isGood =
-            X509_set_version(certificate, 2) == 1 && ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial) == 1
-            && X509_gmtime_adj(X509_getm_notBefore(certificate), validity.start) != nil
-            && X509_gmtime_adj(X509_getm_notAfter(certificate), validity.end) != nil && X509_set_pubkey(certificate, key.handle) == 1
+            X509_set_version(certificate, 2) == 1 && stamp(certificate, serial, validity) && X509_set_pubkey(certificate, key.handle) == 1
         let name = X509_get_subject_name(certificate)
         for (field, value) in subject {
             isGood =
@@ -85,7 +82,29 @@ struct Certificate: ~Copyable {
         return certificate
     }
 
+    /// 63 bits: positive, and well within the 20 bytes of RFC 5280 §4.1.2.2.
+    private static func randomSerial() throws(TransportError) -> UInt64 {
+        max(1, try randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } >> 1)
+    }
+
+    private static func stamp(_ certificate: OpaquePointer, _ serial: UInt64, _ validity: CertificateValidity) -> Bool {
+        ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial) == 1
+            && X509_gmtime_adj(X509_getm_notBefore(certificate), validity.start) != nil
+            && X509_gmtime_adj(X509_getm_notAfter(certificate), validity.end) != nil
+    }
+
     deinit { X509_free(handle) }
+
+    /// Sets a new serial number and validity. The certificate must be signed again.
+    func extend(_ validity: CertificateValidity) throws(TransportError) {
+        let serial = try Self.randomSerial()
+        guard Self.stamp(handle, serial, validity) else { throw Libcrypto.failure("renew certificate", "X.509") }
+    }
+
+    func isSigned(by key: borrowing KeyPair) -> Bool {
+        defer { ERR_clear_error() }
+        return X509_verify(handle, key.handle) == 1
+    }
 
     /// Adds an extension in the notation of OpenSSL's configuration files (x509v3_config(5)).
     func add(_ identifier: Int32, _ value: String, issuer: borrowing Certificate) throws(TransportError) {

@@ -18,6 +18,8 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
     /// The end of the certificate's validity.
     package let expires: WallTime
     package let validFrom: WallTime
+    /// The expiry of the CA certificate that signed this one; nil if `authorityPEM` does not contain it.
+    package let authorityExpires: WallTime?
     let keyPEM: Secret
 
     package var clusterID: String { name.cluster }
@@ -35,7 +37,8 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
             throw bad("the certificate names no node (a URI atoll://<cluster>/node/<id>)")
         }
         let key = try KeyPair(pem: keyPEM.bytes, object: object)
-        guard try Certificate(pem: Array(certificatePEM.utf8), object: object).belongs(to: key) else {
+        let parsed = try Certificate(pem: Array(certificatePEM.utf8), object: object)
+        guard parsed.belongs(to: key) else {
             throw bad("the private key does not match the certificate")
         }
         guard let authorities = try? NIOSSLCertificate.fromPEMBytes(Array(authorityPEM.utf8)), !authorities.isEmpty else {
@@ -45,8 +48,9 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
         self.certificatePEM = certificatePEM
         self.keyPEM = keyPEM
         self.authorityPEM = authorityPEM
-        expires = WallTime(nanoseconds: Int64(certificate.notValidAfter) * 1_000_000_000)
-        validFrom = WallTime(nanoseconds: Int64(certificate.notValidBefore) * 1_000_000_000)
+        expires = parsed.expires
+        validFrom = WallTime(certificateSeconds: certificate.notValidBefore)
+        authorityExpires = parsed.issuerExpiry(in: authorityPEM)
     }
 
     /// Writes `node.pem`, `ca.pem` and, with mode 0600, `node-key.pem`.
@@ -63,6 +67,21 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
             keyPEM: Secret(try PrivateFile.read("\(directory)/\(keyFile)", secret: true)),
             authorityPEM: String(decoding: try PrivateFile.read("\(directory)/\(authorityFile)", secret: false), as: UTF8.self),
             object: directory)
+    }
+
+    /// Loads the identity in `directory` as a replacement for this one; nil if the files have not changed.
+    /// Throws unless it is of the same node and cluster, signed by its CA, and valid now.
+    package func replacement(in directory: String) throws(TransportError) -> TLSIdentity? {
+        let certificate = String(decoding: try PrivateFile.read("\(directory)/\(Self.certificateFile)", secret: false), as: UTF8.self)
+        let authority = String(decoding: try PrivateFile.read("\(directory)/\(Self.authorityFile)", secret: false), as: UTF8.self)
+        let key = try PrivateFile.read("\(directory)/\(Self.keyFile)", secret: true)
+        if certificate == certificatePEM, authority == authorityPEM, key == keyPEM.bytes { return nil }
+        let next = try TLSIdentity(certificatePEM: certificate, keyPEM: Secret(key), authorityPEM: authority, object: directory)
+        let parsed = try Certificate(pem: Array(certificate.utf8), object: directory)
+        let cause: String? =
+            next.name == name ? parsed.rejection(trusting: authority) : "\(Self.certificateFile) is for \(next.name), not for \(name)"
+        guard let cause else { return next }
+        throw TransportError(.identity, "read", directory, cause: cause, advice: "install a valid certificate of this node")
     }
 
     package static func exists(in directory: String) -> Bool { PrivateFile.exists("\(directory)/\(keyFile)") }

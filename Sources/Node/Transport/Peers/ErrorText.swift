@@ -32,7 +32,7 @@ private func describe(tls text: String) -> String {
             "ALERT_UNKNOWN_CA",
             "the peer does not trust our certificate: another cluster authority signed it; compare ca.pem of both nodes"
         ),
-        ("ALERT_CERTIFICATE_EXPIRED", "the peer refused our certificate, which has expired; issue a new one for this node"),
+        ("ALERT_CERTIFICATE_EXPIRED", "the peer refused our certificate, which has expired; renew it with `atoll ca renew`"),
         ("ALERT_CERTIFICATE", "the peer refused our certificate; issue a new one for this node"),
         ("ALERT_BAD_CERTIFICATE", "the peer refused our certificate; issue a new one for this node"),
         ("ALERT_UNKNOWN_CERTIFICATE", "the peer refused our certificate; issue a new one for this node"),

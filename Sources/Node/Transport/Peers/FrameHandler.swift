@@ -1,4 +1,5 @@
 import Framing
+internal import Glibc
 internal import NIOCore
 internal import NIOSSL
 internal import NIOTLS
@@ -25,6 +26,8 @@ final class FrameHandler: ChannelInboundHandler {
     private var reason: String?
     private var isOver = false
     private var isSecured = false
+    /// The name in a certificate whose handshake failed. It is not authenticated, and serves only to classify the failure.
+    private(set) var unverifiedName: PeerName?
 
     init(endpoint: any FrameEndpoint) { self.endpoint = endpoint }
 
@@ -111,6 +114,12 @@ final class FrameHandler: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // The first error is the cause, what follows are its consequences.
+        if reason == nil, !isSecured, let certificate = try? context.pipeline.syncOperations.nioSSL_peerCertificate() {
+            unverifiedName = PeerName(certificate: certificate)
+            if certificate.notValidAfter < time(nil) {
+                reason = "the peer's certificate is not valid today: it has expired; renew it with `atoll ca renew`"
+            }
+        }
         if reason == nil { reason = describe(error) }
         close(reason: reason ?? "connection closed")
     }

@@ -17,6 +17,7 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
 
     private let context: PeerContext
     private let loop: any EventLoop
+    private let channel: ObjectIdentifier
     private let address: String
     private let meters: PeerMeters
     private var phase = Phase.securing
@@ -26,6 +27,7 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
 
     init(context: PeerContext, channel: any Channel) {
         self.context = context
+        self.channel = ObjectIdentifier(channel)
         loop = channel.eventLoop
         address = channel.remoteAddress?.description ?? "unknown address"
         meters = context.meters
@@ -66,6 +68,10 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
     private func greeted(_ header: [UInt8], _ name: PeerName, _ handler: FrameHandler) {
         let hello: Hello
         do { hello = try Hello(header: header) } catch { return handler.refuse(Refusal(.malformed, "malformed hello: \(error)")) }
+        if let revocation = context.admit(name.node, on: channel) {
+            if hello.purpose == .sync { handler.send(Frame(.syncReply, header: revocation.syncReply)) }
+            return refuse(revocation.refusal, handler, subject: "\(name.node)")
+        }
         let mine = context.hello(hello.purpose, flow: Int(hello.flow))
         if let objection = hello.objection(certified: name, me: mine, dialled: nil) {
             return refuse(objection, handler, subject: "\(name.node)")

@@ -22,6 +22,9 @@ final class PeerContext: Sendable {
         var delegate: (any PeerNetworkDelegate)?
         var channels: [ObjectIdentifier: any Channel] = [:]
         var accepted = 0
+        /// The node at the other end of each accepted channel that has passed the hello.
+        var admitted: [ObjectIdentifier: NodeID] = [:]
+        var revoked: [NodeID: Revocation] = [:]
         var said: [String: String] = [:]
         var random: SeededGenerator
         var whenEmpty: [EventLoopPromise<Void>] = []
@@ -48,6 +51,7 @@ final class PeerContext: Sendable {
         state = Mutex(State(identity: identity, contexts: try TLSContexts(identity), random: SeededGenerator(seed: seed)))
     }
 
+    var identity: TLSIdentity { state.withLock { $0.identity } }
     var clusterID: String { state.withLock { $0.identity.clusterID } }
     var delegate: (any PeerNetworkDelegate)? { state.withLock { $0.delegate } }
     func set(delegate: (any PeerNetworkDelegate)?) { state.withLock { $0.delegate = delegate } }
@@ -67,6 +71,33 @@ final class PeerContext: Sendable {
     }
 
     func random<Result: Sendable>(_ draw: (inout SeededGenerator) -> Result) -> Result { state.withLock { draw(&$0.random) } }
+
+    // MARK: - Revocation
+
+    func revocation(of node: NodeID) -> Revocation? { state.withLock { $0.revoked[node] } }
+
+    /// Records that `node` is behind an accepted channel, or returns its revocation. One step, so that `revoke` misses no channel.
+    func admit(_ node: NodeID, on channel: ObjectIdentifier) -> Revocation? {
+        state.withLock { state in
+            if let revocation = state.revoked[node] { return revocation }
+            if state.channels[channel] != nil { state.admitted[channel] = node }
+            return nil
+        }
+    }
+
+    /// Closes the connections that `node` has dialled, and refuses new ones.
+    func revoke(_ node: NodeID, _ revocation: Revocation) {
+        let channels: [any Channel] = state.withLock { state in
+            state.revoked[node] = revocation
+            let open = state.channels
+            return state.admitted.compactMap { $0.value == node ? open[$0.key] : nil }
+        }
+        for channel in channels {
+            channel.eventLoop.execute {
+                (try? channel.pipeline.syncOperations.handler(type: FrameHandler.self))?.refuse(revocation.refusal)
+            }
+        }
+    }
 
     // MARK: - Saying things once
 
@@ -95,6 +126,7 @@ final class PeerContext: Sendable {
         channel.closeFuture.whenComplete { [self] _ in
             let waiting: [EventLoopPromise<Void>] = state.withLock { state in
                 state.channels[id] = nil
+                state.admitted[id] = nil
                 if accepted { state.accepted -= 1 }
                 guard state.channels.isEmpty else { return [] }
                 defer { state.whenEmpty = [] }

@@ -60,6 +60,7 @@ package final class PeerNetwork: Sendable {
 
     package var node: NodeID { context.node }
     package var region: RegionID { context.me.region }
+    package var identity: TLSIdentity { context.identity }
 
     /// Another certificate, for connections from now on.
     package func use(_ identity: TLSIdentity) throws(TransportError) {
@@ -145,7 +146,7 @@ package final class PeerNetwork: Sendable {
     package func setPeer(_ address: PeerAddress, connect: Bool = false) {
         precondition(address.id != node, "a node is not its own peer")
         let (old, lane): (Peer?, OutgoingLane?) = state.withLock { state in
-            guard state.phase != .stopped else { return (nil, nil) }
+            guard state.phase != .stopped, context.revocation(of: address.id) == nil else { return (nil, nil) }
             if let known = state.peers[address.id], known.address == address { return (nil, known.control) }
             let peer = Peer(address: address, control: makeLane(address, .control), bulk: makeLane(address, .bulk))
             return (state.peers.updateValue(peer, forKey: address.id), peer.control)
@@ -159,6 +160,13 @@ package final class PeerNetwork: Sendable {
         let old = state.withLock { $0.peers.removeValue(forKey: id) }
         old?.control.stop("\(id) was removed")
         old?.bulk.stop("\(id) was removed")
+    }
+
+    /// Closes all connections with a node and refuses its certificate from now on. Each of its syncs gets `syncReply`, and never
+    /// reaches the delegate.
+    package func revoke(_ id: NodeID, reason: String, syncReply: [UInt8]) {
+        context.revoke(id, Revocation(refusal: Refusal(.identity, reason), syncReply: syncReply))
+        removePeer(id)
     }
 
     private func makeLane(_ address: PeerAddress, _ lane: Lane) -> OutgoingLane {

@@ -46,10 +46,11 @@ final class SyncCall: FrameEndpoint, @unchecked Sendable {
         self.handler = handler
         guard !isDone else { return }
         let cluster = context.clusterID
+        certified = peer
         guard peer.cluster == cluster else {
             return handler.refuse(Refusal(.cluster, "meant to reach cluster \(cluster), reached \(peer)"))
         }
-        certified = peer
+        if let revocation = context.revocation(of: peer.node) { return handler.refuse(revocation.refusal) }
         handler.send(Frame(.hello, header: context.hello(.sync).xdrBytes))
         handler.send(Frame(.syncRequest, header: payload))
     }
@@ -72,12 +73,21 @@ final class SyncCall: FrameEndpoint, @unchecked Sendable {
     }
 
     func closed(reason: String, by handler: FrameHandler) {
-        if handler === self.handler { fail(reason.contains("refused") ? .refused : .unreachable, reason) }
+        guard handler === self.handler else { return }
+        let cluster = context.clusterID
+        if let peer = certified ?? handler.unverifiedName, peer.cluster != cluster {
+            return fail(.otherCluster, "meant to reach cluster \(cluster), reached \(peer)")
+        }
+        fail(reason.contains("refused") ? .refused : .unreachable, reason)
     }
 
     private func fail(_ code: TransportError.Code, _ cause: String) {
-        let advice =
-            code == .refused ? "give both nodes the same cluster id, authority and configuration" : "check that a node listens there"
+        let advice: String =
+            switch code {
+            case .otherCluster: "check the seeds, and that this node's certificate is from that cluster's authority"
+            case .refused: "give both nodes the same cluster id, authority and configuration"
+            default: "check that a node listens there"
+            }
         finish(.failure(TransportError(code, "sync with", "\(host):\(port)", cause: cause, advice: advice)))
     }
 

@@ -6,8 +6,8 @@ import NodeServer
 /// `atoll ca …`: the cluster's authority, for nodes on real machines.
 struct CA: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ca", abstract: "Create a cluster's certificate authority (CA) and issue certificates.",
-        subcommands: [CAInit.self, CAIssue.self])
+        commandName: "ca", abstract: "Create a cluster's certificate authority (CA) and issue and renew certificates.",
+        subcommands: [CAInit.self, CAIssue.self, CARenew.self])
 }
 
 struct CAInit: AsyncParsableCommand {
@@ -27,6 +27,20 @@ struct CAInit: AsyncParsableCommand {
     }
 }
 
+struct CARenew: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "renew", abstract: "Renew a certificate in place, keeping its key, identity and hosts.",
+        discussion: "A running node reloads its tls_dir within seconds. To renew the CA's own certificate, name the CA directory twice.")
+    @Argument(help: "CA directory.") var authority: String
+    @Argument(help: "Directory that contains node.pem or client.pem. The private key is not needed.") var directory: String
+    @Option(help: "Days from now until the certificate expires, 1 to 3650. (default: 365; for the CA, 3650)") var days: Int?
+    func run() async throws {
+        let renewed = try Certificates.renew(in: directory, days: days, from: authority)
+        Terminal.line("Renewed the certificate of \(renewed.holder) until \(renewed.expires).")
+        Terminal.line("  \(renewed.path): copy it to each host that uses it")
+    }
+}
+
 struct CAIssue: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "issue", abstract: "Issue a key and certificate for a node or an NFS client.")
@@ -39,6 +53,7 @@ struct CAIssue: AsyncParsableCommand {
     @Option(help: "Node region.") var region: String?
     @Option(help: "Peer address (host:port) of an existing node; repeatable.") var seed: [String] = []
     @Option(help: "Directory where these files will be installed on the node.") var directory = "/etc/atoll"
+    @Option(help: "Days until the certificate expires, 1 to 3650.") var days = 365
 
     func run() async throws {
         if let client { return try issue(client: client) }
@@ -46,7 +61,7 @@ struct CAIssue: AsyncParsableCommand {
             throw CommandFailure.usage("ca issue", output, "no node or client specified", hint: "specify --node N or --client NAME")
         }
         guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "node ids start at 1") }
-        let cluster = try Certificates.issue(node: node, hosts: host, from: authority, to: output)
+        let cluster = try Certificates.issue(node: node, hosts: host, days: days, from: authority, to: output)
         let configuration = try writeConfiguration(node, cluster)
         Terminal.line("Created the identity of node \(node) of cluster \(cluster) in \(output).")
         Terminal.line(
@@ -59,7 +74,7 @@ struct CAIssue: AsyncParsableCommand {
                 "ca issue", output, "--client cannot be combined with --node, --host, --name, --region or --seed",
                 hint: "these options apply only to nodes")
         }
-        try Certificates.issue(client: client, from: authority, to: output)
+        try Certificates.issue(client: client, days: days, from: authority, to: output)
         Terminal.line("Created the identity of client \(client) in \(output): copy client.pem, client-key.pem and ca.pem to its host.")
     }
 

@@ -1,0 +1,121 @@
+import APISchema
+import Dispatch
+import Logging
+import NodeAPI
+import Primitives
+import Synchronization
+package import Transport
+
+/// Reloads the node's certificate when the files in `tls_dir` change, and warns before it expires.
+/// It polls, because inotify misses the symbolic link swaps of Kubernetes secrets and changes on network file systems.
+final class CertificateMonitor: Sendable {
+    typealias Listener = @Sendable (TLSIdentity) throws -> Void
+
+    private struct State {
+        var listeners: [Listener] = []
+        /// Why the previous poll failed, and the last failure that was logged.
+        var failure: String?
+        var loggedFailure: String?
+        var warnings: [CertificateExpiry.Warning] = []
+        var nextWarning = Instant(nanoseconds: 0)
+    }
+
+    private let directory: String
+    private let network: PeerNetwork
+    private let clock: NodeClock
+    private let logger: Logger
+    private let state = Mutex(State())
+    private nonisolated(unsafe) let timer: any DispatchSourceTimer
+
+    init(directory: String, network: PeerNetwork, clock: NodeClock, logger: Logger) {
+        self.directory = directory
+        self.network = network
+        self.clock = clock
+        self.logger = logger
+        timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "atoll.certificates"))
+        warnOfExpiry()
+        timer.schedule(deadline: .now() + .seconds(1), repeating: .seconds(1), leeway: .milliseconds(200))
+        timer.setEventHandler { [weak self] in
+            self?.reload()
+            self?.warnOfExpiry()
+        }
+        timer.activate()
+    }
+
+    func stop() { timer.cancel() }
+
+    /// Of the certificates in use, which may differ from the files.
+    var expiry: CertificateExpiry {
+        let identity = network.identity
+        return CertificateExpiry(node: identity.expires, authority: identity.authorityExpires)
+    }
+
+    var metrics: [NodeStatus.Metric] {
+        let current = expiry
+        let times: [(String, WallTime?)] = [("node", current.node), ("ca", current.authority)]
+        return times.compactMap { name, time in
+            guard let time else { return nil }
+            return NodeStatus.Metric(
+                name: "atoll_certificate_expiry_timestamp_seconds", help: "Unix time at which the certificate in use expires.",
+                kind: .gauge, labels: [("certificate", name)], value: Double(time.seconds))
+        }
+    }
+
+    func add(_ listener: @escaping Listener) throws {
+        try state.withLock { state in
+            try listener(network.identity)
+            state.listeners.append(listener)
+        }
+    }
+
+    private func reload() {
+        do {
+            let next = try network.identity.replacement(in: directory)
+            try state.withLock { state in
+                if let next {
+                    try network.use(next)
+                    for listener in state.listeners { try listener(next) }
+                }
+                state.failure = nil
+                state.loggedFailure = nil
+            }
+            if let next { logger.notice("certificate reloaded", metadata: ["expires": "\(next.expires.rfc3339)"]) }
+        } catch {
+            report("\(error)")
+        }
+    }
+
+    /// Logs a failure once, and only if it lasts for two polls: the files may be in the middle of being copied.
+    private func report(_ failure: String) {
+        let isDue: Bool = state.withLock { state in
+            defer { state.failure = failure }
+            guard state.failure == failure, state.loggedFailure != failure else { return false }
+            state.loggedFailure = failure
+            return true
+        }
+        if isDue { logger.error("cannot reload the certificate; the previous one stays in use", metadata: ["reason": "\(failure)"]) }
+    }
+
+    /// Logs when the warnings change, and daily while they last.
+    private func warnOfExpiry() {
+        let warnings = expiry.warnings(at: clock.civil)
+        let now = clock.now
+        let isDue: Bool = state.withLock { state in
+            guard warnings != state.warnings || now >= state.nextWarning else { return false }
+            state.warnings = warnings
+            state.nextWarning = now + .seconds(86_400)
+            return true
+        }
+        guard isDue else { return }
+        for warning in warnings {
+            logger.log(
+                level: warning.isExpired ? .error : .warning, "the \(warning.subject) \(warning.event)",
+                metadata: ["hint": "renew it with `\(warning.command)`"])
+        }
+    }
+}
+
+extension LiveNode {
+    /// Calls `listener` with the identity in use, and again after each reload.
+    package func followCertificate(_ listener: @escaping @Sendable (TLSIdentity) throws -> Void) throws { try certificates.add(listener) }
+}

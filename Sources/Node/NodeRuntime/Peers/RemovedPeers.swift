@@ -1,0 +1,52 @@
+import APISchema
+import Catalog
+import Logging
+import NodeCore
+import Primitives
+import Synchronization
+import Transport
+
+/// Revokes, on the peer port, the certificates of the nodes that the catalog lists as removed.
+final class RemovedPeers: Sendable {
+    /// A node that is removed by force while it runs may still vote or lead. It exits by itself within five seconds, and its groups
+    /// may need it until then to change their membership.
+    private static let grace = Duration.seconds(6)
+
+    private let task = Mutex<Task<Void, Never>?>(nil)
+
+    func start(loop: NodeLoop, network: PeerNetwork, clock: NodeClock, logger: Logger) {
+        let started = clock.civil
+        let own = network.node
+        let polling = Task<Void, Never> {
+            var noticed: [NodeID: Instant] = [:]
+            var revoked: Set<NodeID> = [own]
+            while !Task.isCancelled {
+                let records: [NodeRecord] = await loop.read { $0.catalog.nodes.values }
+                for record in records where record.state == .removed && !revoked.contains(record.id) {
+                    let since = noticed[record.id] ?? clock.now
+                    noticed[record.id] = since
+                    guard record.changed < started || clock.now - since >= Self.grace else { continue }
+                    revoked.insert(record.id)
+                    Self.revoke(record, network)
+                    logger.info("refusing the certificate of a removed node", metadata: ["peer": "\(record.id)"])
+                }
+                try? await Task.sleep(for: .seconds(1))
+            }
+        }
+        task.withLock { $0 = polling }
+    }
+
+    /// Must return before the event loops shut down.
+    func stop() async {
+        let polling = task.withLock { $0 }
+        polling?.cancel()
+        await polling?.value
+    }
+
+    /// A node that hears no catalog leader asks a seed whether it is still a member, and exits with the refusal that it gets.
+    private static func revoke(_ record: NodeRecord, _ network: PeerNetwork) {
+        let reason = "\(record.id) was removed from the cluster at \(record.changed.rfc3339)"
+        let hint = "numbers are not used again: issue a certificate with a new one, and begin with an empty data directory"
+        network.revoke(record.id, reason: reason, syncReply: SyncExchange.joinRefusal("node join '\(record.name)': \(reason); \(hint)"))
+    }
+}
