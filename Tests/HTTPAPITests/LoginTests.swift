@@ -24,7 +24,8 @@ import Testing
     }
 
     @Test func aCookieExpiresAndCannotBeAltered() throws {
-        let cookie = LoginCookie(adminTokenHash: SHA256.hash([1]))
+        let cookie = LoginCookie(adminTokens: AdminTokens([SHA256.hash([1])]))
+        let name = LoginCookie.name(SHA256.hash([1]))
         let start = WallTime(nanoseconds: 1_000)
         let value = try cookie.setting(token: "a token", now: start, request: [:]).components(separatedBy: ";")[0]
         let end = start.nanoseconds + LoginCookie.lifetimeSeconds * 1_000_000_000
@@ -32,11 +33,11 @@ import Testing
         #expect(cookie.login(in: [.cookie: value], now: WallTime(nanoseconds: end))?.token == nil)
         let short = String(value.dropLast())
         let flipped = short + (value.hasSuffix("0") ? "1" : "0")
-        for altered in [flipped, short, "\(cookie.name)=", "\(cookie.name)=zz"] {
+        for altered in [flipped, short, "\(name)=", "\(name)=zz"] {
             #expect(cookie.login(in: [.cookie: altered], now: start)?.token == nil)
         }
-        let other = LoginCookie(adminTokenHash: SHA256.hash([2]))
-        #expect(other.login(in: [.cookie: value.replacing(cookie.name, with: other.name)], now: start)?.token == nil)
+        let other = LoginCookie(adminTokens: AdminTokens([SHA256.hash([2])]))
+        #expect(other.login(in: [.cookie: value.replacing(name, with: LoginCookie.name(SHA256.hash([2])))], now: start)?.token == nil)
         #expect(try cookie.setting(token: "t", now: start, request: [.forwardedProtocol: "https"]).hasSuffix("; Secure"))
     }
 
@@ -51,7 +52,7 @@ import Testing
 
     @Test func aLoginCannotProlongItself() async throws {
         try await Fixture.run { fixture in
-            let cookie = LoginCookie(adminTokenHash: SHA256.hash(Array(Fixture.token.utf8)))
+            let cookie = LoginCookie(adminTokens: AdminTokens([SHA256.hash(Array(Fixture.token.utf8))]))
             let end = WallTime(nanoseconds: WallTime.now().nanoseconds + 3_600_000_000_000)
             let old = try cookie.setting(token: Fixture.token, now: .now(), until: end, request: [:])
             let headers = [("cookie", old), Self.csrf, ("atoll-login-expiry-ns", "\(Int64.max)")]

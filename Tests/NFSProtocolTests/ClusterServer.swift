@@ -108,7 +108,7 @@ final class ClusterServer: ScriptServer {
 
     func handle(_ event: NFSEvent) -> [NFSEffect] {
         switch event {
-        case .connected(let id, let address): _ = connect(id, address)
+        case .connected(let id, let address, _): _ = connect(id, address)
         case .disconnected(let id): disconnect(id)
         case .record(let id, let bytes): return send(bytes, id)
         case .answered, .tick: preconditionFailure("nodes answer their servers themselves")

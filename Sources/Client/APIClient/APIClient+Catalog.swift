@@ -153,21 +153,7 @@ extension APIClient {
     package func createToken(about: String, filesystem: FilesystemID, write: Bool, expiresIn: Duration? = nil) async throws(FileFailure)
         -> (id: UInt64, secret: String)
     {
-        let call = Call(.POST, "/v1/tokens", object: about).with { writer in
-            writer.object { writer in
-                writer.field("description", about)
-                if let expiresIn { writer.field("expires_in_s", expiresIn.components.seconds) }
-                writer.key("scopes")
-                writer.array { writer in
-                    writer.object {
-                        $0.field("filesystem", filesystem.description)
-                        $0.field("write", write)
-                    }
-                }
-            }
-        }
-        let json = try await json(call)
-        return (try json.unsigned("id"), try json.string("token"))
+        try await createToken(about: about, scopes: [.filesystem(filesystem, write: write)], expiresIn: expiresIn)
     }
 
     package func tokens() async throws(FileFailure) -> [TokenReport] {

@@ -9,7 +9,7 @@ internal import Primitives
 enum Principal: Sendable {
     /// A route that needs no token.
     case anyone
-    /// The token of the node's configuration.
+    /// A token of the node's admin token file.
     case admin
     /// A token of the catalog.
     case token(AccessToken)
@@ -58,7 +58,7 @@ enum Principal: Sendable {
 /// so neither the time taken nor memory tells anything of them.
 struct Authenticator: Sendable {
     let service: any NodeService
-    let adminTokenHash: Digest
+    let adminTokens: AdminTokens
 
     /// Nil where there is no token, or one that is unknown, revoked or expired.
     func principal(of request: Request) async -> Principal? { await principal(tokenHash: Self.tokenHash(request.headers[.authorization])) }
@@ -67,7 +67,7 @@ struct Authenticator: Sendable {
 
     func principal(tokenHash hash: Digest?) async -> Principal? {
         guard let hash else { return nil }
-        if hash == adminTokenHash { return .admin }
+        if adminTokens.hashes.contains(hash) { return .admin }
         guard let token = await service.catalog().token(secretHash: hash, at: WallTime.now()) else { return nil }
         return .token(token)
     }

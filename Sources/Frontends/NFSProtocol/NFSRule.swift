@@ -1,6 +1,7 @@
 package import Primitives
 
 /// What the machines of a network may do. The first rule that an address is in counts; one that is in none may do everything.
+/// A last rule without a network changes that default.
 package struct NFSRule: Hashable, Sendable {
     package enum Access: String, Hashable, Sendable, CaseIterable {
         case readWrite = "read-write"
@@ -10,16 +11,19 @@ package struct NFSRule: Hashable, Sendable {
         case none
     }
 
-    let network: IPNetwork
-    let access: Access
+    /// Nil matches every host.
+    let network: IPNetwork?
+    package let access: Access
     /// Nil: the server's.
     let squash: NFSSquash?
 
-    package init(network: IPNetwork, access: Access, squash: NFSSquash? = nil) {
+    package init(network: IPNetwork?, access: Access, squash: NFSSquash? = nil) {
         self.network = network
         self.access = access
         self.squash = squash
     }
+
+    package func matches(_ address: String) -> Bool { network?.contains(address) ?? true }
 }
 
 extension NFSState {
@@ -29,8 +33,14 @@ extension NFSState {
         return Caller(credential, rule?.squash ?? squash, readsOnly: rule?.access == .readOnly)
     }
 
-    /// Whether the rules let the machine of an address see anything.
-    package func admits(_ address: String) -> Bool { rules.first { $0.network.contains(address) }?.access != NFSRule.Access.none }
+    /// The rule for a connection from this address and source port.
+    func rule(for address: String, port: Int) -> NFSRule? {
+        guard port < 1_024 || !requiresPrivilegedPort else { return NFSRule(network: nil, access: .none) }
+        return rules.first { $0.matches(address) }
+    }
+
+    /// Whether a connection from this address and source port may see anything.
+    package func admits(_ address: String, port: Int = 0) -> Bool { rule(for: address, port: port)?.access != NFSRule.Access.none }
 
     /// False where the call is refused here: its machine may see nothing, not even sessions and what they keep.
     mutating func isAdmitted(_ call: RPCCall, on connection: ConnectionID) -> Bool {

@@ -10,6 +10,8 @@ package struct NFSState: Sendable {
     let limits: NFSLimits
     let squash: NFSSquash
     let rules: [NFSRule]
+    /// Refuse source ports from 1024 up, which any user of a client host can bind.
+    let requiresPrivilegedPort: Bool
     let security: NFSTransportSecurity
     /// Who this server is to clients that know several: another for each node.
     let identity: [UInt8]
@@ -79,11 +81,12 @@ package struct NFSState: Sendable {
 
     package init(
         limits: NFSLimits = NFSLimits(), squash: NFSSquash = .root, rules: [NFSRule] = [], security: NFSTransportSecurity = .off,
-        identity: String, scope: String, started: WallTime
+        requiresPrivilegedPort: Bool = false, identity: String, scope: String, started: WallTime
     ) {
         self.limits = limits
         self.squash = squash
         self.rules = rules
+        self.requiresPrivilegedPort = requiresPrivilegedPort
         self.security = security
         self.identity = Array(identity.utf8)
         self.started = started
@@ -103,11 +106,11 @@ package struct NFSState: Sendable {
         self.civil = civil
         if begun == nil { begun = now }
         switch event {
-        case .connected(let id, _) where id.isDialled: reached(id)
+        case .connected(let id, _, _) where id.isDialled: reached(id)
         case .disconnected(let id) where id.isDialled: hungUp(id)
-        case .connected(let id, let address):
+        case .connected(let id, let address, let port):
             addresses[id] = address
-            ruled[id] = rules.first { $0.network.contains(address) }
+            ruled[id] = rule(for: address, port: port)
             limitRefused(id)
         case .disconnected(let id):
             addresses[id] = nil

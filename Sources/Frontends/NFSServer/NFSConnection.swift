@@ -46,7 +46,7 @@ final class NFSConnection: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         self.context = context
         address = context.remoteAddress?.ipAddress ?? ""
-        id = owner.connected(self, address: address)
+        id = owner.connected(self, address: address, port: context.remoteAddress?.port ?? 65_535)
         guard id != nil else { return context.close(promise: nil) }
         // Turned away before it had its number.
         guard self.context != nil else { return channelInactive(context: context) }

@@ -12,6 +12,7 @@ import Transport
 final class NFSLoop: @unchecked Sendable {
     // Everything below but `told` is touched on `loop` only.
     private var state: NFSState
+    private var nextRefusalLog = NIODeadline.distantPast
     private var handlers: [ConnectionID: NFSConnection] = [:]
     /// How many of them each address has.
     private var machines: [String: Int] = [:]
@@ -97,20 +98,31 @@ final class NFSLoop: @unchecked Sendable {
     }
 
     /// Nil where there are too many already.
-    func connected(_ handler: NFSConnection, address: String) -> ConnectionID? {
-        guard !isStopped, handlers.count < limit || makeRoom(for: address) else { return nil }
+    func connected(_ handler: NFSConnection, address: String, port: Int) -> ConnectionID? {
+        let isAdmitted = state.admits(address, port: port)
+        if !isAdmitted { logRefusal(of: address, port: port) }
+        guard !isStopped, handlers.count < limit || isAdmitted && makeRoom(for: address) else { return nil }
         let id = ConnectionID(nextConnection)
         nextConnection += 1
         handlers[id] = handler
         machines[address, default: 0] += 1
-        handle(.connected(id, address: address))
+        handle(.connected(id, address: address, port: port))
         return id
+    }
+
+    /// The client sees only AUTH_TOOWEAK, so the log names the setting. At most one line in 10 seconds.
+    private func logRefusal(of address: String, port: Int) {
+        guard NIODeadline.now() >= nextRefusalLog else { return }
+        nextRefusalLog = .now() + .seconds(10)
+        let cause =
+            state.admits(address) ? "nfs.privileged_ports requires a source port below 1024" : "nfs.rules or nfs.default_access denies it"
+        logger.notice("refused an NFS client", metadata: ["address": "\(address)", "port": "\(port)", "cause": "\(cause)"])
     }
 
     /// No address keeps others out: of the one that has most connections, and at least two more than this one, one is closed: that which has been
     /// silent for longest, and one without requests under way before others. Its client connects and asks again (RFC 8881 §2.9.2).
     private func makeRoom(for address: String) -> Bool {
-        guard state.admits(address), let most = machines.max(by: { $0.value < $1.value }), most.value >= (machines[address] ?? 0) + 2,
+        guard let most = machines.max(by: { $0.value < $1.value }), most.value >= (machines[address] ?? 0) + 2,
             let (id, handler) = handlers.filter({ $0.value.address == most.key }).min(by: { $0.value.goesBefore($1.value) })
         else { return false }
         logger.debug(

@@ -15,6 +15,7 @@ extension NFSServer {
         }
         var metrics = [
             gauge("connections", "NFS client connections.", counts.connections),
+            gauge("open_export", "1 if every host that reaches the NFS port is served, unless it is on loopback.", isOpenExport ? 1 : 0),
             gauge("tls_connections", "NFS client connections that use TLS.", counts.secured),
             gauge("reply_bytes", "Reply bytes that clients have not read yet.", counts.replyBytes),
             gauge("clients", "Established NFS clients.", counts.clients),

@@ -10,14 +10,19 @@ import Primitives
 package final class NFSServer: Sendable {
     /// The port that it listens on.
     package let port: Int
+    /// Whether it serves every host of a network other than loopback.
+    let isOpenExport: Bool
     private let listener: any Channel
     private let loop: NFSLoop
     private let seam: SeamSessions
     /// The server's own thread, where it has one.
     private let thread: MultiThreadedEventLoopGroup?
 
-    private init(port: Int, listener: any Channel, loop: NFSLoop, seam: SeamSessions, thread: MultiThreadedEventLoopGroup?) {
+    private init(
+        port: Int, isOpenExport: Bool, listener: any Channel, loop: NFSLoop, seam: SeamSessions, thread: MultiThreadedEventLoopGroup?
+    ) {
         self.port = port
+        self.isOpenExport = isOpenExport
         self.listener = listener
         self.loop = loop
         self.seam = seam
@@ -35,7 +40,8 @@ package final class NFSServer: Sendable {
         let seam = SeamSessions(service: service, node: configuration.node, copies: copies)
         let state = NFSState(
             limits: configuration.limits, squash: configuration.squash, rules: configuration.rules, security: configuration.security,
-            identity: configuration.identity, scope: configuration.scope, started: NFSLoop.civil)
+            requiresPrivilegedPort: configuration.requiresPrivilegedPort, identity: configuration.identity, scope: configuration.scope,
+            started: NFSLoop.civil)
         let loop = NFSLoop(state: state, seam: seam, loop: place, configuration: configuration, logger: logger)
         let (recordLimit, halfClosedLimit) = (configuration.limits.recordBytes, configuration.halfClosedLimit)
         do {
@@ -63,7 +69,9 @@ package final class NFSServer: Sendable {
             await loop.start()
             copies.takeUp()
             return NFSServer(
-                port: listener.localAddress?.port ?? configuration.port, listener: listener, loop: loop, seam: seam, thread: thread)
+                port: listener.localAddress?.port ?? configuration.port,
+                isOpenExport: configuration.isOpenExport(at: listener.localAddress?.ipAddress ?? configuration.host),
+                listener: listener, loop: loop, seam: seam, thread: thread)
         } catch {
             try? await thread?.shutdownGracefully()
             throw failure(error, configuration)

@@ -12,7 +12,10 @@ package struct NFSServerConfiguration: Sendable {
     /// 0 takes a free port.
     package var port: Int
     package var squash: NFSSquash
+    /// The last one is the default, and matches every host.
     package let rules: [NFSRule]
+    let requiresPrivilegedPort: Bool
+    let requiresCertificate: Bool
     package let security: NFSTransportSecurity
     /// Nil where there is none.
     package let tls: StreamTLS?
@@ -44,11 +47,14 @@ package struct NFSServerConfiguration: Sendable {
         port = settings.port
         squash = NFSSquash(rawValue: settings.squash) ?? .root
         // They were checked as the configuration was read.
-        rules = settings.rules.compactMap { rule in
+        let listed: [NFSRule] = settings.rules.compactMap { rule in
             guard let network = IPNetwork(rule.network) else { return nil }
             return NFSRule(
                 network: network, access: NFSRule.Access(rawValue: rule.access) ?? .none, squash: rule.squash.flatMap(NFSSquash.init))
         }
+        rules = listed + [NFSRule(network: nil, access: NFSRule.Access(rawValue: settings.defaultAccess) ?? .none)]
+        requiresPrivilegedPort = settings.privilegedPorts
+        requiresCertificate = settings.requireCertificate
         security = NFSTransportSecurity(rawValue: settings.tls) ?? .required
         tls =
             security == .off

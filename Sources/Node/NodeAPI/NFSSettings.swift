@@ -5,9 +5,13 @@ package struct NFSSettings: Sendable, Hashable, Codable {
     /// Whose word counts: `root` makes user 0 nobody, `all` everybody, `none` nobody. Default root. Advice: none only
     /// where every machine that reaches the port is trusted.
     package var squash = "root"
-    /// What the machines of a network may do; the first rule that an address is in counts, and one that is in none may do everything.
-    /// At most 256. Advice: end with `none` for `0.0.0.0/0` and `::/0`, so that nobody is served whom you do not know.
+    /// What the machines of a network may do; the first rule that an address is in counts. At most 256.
     package var rules: [Rule] = []
+    /// Access for addresses that match no rule: `read-write` (the default), `read-only` or `none`. Advice: none.
+    package var defaultAccess = "read-write"
+    /// Whether clients must connect from a port below 1024, like `secure` in exports(5). Default no. Advice: yes; otherwise any user of
+    /// a trusted host can claim any user id.
+    package var privilegedPorts = false
     /// Connections at once. Default 1,024, range 1 to 65,536.
     package var connections = 1_024
     /// Files that a client may open without asking (delegations). Default 1,024, range 0 to 65,536. Advice: 0, none, where files that one
@@ -44,6 +48,8 @@ package struct NFSSettings: Sendable, Hashable, Codable {
         case commitEvery = "commit_every_s"
         case pollMicroseconds = "poll_us"
         case requireCertificate = "require_certificate"
+        case defaultAccess = "default_access"
+        case privilegedPorts = "privileged_ports"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -57,5 +63,7 @@ package struct NFSSettings: Sendable, Hashable, Codable {
         pollMicroseconds = try values.decodeIfPresent(Int.self, forKey: .pollMicroseconds) ?? pollMicroseconds
         tls = try values.decodeIfPresent(String.self, forKey: .tls) ?? tls
         requireCertificate = try values.decodeIfPresent(Bool.self, forKey: .requireCertificate) ?? requireCertificate
+        defaultAccess = try values.decodeIfPresent(String.self, forKey: .defaultAccess) ?? defaultAccess
+        privilegedPorts = try values.decodeIfPresent(Bool.self, forKey: .privilegedPorts) ?? privilegedPorts
     }
 }

@@ -10,7 +10,9 @@ package enum Examination {
         var findings = await MachineExamination(directory: directory.path, nodes: nodes).findings()
         if isRemote || LocalFiles.exists(directory.clusterFile) {
             do {
-                findings += await ClusterExamination(cluster: try await ClusterNodes.find(cluster, "doctor")).findings()
+                let members = try await ClusterNodes.find(cluster, "doctor")
+                findings += await ClusterExamination(cluster: members).findings()
+                findings += await ExportExamination(cluster: members).findings()
             } catch let failure as CommandFailure where isRemote {
                 findings.append(Finding(.wrong, "cluster", "\(failure.object): \(failure.cause); \(failure.hint)"))
             }

@@ -58,7 +58,7 @@ package enum StatusRows {
     // MARK: A local cluster
 
     package static func collect(_ file: ClusterFile, _ directory: ClusterDirectory) async -> [Row] {
-        let token = (try? LocalFiles.text(directory.tokenFile).trimmingCharacters(in: .whitespacesAndNewlines)) ?? ""
+        let token = (try? TokenFile.first(directory.tokenFile)) ?? ""
         return await withTaskGroup(of: Row.self) { group in
             for node in file.nodes { group.addTask { await row(node, directory, token) } }
             var rows: [Row] = []

@@ -26,7 +26,7 @@ struct LoginRoutes: Sendable {
                 status: 204
             ) { request in
                 try BrowserPolicy.requireOwnOrigin(request.request)
-                return Response(status: .noContent, headers: [.setCookie: cookie.clearing])
+                return Response(status: .noContent, headers: cookie.clearing)
             },
             APIRoute(
                 method: .post, path: "/v1/login-links", name: "createLoginLink",

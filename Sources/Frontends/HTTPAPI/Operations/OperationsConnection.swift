@@ -97,7 +97,6 @@ final class OperationsConnection: ChannelDuplexHandler {
     private func check() {
         guard let context else { return }
         if pending.isEmpty, .now() - heard > .seconds(Int64(gate.idleSeconds)) { return context.close(promise: nil) }
-        guard case .token = principal else { return }
         context.eventLoop.makeFutureWithTask { [gate, tokenHash] in await gate.authenticator.principal(tokenHash: tokenHash) }
             .assumeIsolated().whenSuccess { found in
                 if let found { self.principal = found } else { self.refuse(.permissionDenied, "the token is no longer valid") }

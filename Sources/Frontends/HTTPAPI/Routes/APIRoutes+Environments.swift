@@ -47,7 +47,7 @@ extension APIRoutes {
                 method: .get, path: "/v1/tokens", name: "listTokens", about: "All tokens, without their secrets.", access: .admin,
                 givesSchema: "Tokens"
             ) { _ in
-                let tokens = await service.catalog().tokens.values
+                let tokens = await service.freshCatalog().tokens.values
                 return .json { writer in writer.object { $0.field("tokens", tokens.map { TokenReport($0) }) } }
             },
             APIRoute(

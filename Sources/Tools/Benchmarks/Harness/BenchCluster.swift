@@ -105,7 +105,7 @@ struct BenchCluster: Sendable {
 
     /// Requests are not repeated behind the measurement's back.
     func client(_ node: ClusterFile.Node, connections: Int) throws -> APIClient {
-        let token = try LocalFiles.text(directory.tokenFile).trimmingCharacters(in: .whitespacesAndNewlines)
+        let token = try TokenFile.first(directory.tokenFile)
         let options = APIClientOptions(
             timeout: .seconds(30), connectTimeout: .seconds(10), retryFor: .zero, connectionLimit: connections)
         return APIClient(address: node.http, token: token, options: options)

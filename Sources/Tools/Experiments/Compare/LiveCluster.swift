@@ -57,7 +57,7 @@ package final class LiveCluster: WorkloadClient {
 
     static func local(_ file: ClusterFile, _ directory: ClusterDirectory, environment: String) throws -> LiveCluster {
         _ = try LiveNetwork.require(file, directory, "compare")
-        let token = try LocalFiles.text(directory.tokenFile).trimmingCharacters(in: .whitespacesAndNewlines)
+        let token = try TokenFile.first(directory.tokenFile)
         let places = file.nodes.compactMap { node -> Place? in
             guard let ready = ReadyFile.read(directory.ready(node.name)), ready.process.state == .running,
                 let http = LiveNetwork.http(ready, directory)
