@@ -24,7 +24,8 @@ extension FileOperation {
         case .client(.lock(let inode, _, _, _, _)), .client(.unlock(let inode, _, _)), .client(.testLock(let inode, _, _, _)),
             .client(.delegate(let inode, _, _)), .client(.giveBack(let inode, _)):
             "\(inode)"
-        case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client, .configureRetention, .prune: "session"
+        case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client, .configureRetention, .prune, .configureQuota:
+            "session"
         }
     }
 

@@ -65,6 +65,7 @@ extension FileOperation {
         case .resolveConflict: ("resolve_conflict", [.change, .volume])
         case .configureRetention: ("configure_retention", [.change, .volume])
         case .prune: ("prune", [.change, .volume])
+        case .configureQuota: ("configure_quota", .change)
         case .clone: ("clone", [])
         case .checked(let inner, _, _), .asClient(let inner, _): (inner.name, inner.row.traits.intersection([.change, .query]))
         }

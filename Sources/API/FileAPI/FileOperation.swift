@@ -83,6 +83,8 @@ package enum FileOperation: Hashable, Sendable {
     /// These two destroy history, so the session API does not accept them: their own routes check the caller's rights.
     case configureRetention(RetentionChange)
     case prune(PruneRule)
+    /// Requires a replica on this node. The session API does not accept it either.
+    case configureQuota(QuotaChange)
     /// Gives a file system that was made for it the tree of this one, or of a version of it. Metadata only.
     case clone(into: FilesystemID, version: VersionID?)
 }

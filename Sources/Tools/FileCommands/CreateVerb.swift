@@ -17,6 +17,7 @@ extension FilesystemVerb {
                 throw error.naming("'\(name)'")
             }
             let kept = try await confirmedRetention(new.retention, of: report, connection)
+            let quota = try await confirmedQuota(new, of: report, connection)
             guard !json else { return Show.json { report.write(to: &$0) } }
             Terminal.line("Created \(kind.noun) '\(name)' (\(report.id)) in environment '\(report.environment)'.")
             Terminal.line(
@@ -24,6 +25,7 @@ extension FilesystemVerb {
                     ? "It is stored in \(report.location): \(report.durability)."
                     : "It is stored in \(report.location); \(report.durability).")
             if kind == .volume { showRetention(kept) }
+            if quota.bytes != nil || quota.files != nil { Terminal.line("It has \(quota.summary).") }
             Terminal.line("")
             Terminal.line(snippet(name))
         }

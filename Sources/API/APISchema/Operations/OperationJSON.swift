@@ -138,6 +138,7 @@ extension FileOperation: JSONEncodable {
         case .rollback(let version): writer.field("to", version.rawValue)
         case .resolveConflict(let index): writer.field("index", index)
         case .configureRetention(let change): change.writeFields(to: &writer)
+        case .configureQuota(let change): change.writeFields(to: &writer)
         case .prune(let rule): rule.writeFields(to: &writer)
         case .clone(let target, let version):
             writer.field("into", target.description)

@@ -3,7 +3,7 @@ package import FileAPI
 extension Retention: JSONEncodable {
     package func write(to writer: inout JSONWriter) { writer.object { writeFields(to: &$0) } }
 
-    func writeFields(to writer: inout JSONWriter) {
+    package func writeFields(to writer: inout JSONWriter) {
         writer.field("kept_versions", versions)
         writer.field("kept_age_s", ageSeconds)
     }

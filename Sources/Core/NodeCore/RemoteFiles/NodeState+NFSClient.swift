@@ -224,6 +224,7 @@ extension NodeState {
             return try nfsNameOperation(operation, session, &progress)
         case .allocate(let path, let offset, let length, let extend):
             return try nfsAllocate(path, offset, length, extend: extend, session, operation, &progress)
+        case .configureQuota(let change): return try configureQuota(change, session, operation, &progress, into: &effects)
         case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone, .configureRetention, .prune:
             throw .failure(
                 FileFailure(

@@ -12,6 +12,7 @@ extension NodeState {
         into effects: inout [Effect]
     ) throws(Interrupt) -> FileValue {
         try takeTurn(operation, session, &progress)
+        if !operation.changesNothing { refreshQuota(of: session) }
         switch operation {
         case .stat(let path, let follow):
             return .attributes(try staged(session, operation) { (tree) throws(FileFailure) in try tree.walk(path, followLast: follow) })
@@ -53,6 +54,7 @@ extension NodeState {
                     .notSupported, operation: operation.name, object: operation.object,
                     cause: "volumes do not support locks across hosts", hint: "use a network file system if writers need locks"))
         case .statistics:
+            refreshQuota(of: session)
             var statistics = try staged(session, operation) { (tree) throws(FileFailure) in tree.fileStatistics }
             statistics.maximumBytes = sessions[session.id]?.volume?.staged.settings.maximumBytes
             return .statistics(withRoom(statistics, of: session.group))
@@ -106,6 +108,7 @@ extension NodeState {
             } catch { throw .failure(error.about(operation)) }
         case .rollback(let version): return try volumeRollback(version, session, operation, &progress, into: &effects)
         case .configureRetention(let change): return try volumeConfigure(change, session, operation, &progress, into: &effects)
+        case .configureQuota(let change): return try configureQuota(change, session, operation, &progress, into: &effects)
         case .prune(let rule): return try volumePrune(rule, session, operation, &progress)
         case .clone: throw .failure(unexpected(operation))
         case .conflicts(let limit): return .conflicts(try latest(session, operation).conflictSummaries(limit: Int(min(limit, 10_000))))

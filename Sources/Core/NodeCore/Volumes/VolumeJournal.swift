@@ -122,9 +122,12 @@ extension VolumeSession {
         guard var session = VolumeSession(state, options: options) else {
             throw refuse(.corrupt, "its base version \(options.startsAt ?? state.version) is no longer retained", "")
         }
+        // These changes were acknowledged, and the quota may have been lowered since.
+        session.staged.setSessionQuota(bytes: nil, inodes: nil)
         for entry in entries.dropFirst() {
             do throws(XDRError) { try session.take(entry) } catch { throw refuse(.corrupt, "\(error)", "") }
         }
+        session.staged.setSessionQuota(bytes: state.settings.maximumBytes, inodes: state.settings.maximumInodes)
         session.numbers = SessionNumbers(pairs)
         session.changes = session.staged.tree.records.isIdentical(to: session.base.records) ? 0 : UInt64(max(1, entries.count))
         session.staged.skipNumbers(at: time)

@@ -7,8 +7,8 @@ internal import NodeAPI
 internal import Primitives
 internal import Synchronization
 
-/// Decides which node serves a request: the one that the client names, the one that holds its session, or one with a replica of its
-/// volume.
+/// Decides which node serves a request: the one that the client names, the one that holds its session, one with a replica of its
+/// volume, or the leader of its file system.
 final class RequestRouter: Sendable {
     /// One hop to the node that the client names, and one from there to a replica.
     private static let hopLimit = 2
@@ -34,10 +34,19 @@ final class RequestRouter: Sendable {
             if await ownID() != NodeID(number) { return Self.addresses(of: [NodeID(number)], await service.status()) }
         }
         if let session = try request.namedSession() { return sessions.holder(of: session).map { [$0.address] } }
-        guard isOfFilesystem, let id = try? request.filesystemID(), id.kind == .volume, service.catalogFailure == nil else { return nil }
+        guard isOfFilesystem, let id = try? request.filesystemID(), id.kind == .volume || route.prefersLeader, service.catalogFailure == nil
+        else { return nil }
         let record = try await service.filesystem(id, request.request.method.rawValue)
-        guard !record.plan.contains(await ownID()) else { return nil }
+        guard !record.plan.contains(await ownID()) else { return route.prefersLeader ? await otherLeader(of: id) : nil }
         return Self.addresses(of: record.plan.replicas.map(\.node), await service.status())
+    }
+
+    /// The address of the file system's leader. Nil if this node leads, or knows no leader that is alive.
+    private func otherLeader(of id: FilesystemID) async -> [String]? {
+        let status = await service.status()
+        guard let leader = status.groups.first(where: { $0.filesystem == id })?.leader, leader != status.node else { return nil }
+        let addresses = Self.addresses(of: [leader], status)
+        return addresses.isEmpty ? nil : addresses
     }
 
     /// Whether the request's session was opened through this node, on a node that gossip has since declared dead. A client that sees only

@@ -12,10 +12,10 @@ extension APIRoutes {
     private static let creationFields: [String] = [
         "kind", "name", "environment", "region", "mode", "owner", "durability", "max_lag_s", "max_lag_bytes", "replicas_per_region",
         "voter_regions", "copies_per_region", "version", "background_commit_s", "kept_versions", "kept_age_s", "quota_bytes", "root_owner",
-        "root_group", "root_permissions",
+        "root_group", "root_permissions", "quota_files",
     ]
 
-    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes }
+    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes + quotaRoutes }
 
     private var lifecycleRoutes: [APIRoute] {
         [
@@ -35,18 +35,10 @@ extension APIRoutes {
                 method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.", givesSchema: "Filesystem"
             ) { .json(FilesystemReport(try await record($0, write: false))) },
             APIRoute(
-                method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem", about: "Renames a file system.", takes: .json,
-                takesSchema: "Rename", givesSchema: "Filesystem"
-            ) { request in
-                let json = try await request.json(knownFields: ["name"])
-                let record = try await record(request, write: true)
-                try Self.require(record.environment, write: true, request)
-                let outcome = try await change(.renameFilesystem(.id(record.id), to: try json.string("name")), request)
-                guard case .filesystem(let renamed, _) = outcome else {
-                    return .json(FilesystemReport(try await self.record(request, write: true)))
-                }
-                return .json(FilesystemReport(renamed))
-            },
+                method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem",
+                about: "Renames a file system, changes its quota, or both.", takes: .json, takesSchema: "FilesystemChange",
+                givesSchema: "Filesystem"
+            ) { try await changeFilesystem($0) },
             APIRoute(
                 method: .delete, path: "/v1/filesystems/{id}", name: "deleteFilesystem",
                 about: "Deletes a file system and its data. The name is reusable immediately; its sessions fail with stale.", gives: .none,
@@ -60,6 +52,26 @@ extension APIRoutes {
         ]
     }
 
+    private func changeFilesystem(_ request: APIRequest) async throws -> Response {
+        let json = try await request.json(knownFields: ["name"] + QuotaChange.fields)
+        let before = try await record(request, write: true)
+        try Self.require(before.environment, write: true, request)
+        let quota = try QuotaChange(json: json)
+        var after = before
+        if json["name"] != nil || quota.isEmpty {
+            let outcome = try await change(.renameFilesystem(.id(before.id), to: try json.string("name")), request)
+            if case .filesystem(let renamed, _) = outcome { after = renamed } else { after = try await record(request, write: true) }
+        }
+        do {
+            if !quota.isEmpty { try await setQuota(quota, of: before.id, request) }
+        } catch {
+            // The name and the quota are in different logs, so the rename is undone by hand.
+            if let name = before.name, after.name != name { _ = try? await change(.renameFilesystem(.id(before.id), to: name), request) }
+            throw error
+        }
+        return .json(FilesystemReport(after))
+    }
+
     private func createFilesystem(_ request: APIRequest) async throws -> Response {
         let json = try await request.json(knownFields: Self.creationFields)
         guard let kind = FilesystemKind.allCases.first(where: { $0.word == json["kind"]?.text }) else {
@@ -68,7 +80,7 @@ extension APIRoutes {
         let (record, created) = try await makeFilesystem(kind, json, origin: nil, request)
         if created {
             do {
-                try await setAgeLimit(json, of: record.id, request)
+                try await setRemainingLimits(json, of: record.id, request)
             } catch {
                 _ = try? await change(.deleteFilesystem(.id(record.id), allowMissing: true), request)
                 throw error
@@ -101,7 +113,7 @@ extension APIRoutes {
             let (made, _) = try await makeFilesystem(kind, json, origin: source.id, request)
             do {
                 try await session.perform(.clone(into: made.id, version: version))
-                try await setAgeLimit(json, of: made.id, request)
+                try await setRemainingLimits(json, of: made.id, request)
             } catch {
                 _ = try? await change(.deleteFilesystem(.id(made.id), allowMissing: true), request)
                 throw error
@@ -112,10 +124,12 @@ extension APIRoutes {
         }
     }
 
-    /// The catalog has no field for an age limit, so a new volume gets it through its own log.
-    private func setAgeLimit(_ json: JSON, of volume: FilesystemID, _ request: APIRequest) async throws {
-        guard let age = try RetentionChange(json: json).ageSeconds, age > 0 else { return }
-        try await setRetention(RetentionChange(ageSeconds: age), of: volume, request)
+    /// The catalog has no field for an age limit or a file quota, so a new file system gets them through its own log.
+    private func setRemainingLimits(_ json: JSON, of id: FilesystemID, _ request: APIRequest) async throws {
+        if let age = try RetentionChange(json: json).ageSeconds, age > 0 {
+            try await setRetention(RetentionChange(ageSeconds: age), of: id, request)
+        }
+        if let files = try QuotaChange(json: json).files, files > 0 { try await setQuota(QuotaChange(files: files), of: id, request) }
     }
 
     /// Creates what the request describes, or finds it.
@@ -142,7 +156,7 @@ extension APIRoutes {
             throw JSON.invalid("kept_age_s", "a network file system has no versions")
         }
         if let versions = retention.versions { options.keptVersions = versions }
-        options.quotaBytes = try json.unsigned("quota_bytes", default: options.quotaBytes)
+        options.quotaBytes = try QuotaChange(json: json).bytes ?? options.quotaBytes
         options.origin = origin
         options.root = try Self.rootDirectory(json)
         guard options.root == nil || origin == nil else { throw JSON.invalid("root_owner", "a clone has the root directory of its source") }

@@ -17,7 +17,7 @@ extension APIRoutes {
             APIRoute(
                 method: .patch, path: "/v1/filesystems/{id}/retention", name: "configureRetention",
                 about: "Changes which versions a volume keeps, from its next commit on. Requires the right to delete the volume.",
-                takes: .json, takesSchema: "Retention", givesSchema: "Retention"
+                takes: .json, takesSchema: "Retention", givesSchema: "Retention", prefersLeader: true
             ) { try await configureRetention($0) },
             APIRoute(
                 method: .post, path: "/v1/filesystems/{id}/prune", name: "pruneVolume",
@@ -29,7 +29,7 @@ extension APIRoutes {
 
     private func getUsage(_ request: APIRequest) async throws -> Response {
         let volume = try await volumeRecord(request, manage: false)
-        guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume) }
+        guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume.id) }
         return .json(usage)
     }
 
@@ -39,7 +39,7 @@ extension APIRoutes {
         let wanted = try RetentionChange(json: json)
         guard !wanted.isEmpty else { throw JSON.invalid("body", "give kept_versions, kept_age_s or both") }
         try await setRetention(wanted, of: volume.id, request)
-        guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume) }
+        guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume.id) }
         return .json(usage.retention)
     }
 
@@ -50,14 +50,14 @@ extension APIRoutes {
         let isDryRun = try json.bool("dry_run")
         // Opening the session brings the local replica up to date for the estimate.
         return try await service.session(on: volume.id, within: request.within).closing { session async throws -> Response in
-            guard let removed = await service.estimate(rule, of: volume.id, at: WallTime.now()) else { throw Self.noReplica(of: volume) }
+            guard let removed = await service.estimate(rule, of: volume.id, at: WallTime.now()) else { throw Self.noReplica(of: volume.id) }
             if !isDryRun { try await session.perform(.prune(rule)) }
             return .json(PruneReport(removed: removed, isDryRun: isDryRun))
         }
     }
 
     func setRetention(_ wanted: RetentionChange, of volume: FilesystemID, _ request: APIRequest) async throws {
-        _ = try await service.session(on: volume, within: request.within).closing { try await $0.perform(.configureRetention(wanted)) }
+        try await changeSettings(.configureRetention(wanted), of: volume, request)
     }
 
     /// The volume of `{id}`. Dropping history destroys data, so `manage` requires the same rights as deleting the volume.
@@ -70,11 +70,5 @@ extension APIRoutes {
                 hint: "name a volume")
         }
         return found
-    }
-
-    private static func noReplica(of volume: FilesystemRecord) -> FileFailure {
-        FileFailure(
-            .unavailable, operation: "measure", object: volume.id.description, cause: "this node holds no replica of the volume",
-            hint: "use a node that does")
     }
 }

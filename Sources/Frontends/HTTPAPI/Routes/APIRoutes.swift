@@ -5,6 +5,7 @@ internal import NodeAPI
 struct APIRoutes: Sendable {
     let service: any NodeService
     let configuration: HTTPServerConfiguration
+    let forwarder: RequestForwarder
 
     /// `others` are the routes of types with state of their own.
     func all(with others: [APIRoute]) -> [APIRoute] {

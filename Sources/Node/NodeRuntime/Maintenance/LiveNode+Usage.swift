@@ -1,6 +1,7 @@
 import APISchema
 import Catalog
 package import FileAPI
+import FileServer
 import Namespace
 import NodeAPI
 import NodeCore
@@ -17,6 +18,15 @@ extension LiveNode: VolumeUsageService {
         return await historyMeter.estimate(rule, of: volume, state, at: time)
     }
 
+    package func quota(of filesystem: FilesystemID) async -> Quota? {
+        await loop.read { state in state.namespace(of: filesystem).map { Quota($0.settings) } }
+    }
+
+    package func space(of filesystem: FilesystemID) async -> FilesystemSpace? {
+        guard let state = await loop.read({ $0.namespace(of: filesystem) }) else { return nil }
+        return await historyMeter.space(of: filesystem, state)
+    }
+
     func addingSizes(to groups: [GroupReport]) async -> [GroupReport] {
         await loop.read { state in
             var sized = groups
@@ -28,9 +38,30 @@ extension LiveNode: VolumeUsageService {
         }
     }
 
+    /// Adds the command that frees or grants space to a full-disk or quota error.
+    func addingRemedy(to failure: FileFailure, session: SessionID) async -> FileFailure {
+        failure.code == .quotaExceeded
+            ? await namingQuota(in: failure, session: session) : await namingHistory(in: failure, session: session)
+    }
+
+    /// The namespace's own message is part of the replicated state, so it is reworded here.
+    private func namingQuota(in failure: FileFailure, session: SessionID) async -> FileFailure {
+        let words = failure.cause.split(separator: " ").suffix(2)
+        guard let limit = words.first.flatMap({ UInt64($0) }), let record = await loop.read({ $0.catalogRecord(ofSession: session) }) else {
+            return failure
+        }
+        let isOfFiles = words.last == "inodes"
+        let amount = isOfFiles ? "\(max(limit, 1) - 1) files and directories" : "\(limit) bytes"
+        let environment = record.environment == EnvironmentName.main ? "" : " -e \(record.environment)"
+        let command = "atoll \(record.kind.word) configure\(environment) \(record.label) --quota-\(isOfFiles ? "files N" : "bytes SIZE")"
+        return FileFailure(
+            .quotaExceeded, operation: failure.operation, object: failure.object, cause: "the quota of \(amount) would be exceeded",
+            hint: "delete files, or raise the quota with `\(command)`")
+    }
+
     /// Adds version history to a full-disk error if history is the cause. Only the session's own volume is named: the caller's token
     /// may not allow it to see others.
-    func namingHistory(in failure: FileFailure, session: SessionID) async -> FileFailure {
+    private func namingHistory(in failure: FileFailure, session: SessionID) async -> FileFailure {
         guard failure.code == .noSpace, failure.cause.split(separator: " ").contains("disk") else { return failure }
         let survey = await historySurvey()
         guard survey.isSignificant else { return failure }

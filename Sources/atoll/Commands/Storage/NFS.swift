@@ -19,7 +19,7 @@ struct NFS: FilesystemCommandGroup {
             """,
         subcommands: [
             NFSCreate.self, NFSList.self, NFSLs.self, NFSPut.self, NFSGet.self, NFSRm.self, NFSCp.self, NFSRename.self, NFSDelete.self,
-            NFSClone.self, NFSClients.self, NFSLocks.self, NFSDelegations.self,
+            NFSClone.self, NFSConfigure.self, NFSClients.self, NFSLocks.self, NFSDelegations.self,
         ])
 }
 
@@ -36,12 +36,14 @@ struct NFSCreate: AsyncParsableCommand {
             """)
     @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
     @Option(help: "Primary region (default: the client's region; see --region).") var primary: String?
+    @OptionGroup var quota: QuotaOptions
     @OptionGroup var root: RootOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         var new = NewFilesystem(
             kind: .nfs, name: name, environment: target.environment, region: primary.map { RegionID($0) }, durability: nil)
+        try quota.apply(to: &new, "nfs create")
         try root.apply(to: &new, "nfs create")
         try await target.subcommand(.nfs, "create").create(new, json: output.json)
     }

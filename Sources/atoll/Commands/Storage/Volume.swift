@@ -52,6 +52,7 @@ struct VolumeCreate: AsyncParsableCommand {
             faster, 1 tolerates none. Capped at 3 with fewer than five regions.
             """) var voterRegions: UInt32?
     @OptionGroup var retention: RetentionOptions
+    @OptionGroup var quota: QuotaOptions
     @OptionGroup var root: RootOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -74,6 +75,7 @@ struct VolumeCreate: AsyncParsableCommand {
             kind: .volume, name: name, environment: target.environment, region: home.map { RegionID($0) }, durability: durability)
         (new.maximumLag, new.maximumLagBytes, new.voterRegions) = (maxLag, maxLagBytes, voterRegions)
         new.retention = try retention.change("volume create")
+        try quota.apply(to: &new, "volume create")
         try root.apply(to: &new, "volume create")
         try await target.subcommand(.volume, "create").create(new, json: output.json)
     }

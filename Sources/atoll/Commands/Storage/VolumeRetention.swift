@@ -9,30 +9,19 @@ import Primitives
 
 struct VolumeConfigure: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "configure", abstract: "Change which versions a volume keeps.",
+        commandName: "configure", abstract: "Change the quota of a volume, or which versions it keeps.",
         discussion: "Expired versions are dropped within seconds, surplus ones by the next commit. `atoll volume prune` drops versions now."
     )
     @Argument(help: "Volume name.") var name: String
+    @OptionGroup var quota: QuotaOptions
     @OptionGroup var retention: RetentionOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let verb = target.subcommand(.volume, "configure")
-        let change = try retention.change(verb.operation)
-        guard !change.isEmpty else {
-            throw CommandFailure.usage(
-                verb.operation, name, "no setting was given",
-                hint: "give --keep-versions or --keep-for; `atoll volume status` shows the current retention")
-        }
-        try await verb.run { connection in
-            let volume = try await verb.find(name, connection)
-            let names = FailureNames(volume, verb.operation)
-            let current: Retention = try await names.run { try await connection.client.configure(volume.id, change) }
-            guard !output.json else { return Show.json { current.write(to: &$0) } }
-            Terminal.line("Volume '\(volume.label)' now keeps \(current.summary).")
-            Terminal.line("Expired versions are dropped shortly, surplus ones by the next commit or `atoll volume prune`.")
-        }
+        try await verb.configure(
+            name, quota: try quota.change(verb.operation), retention: try retention.change(verb.operation), json: output.json)
     }
 }
 

@@ -1,0 +1,129 @@
+import APIClient
+import APISchema
+import Console
+import FileAPI
+package import LocalCluster
+import Primitives
+
+/// `atoll du`: the space that file systems use.
+package struct SpaceListing: Sendable {
+    private struct Row: Sendable {
+        let filesystem: FilesystemReport
+        var space: FilesystemSpace?
+        /// Why it could not be measured.
+        var failure: FileFailure?
+    }
+
+    private static let operation = "du"
+    private static let concurrentRequests = 8
+
+    private let target: ClientTarget
+    private let allEnvironments: Bool
+
+    package init(target: ClientTarget, allEnvironments: Bool) {
+        self.target = target
+        self.allEnvironments = allEnvironments
+    }
+
+    /// Prints all rows, and then fails if a file system could not be measured, as du(1) does.
+    package func show(_ name: String?, json: Bool) async throws {
+        let rows: [Row] = try await Connection.run(target.cluster, .region(target.region), limit: target.limit, Self.operation) {
+            await Self.measure(try await select(name, $0), $0.client)
+        }
+        var total = FilesystemSpace(files: 0, liveBytes: 0, historyBytes: 0, deduplicatedBytes: 0, quota: Quota(bytes: nil, files: nil))
+        for space in rows.compactMap(\.space) {
+            total.files &+= space.files
+            total.liveBytes &+= space.liveBytes
+            total.historyBytes &+= space.historyBytes
+            total.deduplicatedBytes &+= space.deduplicatedBytes
+        }
+        if json { showJSON(rows, total) } else { showTable(rows, total) }
+        let missing = rows.count { $0.space == nil }
+        guard missing == 0 else {
+            throw CommandFailure(
+                Self.operation, "\(missing) of \(rows.count) file systems", "could not be measured, so the total is incomplete",
+                hint: "see `atoll status`")
+        }
+    }
+
+    /// `name` is a name, `KIND/NAME` or an id.
+    private func select(_ name: String?, _ connection: Connection) async throws -> [FilesystemReport] {
+        let id = name.flatMap { FilesystemID($0) }
+        let all = try await connection.client.filesystems(environment: allEnvironments || id != nil ? nil : target.environment)
+        guard let name else { return all }
+        let found = all.filter { $0.id == id || $0.name == name || "\($0.id.kind.word)/\($0.label)" == name }
+        guard !found.isEmpty else {
+            throw CommandFailure(
+                Self.operation, "'\(name)'", "there is no such file system", hint: "`atoll du --all-environments` lists all")
+        }
+        return found
+    }
+
+    private static func measure(_ filesystems: [FilesystemReport], _ client: APIClient) async -> [Row] {
+        await withTaskGroup(of: (Int, Row).self) { group in
+            var rows = filesystems.map { Row(filesystem: $0) }
+            for (index, filesystem) in filesystems.enumerated() {
+                if index >= concurrentRequests, let (done, row) = await group.next() { rows[done] = row }
+                group.addTask { (index, await measure(filesystem, client)) }
+            }
+            for await (done, row) in group { rows[done] = row }
+            return rows
+        }
+    }
+
+    private static func measure(_ filesystem: FilesystemReport, _ client: APIClient) async -> Row {
+        do throws(FileFailure) {
+            return Row(filesystem: filesystem, space: try await client.space(of: filesystem.id))
+        } catch {
+            return Row(filesystem: filesystem, failure: error)
+        }
+    }
+
+    private static func note(_ failure: FileFailure) -> String {
+        failure.cause == "there is no such route" ? "its node runs an older version" : failure.cause
+    }
+
+    private func showTable(_ rows: [Row], _ total: FilesystemSpace) {
+        func sizes(_ space: FilesystemSpace) -> [String] {
+            ["\(space.files)", Show.bytes(space.liveBytes), Show.bytes(space.historyBytes), Show.bytes(space.deduplicatedBytes)]
+        }
+        var table = Table("Name", "Kind", ">Files", ">Live", ">History", ">Deduplicated", ">Byte quota", ">File quota", "Note")
+        for row in rows {
+            let report = row.filesystem
+            var cells = [allEnvironments ? "\(report.environment)/\(report.label)" : report.label, report.id.kind.word]
+            if let space = row.space {
+                let isOver = space.liveBytes > (space.quota.bytes ?? .max) || space.files > (space.quota.files ?? .max)
+                cells += sizes(space)
+                cells.append(space.quota.bytes.map { Show.bytes($0) } ?? "none")
+                cells.append(space.quota.files.map { "\($0)" } ?? "none")
+                cells.append(isOver ? "over quota" : "")
+            } else {
+                cells += Array(repeating: "-", count: 6)
+                cells.append(row.failure.map { "unavailable: \(Self.note($0))" } ?? "")
+            }
+            table.add(row: cells)
+        }
+        table.add(row: ["total", ""] + sizes(total) + ["", "", ""])
+        table.show()
+    }
+
+    private func showJSON(_ rows: [Row], _ total: FilesystemSpace) {
+        func write(_ row: Row, to writer: inout JSONWriter) {
+            writer.field("id", row.filesystem.id.description)
+            writer.field("kind", row.filesystem.id.kind.word)
+            writer.field("name", row.filesystem.name)
+            writer.field("environment", row.filesystem.environment)
+            FilesystemSpace.writeSizes(of: row.space, to: &writer)
+            (row.space?.quota ?? Quota(bytes: nil, files: nil)).writeFields(to: &writer)
+            writer.field("error", row.failure.map { Self.note($0) })
+        }
+        Show.json { writer in
+            writer.object { writer in
+                writer.key("filesystems")
+                writer.array { writer in for row in rows { writer.object { write(row, to: &$0) } } }
+                writer.key("total")
+                writer.object { FilesystemSpace.writeSizes(of: total, to: &$0) }
+            }
+        }
+    }
+}
