@@ -71,6 +71,11 @@ import Testing
                     # TYPE atoll_time histogram
                     atoll_time_bucket{le="+Inf"} 2
                     atoll_time_sum 0.5
+                    # HELP atoll_requests_total HTTP requests answered, by the class of their status.
+                    # TYPE atoll_requests_total counter
+                    atoll_requests_total{result="success"} 0
+                    atoll_requests_total{result="client_error"} 0
+                    atoll_requests_total{result="server_error"} 0
 
                     """)
             let found2 = try await fixture.raw(.GET, "/metrics", token: nil).status

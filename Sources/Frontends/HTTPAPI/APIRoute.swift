@@ -1,4 +1,5 @@
 internal import Hummingbird
+internal import NodeAPI
 
 /// One route of the API: what it matches, who may call it, what it is documented as, what it does.
 struct APIRoute: Sendable {
@@ -51,6 +52,7 @@ struct APIRoute: Sendable {
     var status = 200
     /// Whether the header `atoll-node` forwards it, although it names no file system or session.
     var followsNodeHeader = false
+    let latency = LatencyHistogram()
     var handler: @Sendable (APIRequest) async throws -> Response
 }
 

@@ -9,9 +9,19 @@ internal import Primitives
 extension NodeService {
     /// The catalog with every change that any node has acknowledged. Without a majority, this node's copy after two seconds.
     func freshCatalog() async -> CatalogState {
-        // Before a node reports an unknown file system, it catches up with the catalog's leader. No file system has this id.
-        _ = try? await openSession(FilesystemID(kind: .nfs, high: 0, low: 0), options: SessionOptions(readOnly: true), within: .seconds(2))
+        _ = await catchUpWithCatalog(within: .seconds(2))
         return await catalog()
+    }
+
+    /// Applies the catalog up to a read index, which the leader gives only with a majority behind it. Returns the failure, if any.
+    func catchUpWithCatalog(within: Duration) async -> FileFailure? {
+        // Before a node reports an unknown file system, it catches up with the catalog's leader. No file system has this id.
+        do throws(FileFailure) {
+            _ = try await openSession(FilesystemID(kind: .nfs, high: 0, low: 0), options: SessionOptions(readOnly: true), within: within)
+            return nil
+        } catch {
+            return error.code == .notFound ? nil : error
+        }
     }
 
     /// This node's catalog if it passes `isRecent`, otherwise a fresh one.

@@ -15,6 +15,8 @@ extension LiveNode {
         let log: LogStatistics
         /// Nil if the chunk index could not be read.
         let chunks: ChunkStatistics?
+        /// Nil if the disk could not be measured.
+        let disk: DiskSpace?
     }
 
     func metrics(_ view: NodeView) async -> [NodeStatus.Metric] {
@@ -26,6 +28,9 @@ extension LiveNode {
         out.append(gauge("feature_level", "The cluster's feature level.", view.featureLevel.rawValue))
         out.append(gauge("storage_metrics_stale", "1 if the log and chunk metrics are old because the disk does not respond.", stale))
         if let value = sample.value { out += storage(value) }
+        out += process()
+        out += await loop.read { $0.health }.metrics
+        out += latencies.metrics
         out += links()
         for source in life.withLock({ $0.moreMetrics }) { out += source() }
         return out
@@ -40,6 +45,20 @@ extension LiveNode {
     private func gauge(_ name: String, _ help: String, _ value: some BinaryInteger, _ labels: [(String, String)] = []) -> NodeStatus.Metric
     {
         NodeStatus.Metric(name: "atoll_\(name)", help: help, kind: .gauge, labels: labels, value: Double(value))
+    }
+
+    private func process() -> [NodeStatus.Metric] {
+        let identity = [
+            ("cluster_name", config.cluster.name), ("node_id", "\(config.node.id)"), ("node_name", config.node.name),
+            ("region", config.node.region),
+        ]
+        let isFull: Int = isDiskFull ? 1 : 0
+        return [
+            gauge("build_info", "Always 1; the labels identify the program.", 1, [("version", Self.version)]),
+            gauge("node_info", "Always 1; the labels identify the node.", 1, identity),
+            gauge("uptime_seconds", "Time since the node started.", uptime.components.seconds),
+            gauge("disk_full", "1 while the write-ahead log waits for free space.", isFull),
+        ]
     }
 
     private func core(_ counters: Counters) -> [NodeStatus.Metric] {
@@ -82,6 +101,10 @@ extension LiveNode {
             counter("log_sync_nanoseconds_total", "Time spent in fdatasync of the write-ahead log.", log.syncNanoseconds),
             gauge("log_segments", "Segments of the write-ahead log.", log.segments),
         ]
+        if let disk = sample.disk {
+            out.append(gauge("disk_size_bytes", "Size of the file system that holds the chunk store.", disk.capacity))
+            out.append(gauge("disk_free_bytes", "Free space that file content may use; excludes the reserve.", disk.free))
+        }
         guard let chunks = sample.chunks else { return out }
         out += [
             gauge("chunks", "Chunks stored here.", chunks.chunks),

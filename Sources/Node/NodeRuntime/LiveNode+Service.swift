@@ -20,8 +20,8 @@ extension LiveNode: NodeService {
     /// Beyond the core's own deadline a reply is not waited for.
     private static let longest: Duration = .seconds(3_600)
 
-    private func deadline(_ within: Duration?) -> Instant {
-        clock.now + min(max(within ?? APILimits.timeout, .milliseconds(1)), Self.longest)
+    private func deadline(_ within: Duration?, from start: Instant? = nil) -> Instant {
+        (start ?? clock.now) + min(max(within ?? APILimits.timeout, .milliseconds(1)), Self.longest)
     }
 
     private func ask(_ make: (RequestID) -> Event) async -> Reply {
@@ -43,8 +43,10 @@ extension LiveNode: NodeService {
     package func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?)
         async throws(FileFailure) -> FileReply
     {
+        let start = clock.now
+        defer { latencies[operation].record(clock.now - start) }
         if operation.isChange { try await refuseOnFullDisk(operation.name, operation.object) { $0.needsOwnDisk(session) } }
-        let end = deadline(within)
+        let end = deadline(within, from: start)
         let bytes = payload.map { Payload(buffer: data.buffers.insert($0), length: UInt32($0.readableBytes)) }
         switch await ask({ .operation($0, session, operation, payload: bytes, deadline: end) }) {
         case .outcome(let outcome, let buffer): return (outcome, buffer.flatMap { data.buffers.remove($0) })
@@ -58,7 +60,9 @@ extension LiveNode: NodeService {
         _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,
         then: @escaping @Sendable (FileAnswer) -> Void
     ) -> @Sendable () -> Void {
-        if let (value, bytes) = loop.localAnswer(operation, in: session, data.answer) {
+        let start = clock.now
+        if let (value, bytes) = loop.localAnswer(operation, in: session, now: start, data.answer) {
+            latencies[operation].record(clock.now - start)
             then(.success((FileOutcome(value: value, cost: OperationCost()), bytes)))
             return {}
         }
@@ -67,7 +71,7 @@ extension LiveNode: NodeService {
             return performInTask(operation, session: session, payload: payload, within: within, then: then)
         }
         let bytes = payload.map { Payload(buffer: data.buffers.insert($0), length: UInt32($0.readableBytes)) }
-        return post(operation, session, bytes, within, then)
+        return post(operation, session, bytes, start, within, then)
     }
 
     package func submit(
@@ -77,17 +81,19 @@ extension LiveNode: NodeService {
         if isDiskFull {
             submit(write, session: session, payload: ByteBuffer(bytes: bytes), within: within, then: then)
         } else {
-            _ = post(write, session, Payload(buffer: data.buffers.insert(bytes), length: UInt32(bytes.count)), within, then)
+            _ = post(write, session, Payload(buffer: data.buffers.insert(bytes), length: UInt32(bytes.count)), clock.now, within, then)
         }
     }
 
     /// What is returned gives the operation up.
     private func post(
-        _ operation: FileOperation, _ session: SessionID, _ bytes: Payload?, _ within: Duration,
+        _ operation: FileOperation, _ session: SessionID, _ bytes: Payload?, _ start: Instant, _ within: Duration,
         _ then: @escaping @Sendable (FileAnswer) -> Void
     ) -> @Sendable () -> Void {
-        let end = deadline(within)
+        let end = deadline(within, from: start)
+        let latency = latencies[operation]
         let id = waiters.ask({ loop.post($0) }, { .operation($0, session, operation, payload: bytes, deadline: end) }) { [self] reply in
+            latency.record(clock.now - start)
             switch reply {
             case .outcome(let outcome, let buffer): then(.success((outcome, buffer.flatMap { data.buffers.remove($0) })))
             case .failed(let failure) where failure.code == .noSpace:
@@ -114,7 +120,7 @@ extension LiveNode: NodeService {
         }
     }
 
-    private var isDiskFull: Bool { life.withLock { $0.isDiskFull }?() ?? false }
+    var isDiskFull: Bool { life.withLock { $0.isDiskFull }?() ?? false }
 
     /// What no majority could write down without this node's disk, which is full, would only wait, and might happen
     /// long after the caller has given up: it is refused before it begins.

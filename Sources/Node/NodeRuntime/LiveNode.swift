@@ -35,6 +35,7 @@ package final class LiveNode: Sendable {
     let log: WriteAheadLog
     let directory: DataDirectory
     let waiters = RequestWaiters()
+    let latencies = OperationLatencies()
     let receiver: PeerReceiver
     let group: MultiThreadedEventLoopGroup
     let storageSampler: BlockingSampler<StorageSample>
@@ -86,7 +87,7 @@ package final class LiveNode: Sendable {
         receiver = parts.receiver
         storageSampler = BlockingSampler<StorageSample>(label: "atoll.statistics", timeoutMilliseconds: 500) {
             [log = parts.log, store = parts.data.store] in
-            StorageSample(log: log.statistics(), chunks: try? store.statistics())
+            StorageSample(log: log.statistics(), chunks: try? store.statistics(), disk: try? store.space())
         }
         maintenance = Maintenance(
             store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,

@@ -43,9 +43,8 @@ final class NodeLoop: @unchecked Sendable {
     }
 
     /// What the core can say at once to a front end that is on this loop, and `body` makes an answer of; nil where the operation has to be posted.
-    func localAnswer<Answer>(_ operation: FileOperation, in session: SessionID, _ body: (LocalAnswer) -> Answer?) -> Answer? {
+    func localAnswer<Answer>(_ operation: FileOperation, in session: SessionID, now: Instant, _ body: (LocalAnswer) -> Answer?) -> Answer? {
         guard loop.inEventLoop, !isStopped else { return nil }
-        let now = clock.now
         guard let known = state.localAnswer(operation, in: session, now: now), let answer = body(known) else { return nil }
         state.noteLocalAnswer(in: session, now: now)
         return answer

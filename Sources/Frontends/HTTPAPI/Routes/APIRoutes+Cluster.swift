@@ -12,22 +12,6 @@ extension APIRoutes {
         let service = service
         return [
             APIRoute(
-                method: .get, path: "/healthz", name: "getHealth",
-                about: "200 while the node is ready, 503 otherwise. The body is one word.",
-                access: .open, gives: .text
-            ) { _ in
-                let state = await service.status().state
-                var response = Response.text(state + "\n")
-                if state != "ready" { response.status = .serviceUnavailable }
-                return response
-            },
-            APIRoute(
-                method: .get, path: "/metrics", name: "getMetrics", about: "Counters and gauges in the Prometheus text format.",
-                access: .openIf { $0.openMetrics }, gives: .text
-            ) { _ in
-                .text(MetricsText.text(await service.status(with: .metrics).metrics), type: "text/plain; version=0.0.4; charset=utf-8")
-            },
-            APIRoute(
                 method: .get, path: "/v1/status", name: "getStatus", about: "This node: state, endpoints, groups.",
                 query: [.init(name: "sizes", type: "boolean", about: "report each replica's bytes and files in place of its digest")],
                 givesSchema: "Status"

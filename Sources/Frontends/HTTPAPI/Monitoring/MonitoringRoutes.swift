@@ -1,0 +1,41 @@
+internal import Hummingbird
+internal import NodeAPI
+
+/// The routes that probes and Prometheus call.
+struct MonitoringRoutes: Sendable {
+    let service: any NodeService
+    let http: HTTPMetrics
+
+    var all: [APIRoute] {
+        let readiness = Readiness(service: service)
+        return [
+            APIRoute(
+                method: .get, path: "/healthz", name: "getHealth",
+                about: "200 while the node is ready, 503 otherwise. The body is one word.",
+                access: .open, gives: .text
+            ) { _ in
+                let state = await service.status().state
+                var response = Response.text(state + "\n")
+                if state != "ready" { response.status = .serviceUnavailable }
+                return response
+            },
+            APIRoute(
+                method: .get, path: "/readyz", name: "getReadiness",
+                about: "200 while the node is ready and reaches a majority of the catalog's voters, 503 otherwise. The body is one line.",
+                access: .open, gives: .text
+            ) { _ in
+                guard case .notReady(let reason) = await readiness.verdict() else { return .text("ready\n") }
+                var response = Response.text("not ready: \(reason)\n")
+                response.status = .serviceUnavailable
+                return response
+            },
+            APIRoute(
+                method: .get, path: "/metrics", name: "getMetrics", about: "Counters, gauges and histograms in the Prometheus text format.",
+                access: .openIf { $0.openMetrics }, gives: .text
+            ) { _ in
+                let metrics = await service.status(with: .metrics).metrics
+                return .text(MetricsText.text(metrics + http.metrics), type: "text/plain; version=0.0.4; charset=utf-8")
+            },
+        ]
+    }
+}

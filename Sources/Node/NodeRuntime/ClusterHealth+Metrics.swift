@@ -1,0 +1,44 @@
+import Membership
+import NodeAPI
+import NodeCore
+import Primitives
+
+// The gauges that alerts are built on (docs/reference/metrics.md). No label names a file system, so the number of series is bounded.
+
+extension ClusterHealth {
+    var metrics: [NodeStatus.Metric] {
+        var out: [NodeStatus.Metric] = []
+        func gauge(_ name: String, _ help: String, _ value: Double, _ labels: [(String, String)]) {
+            out.append(NodeStatus.Metric(name: "atoll_\(name)", help: help, kind: .gauge, labels: labels, value: value))
+        }
+        for (kind, groups) in [("catalog", catalog), ("volume", volumes), ("nfs", networkFilesystems)] {
+            let labels = [("kind", kind)]
+            gauge("groups", "Raft groups in the cluster.", Double(groups.total), labels)
+            gauge("groups_degraded", "Raft groups with at least one voter down.", Double(groups.degraded), labels)
+            gauge("groups_without_quorum", "Raft groups that lack a majority of their voters.", Double(groups.withoutQuorum), labels)
+            gauge("replicas", "Running replicas on this node.", Double(groups.replicas), labels)
+            gauge("replicas_leading", "Replicas on this node that lead their group.", Double(groups.leading), labels)
+            gauge("replicas_leaderless", "Replicas on this node that know no leader with a quorum.", Double(groups.leaderless), labels)
+        }
+        let states: [MemberStatus?] = [.alive, .suspect, .dead, .left, nil]
+        for state in states {
+            let count = members.count { $0.status == state }
+            gauge("members", "Nodes of the cluster by gossip state.", Double(count), [("state", state?.description ?? "unknown")])
+        }
+        for member in members {
+            let labels = [("peer", "\(member.id.rawValue)"), ("peer_name", member.name), ("region", member.region.name)]
+            gauge("member_alive", "1 if gossip reports the node alive.", member.status == .alive ? 1 : 0, labels)
+            gauge(
+                "replication_lag_entries", "Committed log entries that a node has not acknowledged, in groups led by this node.",
+                Double(member.lagEntries), labels)
+        }
+        for lag in regions {
+            let labels = [("region", lag.region.name)]
+            gauge(
+                "replication_lag_seconds", "Age of the oldest commit that a region lacks, in volumes led by this node.",
+                Double(lag.time.inNanoseconds) / 1e9, labels)
+            gauge("replication_lag_bytes", "Content that a region lacks, in volumes led by this node.", Double(lag.bytes), labels)
+        }
+        return out
+    }
+}
