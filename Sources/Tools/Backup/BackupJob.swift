@@ -1,0 +1,198 @@
+import APIClient
+import APISchema
+import Console
+import FileAPI
+import Foundation
+package import LocalCluster
+import Primitives
+
+/// The file systems that a backup or restore covers.
+package struct BackupSelection: Sendable {
+    /// `NAME` or `ENVIRONMENT/NAME`; empty for all.
+    var names: [String]
+    /// The environment of unqualified names.
+    var environment: String
+    /// Without names, whether only that environment is covered.
+    var isOneEnvironment: Bool
+
+    package init(names: [String], environment: String, isOneEnvironment: Bool) {
+        self.names = names
+        self.environment = environment
+        self.isOneEnvironment = isOneEnvironment
+    }
+
+    /// Returns the selected items, or throws `missing` for a name that matches none.
+    func apply<Item>(to items: [Item], name: (Item) -> QualifiedName, missing: (QualifiedName) -> CommandFailure) throws -> [Item] {
+        let wanted = names.map { QualifiedName($0, in: environment) }
+        if let absent = wanted.first(where: { !items.map(name).contains($0) }) { throw missing(absent) }
+        guard wanted.isEmpty else { return items.filter { wanted.contains(name($0)) } }
+        return items.filter { !isOneEnvironment || name($0).environment == QualifiedName("", in: environment).environment }
+    }
+}
+
+/// `atoll backup`.
+package struct BackupJob: Sendable {
+    /// Starts the name of the temporary clone that freezes a network file system.
+    static let clonePrefix = "atoll-backup-"
+    private static let liveAttempts = 3
+
+    private let operation = "backup"
+    let directory: String
+    let selection: BackupSelection
+    let json: Bool
+
+    package init(directory: String, selection: BackupSelection, json: Bool) {
+        self.directory = directory
+        self.selection = selection
+        self.json = json
+    }
+
+    package func run(on cluster: any ClusterSelection, region: String?) async throws {
+        try await resumable(operation) {
+            try await Connection.run(cluster, .region(region), operation) { try await run($0.client) }
+        }
+    }
+
+    private func run(_ client: APIClient) async throws {
+        let sources = try await sources(client)
+        let cluster = try await client.status().cluster
+        let store: any BackupStore = try DirectoryStore.writing(directory, operation)
+        let id = (try await store.backups().last ?? 0) + 1
+        let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e9))
+        var manifest = Manifest(id: id, created: now, cluster: cluster, filesystems: [])
+        let added = AddedBytes()
+        await deleteClones(of: store, client)
+        for source in sources {
+            do {
+                let saved = try await save(source, client, store, added)
+                manifest.filesystems.append(saved)
+                if !json { Terminal.line("Saved \(saved.kind.noun) '\(saved.name)': \(saved.summary).") }
+            } catch {
+                // In a task of its own, because this one may be cancelled.
+                await Task { try? await Bounded.run(.seconds(10)) { await deleteClones(of: store, client) } }.value
+                try await skip(source, after: error, client)
+            }
+        }
+        guard !manifest.filesystems.isEmpty else { throw nothingToSave }
+        try await store.write(manifest.encoded, to: .manifest(id))
+        let bytes = UInt64(added.count.load(ordering: .relaxed))
+        guard json else { return Terminal.line("Backup \(id) is complete in \(directory); it added \(Show.bytes(bytes)).") }
+        Show.json { writer in
+            writer.object {
+                manifest.writeFields(to: &$0, withTrees: false)
+                $0.field("added_bytes", bytes)
+            }
+        }
+    }
+
+    /// An empty backup would become the newest, and hide the last useful one from `restore`.
+    private var nothingToSave: CommandFailure {
+        CommandFailure(operation, directory, "there is no file system to back up", hint: "check the cluster, environment and token")
+    }
+
+    private func sources(_ client: APIClient) async throws -> [FilesystemReport] {
+        let named = try await client.filesystems().filter { $0.name != nil }
+        let chosen = try selection.apply(to: named, name: { QualifiedName($0) }) {
+            CommandFailure(
+                operation, "'\($0)'", "there is no such file system, or the token cannot read it",
+                hint: "see `atoll volume list` and `atoll nfs list`")
+        }
+        let kept = chosen.filter { !selection.names.isEmpty || !Self.isTemporary($0.label) }
+        guard !kept.isEmpty else { throw nothingToSave }
+        return kept.sorted { ($0.environment, $0.label) < ($1.environment, $1.label) }
+    }
+
+    private static func isTemporary(_ name: String) -> Bool {
+        [clonePrefix, RestoreJob.stagingPrefix].contains { prefix in
+            name.hasPrefix(prefix) && name.count == prefix.count + 32 && name.dropFirst(prefix.count).allSatisfy(\.isHexDigit)
+        }
+    }
+
+    /// Throws, unless the user did not name the file system and it has been deleted or is an unfinished clone.
+    private func skip(_ source: FilesystemReport, after error: any Error, _ client: APIClient) async throws {
+        guard let failure = error as? FileFailure, !failure.isAboutToken else { throw error }
+        let name = QualifiedName(source)
+        if selection.names.isEmpty {
+            if failure.code == .busy, failure.object == "'\(source.label)'" {
+                return Terminal.error("warning: skipped '\(name)': \(failure.cause)")
+            }
+            if let current = try? await client.filesystems(), !current.contains(where: { $0.id == source.id }) {
+                return Terminal.error("warning: skipped '\(name)': it was deleted during the backup")
+            }
+        }
+        throw CommandFailure(operation, "'\(name)'", failure.cause, hint: "no backup was recorded; run the same command again to resume")
+    }
+
+    private func save(_ source: FilesystemReport, _ client: APIClient, _ store: any BackupStore, _ added: AddedBytes) async throws
+        -> SavedFilesystem
+    {
+        var saved = SavedFilesystem(source)
+        let label = "\(operation) \(saved.name)"
+        func copy(_ session: TreeSession, isLive: Bool) async throws -> SavedTree {
+            let progress = ProgressLine(label, total: try await session.statistics().bytes)
+            defer { progress.end() }
+            return try await TreeSaver(session: session, store: store, progress: progress, added: added, isLive: isLive).save()
+        }
+        if saved.kind == .volume {
+            let retention = try await client.usage(of: source.id, within: .seconds(120)).retention
+            saved.retention = RetentionChange(versions: retention.versions, ageSeconds: retention.ageSeconds)
+        }
+        do {
+            try await TreeSession.with(client, source.id, readOnly: true) { session in
+                saved.quotaBytes = try await session.statistics().maximumBytes
+                guard saved.kind == .volume else { return }
+                saved.version = try await session.query(.sessionStatus) { if case .session(let status) = $0 { status } else { nil } }
+                    .version.rawValue
+                saved.tree = try await copy(session, isLive: false)
+            }
+            if saved.kind == .volume { return saved }
+            if let clone = try await freeze(source, client, store) {
+                saved.tree = try await TreeSession.with(client, clone, readOnly: true) { try await copy($0, isLive: false) }
+                await deleteClones(of: store, client)
+                return saved
+            }
+        } catch is ConcurrentChange {
+            throw CommandFailure(
+                operation, "'\(saved.name)'", "the cluster returned content that does not match its digest", hint: "see `atoll doctor`")
+        }
+        for _ in 0..<Self.liveAttempts {
+            do {
+                saved.tree = try await TreeSession.with(client, source.id, readOnly: true) { try await copy($0, isLive: true) }
+                return saved
+            } catch {
+                let code = (error as? FileFailure)?.code
+                guard error is ConcurrentChange || code == .notFound || code == .stale || code == .noData else { throw error }
+                _ = try await client.filesystem(source.id)
+            }
+        }
+        throw CommandFailure(
+            operation, "'\(saved.name)'", "it changed during each of \(Self.liveAttempts) attempts, and could not be frozen by a clone",
+            hint: "pause its writers, or use a token that may write to its environment")
+    }
+
+    /// Clones a network file system: the clone is one point in time, and keeps its chunks from being collected.
+    /// Returns nil if the token may not create it, or there is no space.
+    private func freeze(_ source: FilesystemReport, _ client: APIClient, _ store: any BackupStore) async throws -> FilesystemID? {
+        let name = Self.clonePrefix + store.id + DirectoryStore.randomName()
+        let new = NewFilesystem(kind: .nfs, name: name, environment: source.environment, region: source.region)
+        do throws(FileFailure) {
+            return try await client.clone(source.id, version: nil, as: new).id
+        } catch {
+            guard [.permissionDenied, .noSpace, .quotaExceeded].contains(error.code) else { throw error }
+            return nil
+        }
+    }
+
+    /// Deletes this store's clones, including those of a killed run. The store's lock guarantees that no other run uses them.
+    private func deleteClones(of store: any BackupStore, _ client: APIClient) async {
+        let all = (try? await client.filesystems(kind: .nfs)) ?? []
+        for clone in all where clone.label.hasPrefix(Self.clonePrefix + store.id) && Self.isTemporary(clone.label) {
+            do throws(FileFailure) {
+                try await client.delete(clone.id)
+            } catch {
+                guard error.code != .notFound, error.code != .stale else { continue }
+                Terminal.error("warning: cannot delete the temporary clone '\(QualifiedName(clone))': \(error.cause)")
+            }
+        }
+    }
+}

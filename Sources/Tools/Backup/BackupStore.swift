@@ -1,0 +1,69 @@
+import Console
+import Primitives
+
+/// Where backups are kept: content-addressed objects and numbered manifests (docs/formats/backup.md).
+protocol BackupStore: Sendable {
+    /// The store's location, for messages.
+    var location: String { get }
+    /// Random, and constant for the life of the store.
+    var id: String { get }
+
+    /// Nil if there is no such key.
+    func read(_ key: StoreKey) async throws -> [UInt8]?
+    /// Atomic. Writing a manifest first makes all earlier writes durable.
+    func write(_ bytes: [UInt8], to key: StoreKey) async throws
+    /// The numbers of the manifests, ascending.
+    func backups() async throws -> [UInt64]
+}
+
+enum StoreKey: Sendable {
+    /// Content, named by its SHA-256.
+    case object(Digest)
+    /// A hint that names the object which holds part of a chunk.
+    case slice(Digest)
+    case manifest(UInt64)
+
+    var path: String {
+        switch self {
+        case .object(let digest): "objects/\(digest.hex.prefix(2))/\(digest.hex)"
+        case .slice(let digest): "slices/\(digest.hex.prefix(2))/\(digest.hex)"
+        case .manifest(let number): "backups/\(number)"
+        }
+    }
+}
+
+/// Part of a backup is missing or corrupt.
+struct Damage: Error {
+    var cause: String
+
+    func failure(_ operation: String, _ store: any BackupStore, backup: UInt64) -> CommandFailure {
+        CommandFailure(
+            operation, store.location, "backup \(backup) is damaged: \(cause)",
+            hint: "use another copy of the directory, or choose another backup with --from")
+    }
+}
+
+extension BackupStore {
+    /// Reads an object and checks its SHA-256.
+    func object(_ digest: Digest) async throws -> [UInt8] {
+        let key = StoreKey.object(digest)
+        guard let bytes = try await read(key) else { throw Damage(cause: "\(key.path) is missing") }
+        guard SHA256.hash(bytes) == digest else { throw Damage(cause: "\(key.path) does not match its SHA-256") }
+        return bytes
+    }
+
+    /// Whether the object is present and intact. A new backup therefore never depends on a corrupt object, but replaces it.
+    func holds(_ digest: Digest) async throws -> Bool { try await read(.object(digest)).map { SHA256.hash($0) } == digest }
+
+    /// Reads an object that is an XDR array.
+    func list<Element: XDRCodable>(_ digest: Digest, of type: Element.Type) async throws -> [Element] {
+        var reader = XDRReader(try await object(digest))
+        do {
+            let elements = try reader.array(type)
+            try reader.finish()
+            return elements
+        } catch {
+            throw Damage(cause: "\(StoreKey.object(digest).path) cannot be decoded: \(error)")
+        }
+    }
+}

@@ -1,0 +1,156 @@
+import APISchema
+import Console
+import FileAPI
+import Primitives
+
+/// One backup. It is stored as a line with the SHA-256 of the rest, followed by JSON.
+struct Manifest: Sendable, JSONEncodable {
+    var id: UInt64
+    var created: WallTime
+    var cluster: String
+    var filesystems: [SavedFilesystem]
+
+    /// The summary that commands print.
+    func write(to writer: inout JSONWriter) { writer.object { writeFields(to: &$0, withTrees: false) } }
+
+    func writeFields(to writer: inout JSONWriter, withTrees: Bool) {
+        writer.field("id", id)
+        writer.field("created_at", created.rfc3339)
+        writer.field("created_at_ns", created.nanoseconds)
+        writer.field("cluster", cluster)
+        writer.key("filesystems")
+        writer.array { writer in
+            for saved in filesystems {
+                writer.object {
+                    saved.writeFields(to: &$0)
+                    if withTrees { $0.field("tree", strings: saved.tree.pages.map(\.hex)) }
+                }
+            }
+        }
+    }
+
+    var encoded: [UInt8] {
+        let text = JSONWriter.text { writer in writer.object { writeFields(to: &$0, withTrees: true) } }
+        let body = Array((text + "\n").utf8)
+        return Array((SHA256.hash(body).hex + "\n").utf8) + body
+    }
+
+    /// Reads and verifies a manifest, by default the newest.
+    static func load(_ chosen: UInt64?, from store: any BackupStore, _ operation: String) async throws -> Manifest {
+        let newest = try await store.backups().last
+        guard let id = chosen ?? newest else {
+            throw CommandFailure(operation, store.location, "it has no complete backup", hint: "run `atoll backup` to its end first")
+        }
+        let key = StoreKey.manifest(id)
+        guard let bytes = try await store.read(key) else {
+            throw CommandFailure(operation, store.location, "it has no backup \(id)", hint: "see `atoll backup \(store.location) --list`")
+        }
+        let body = Array(bytes.dropFirst(65))
+        guard bytes.starts(with: (SHA256.hash(body).hex + "\n").utf8) else {
+            throw Damage(cause: "\(key.path) does not match its SHA-256").failure(operation, store, backup: id)
+        }
+        do {
+            let json = try JSONParser.parse(body, valueLimit: body.count)
+            return Manifest(
+                id: id, created: WallTime(nanoseconds: try json.signed("created_at_ns")), cluster: try json.string("cluster"),
+                filesystems: try json.array("filesystems").map { try SavedFilesystem(json: $0) })
+        } catch {
+            throw Damage(cause: "\(key.path) is not a valid manifest").failure(operation, store, backup: id)
+        }
+    }
+}
+
+/// The stored content of one file system.
+struct SavedTree: Sendable {
+    /// Objects that are arrays of `Entry`. A directory precedes its entries.
+    var pages: [Digest] = []
+    /// Names other than directories.
+    var files: UInt64 = 0
+    /// File content, without holes.
+    var bytes: UInt64 = 0
+
+    var digest: Digest { SHA256.hash(pages.flatMap(\.bytes)) }
+}
+
+/// A file system's settings and content in a manifest.
+struct SavedFilesystem: Sendable {
+    var kind: FilesystemKind
+    var name: QualifiedName
+    var region: String
+    var modalVersion: UInt32?
+    var durability: SavedDurability?
+    var quotaBytes: UInt64?
+    var retention = RetentionChange()
+    /// The version of a volume that was saved.
+    var version: UInt64?
+    var tree = SavedTree()
+
+    init(_ report: FilesystemReport) {
+        kind = report.id.kind
+        name = QualifiedName(report)
+        region = report.region.name
+        modalVersion = report.version
+        durability = report.id.kind == .volume ? SavedDurability(statement: report.durability) : nil
+    }
+
+    init(json: JSON) throws {
+        guard let kind = FilesystemKind.allCases.first(where: { $0.word == json["kind"]?.text }) else {
+            throw JSON.invalid("kind", "must be nfs or volume")
+        }
+        self.kind = kind
+        name = QualifiedName(environment: try json.string("environment"), name: try json.string("name"))
+        region = try json.string("region")
+        modalVersion = try json.optionalSmall("modal_version")
+        durability = json["durability"]?.text.map {
+            SavedDurability(word: $0, lagSeconds: json["max_lag_s"]?.double, lagBytes: json["max_lag_bytes"]?.uint64)
+        }
+        quotaBytes = try json.optionalUnsigned("quota_bytes")
+        retention = try RetentionChange(json: json)
+        version = try json.optionalUnsigned("version")
+        let pages = try json.strings("tree").map { (text: String) throws -> Digest in
+            guard let digest = Digest(hex: text) else { throw JSON.invalid("tree", "must list digests") }
+            return digest
+        }
+        tree = SavedTree(pages: pages, files: try json.unsigned("files"), bytes: try json.unsigned("bytes"))
+    }
+
+    func writeFields(to writer: inout JSONWriter) {
+        writer.field("kind", kind.word)
+        writer.field("environment", name.environment)
+        writer.field("name", name.name)
+        writer.field("region", region)
+        writer.field("modal_version", modalVersion)
+        writer.field("durability", durability?.word)
+        writer.field("max_lag_s", durability?.lagSeconds)
+        writer.field("max_lag_bytes", durability?.lagBytes)
+        writer.field("quota_bytes", quotaBytes)
+        retention.writeFields(to: &writer)
+        writer.field("version", version)
+        writer.field("files", tree.files)
+        writer.field("bytes", tree.bytes)
+        writer.field("digest", tree.digest.hex)
+    }
+
+    var summary: String { "\(tree.files) \(tree.files == 1 ? "file" : "files"), \(Show.bytes(tree.bytes))" }
+}
+
+/// A file system's name with its environment.
+struct QualifiedName: Hashable, Sendable, CustomStringConvertible {
+    var environment: String
+    var name: String
+
+    var description: String { "\(environment)/\(name)" }
+}
+
+extension QualifiedName {
+    init(_ report: FilesystemReport) { self.init(environment: report.environment, name: report.label) }
+
+    /// Parses `NAME` or `ENVIRONMENT/NAME`.
+    init(_ text: String, in fallback: String) {
+        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        var environment = parts.count > 1 ? parts.dropLast().joined(separator: "/") : fallback
+        // The API reports environments of the default workspace without it.
+        if environment.hasPrefix("default/") { environment.removeFirst("default/".count) }
+        self.init(environment: environment, name: String(parts.last ?? ""))
+    }
+}

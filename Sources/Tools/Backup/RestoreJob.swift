@@ -1,0 +1,186 @@
+import APIClient
+import APISchema
+import Catalog
+import Console
+import FileAPI
+package import LocalCluster
+import Primitives
+
+/// `atoll restore`. It fills and verifies each file system under a staging name, and renames them all at the end.
+package struct RestoreJob: Sendable {
+    static let stagingPrefix = "atoll-restore-"
+
+    private let operation = "restore"
+    let directory: String
+    let selection: BackupSelection
+    let backup: UInt64?
+    let newName: String?
+    let json: Bool
+
+    package init(directory: String, selection: BackupSelection, backup: UInt64?, newName: String?, json: Bool) {
+        self.directory = directory
+        self.selection = selection
+        self.backup = backup
+        self.newName = newName
+        self.json = json
+    }
+
+    /// One file system to restore.
+    private struct Item: Sendable {
+        var saved: SavedFilesystem
+        var name: QualifiedName
+        /// Depends only on the content and the final name, so a second run finds the work of the first.
+        var staging: QualifiedName
+    }
+
+    package func run(on cluster: any ClusterSelection, region: String?) async throws {
+        let store = try DirectoryStore(reading: directory, operation)
+        let manifest = try await Manifest.load(backup, from: store, operation)
+        let items = try plan(manifest)
+        try store.lockForRestore(manifest.id)
+        try await resumable(operation) {
+            try await Connection.run(cluster, .region(region), operation) { connection in
+                do {
+                    try await restore(items, of: manifest.id, store, connection.client)
+                } catch let damage as Damage {
+                    throw damage.failure(operation, store, backup: manifest.id)
+                }
+            }
+        }
+    }
+
+    private func plan(_ manifest: Manifest) throws -> [Item] {
+        let hint = "see `atoll backup \(directory) --list`, and choose a backup with --from"
+        let chosen = try selection.apply(to: manifest.filesystems, name: \.name) {
+            CommandFailure(operation, "'\($0)'", "it is not in backup \(manifest.id)", hint: hint)
+        }
+        guard !chosen.isEmpty else {
+            throw CommandFailure(
+                operation, directory, "backup \(manifest.id) has nothing of environment '\(selection.environment)'", hint: hint)
+        }
+        guard newName == nil || chosen.count == 1 else {
+            throw CommandFailure.usage(operation, directory, "--as renames one file system, not \(chosen.count)", hint: "name exactly one")
+        }
+        return try chosen.map { saved in
+            let name = newName.map { QualifiedName($0, in: saved.name.environment) } ?? saved.name
+            guard CatalogName.isValid(name.name) else {
+                throw CommandFailure.usage(
+                    operation, "'\(name.name)'", "invalid name",
+                    hint: CatalogName.rule)
+            }
+            let identity = SHA256.hash(saved.tree.digest.bytes + Array("\(saved.kind.word) \(name)".utf8))
+            let staging = QualifiedName(environment: name.environment, name: Self.stagingPrefix + identity.hex.prefix(32))
+            return Item(saved: saved, name: name, staging: staging)
+        }
+    }
+
+    private func restore(_ items: [Item], of backup: UInt64, _ store: any BackupStore, _ client: APIClient) async throws {
+        let reports = try await client.filesystems()
+        let existing = Dictionary(reports.map { (QualifiedName($0), $0) }) { first, _ in first }
+        // A run that was interrupted between its renames has left some names final and the others staged.
+        let isResuming = items.contains { existing[$0.staging] != nil }
+        for item in items {
+            guard let found = existing[item.name] else { continue }
+            if isResuming, found.id.kind == item.saved.kind, try await mismatch(found.id, item, store, client) == nil { continue }
+            throw CommandFailure(
+                operation, "'\(item.name)'", "it already exists", hint: "restore it under another name with --as, or delete it first",
+                exitCode: 2)
+        }
+        let pending = items.filter { existing[$0.name] == nil }
+        var check = BackupCheck(store, operation)
+        try await check.verify(pending.map(\.saved), of: backup)
+
+        let environments = Set(try await client.environments().map(\.name))
+        for environment in Set(pending.map(\.name.environment)).subtracting(environments).sorted() {
+            try await client.createEnvironment(environment)
+            if !json { Terminal.line("Created environment '\(environment)'.") }
+        }
+        var restored = existing
+        for item in pending {
+            restored[item.name] = try await naming(item) { try await stage(item, in: existing[item.staging], store, client) }
+        }
+        for item in items {
+            guard let report = restored[item.name] else { continue }
+            if report.name != item.name.name {
+                restored[item.name] = try await naming(item) { try await client.rename(report.id, to: item.name.name) }
+            }
+            if !json {
+                Terminal.line("Restored \(item.saved.kind.noun) '\(item.name)' from backup \(backup): \(item.saved.summary), verified.")
+            }
+        }
+        guard json else { return }
+        Show.json { writer in
+            writer.object {
+                $0.field("backup", backup)
+                $0.field("filesystems", items.compactMap { restored[$0.name] })
+            }
+        }
+    }
+
+    /// Reports a failure of the cluster under the name that the user knows.
+    private func naming(_ item: Item, _ body: () async throws -> FilesystemReport) async throws -> FilesystemReport {
+        do {
+            return try await body()
+        } catch let failure as FileFailure {
+            throw CommandFailure(operation, "'\(item.name)'", failure.cause, hint: "fix that, then run the same command again to resume")
+        }
+    }
+
+    /// Fills and verifies the staging file system, which an earlier run may have created.
+    private func stage(_ item: Item, in earlier: FilesystemReport?, _ store: any BackupStore, _ client: APIClient) async throws
+        -> FilesystemReport
+    {
+        let staging: FilesystemReport
+        if let earlier { staging = earlier } else { staging = try await create(item, client) }
+        if staging.region.name != item.saved.region {
+            Terminal.error("warning: this cluster has no region \(item.saved.region); '\(item.name)' goes to \(staging.region.name)")
+        }
+        try await TreeSession.with(client, staging.id, readOnly: false) { session in
+            let progress = ProgressLine("\(operation) \(item.name)", total: item.saved.tree.bytes)
+            defer { progress.end() }
+            try await TreeWriter(session: session, store: store, progress: progress, kind: item.saved.kind, isResuming: earlier != nil)
+                .write(item.saved.tree)
+        }
+        if let mismatch = try await mismatch(staging.id, item, store, client) {
+            try await client.delete(staging.id)
+            throw CommandFailure(
+                operation, "'\(item.name)'", "the restored copy failed verification and was deleted: \(mismatch.cause)",
+                hint: "run the same command again")
+        }
+        // The checkpoints are incomplete trees, which no rollback should reach.
+        if item.saved.kind == .volume { _ = try await client.prune(staging.id, .keep(1)) }
+        return staging
+    }
+
+    private func create(_ item: Item, _ client: APIClient) async throws -> FilesystemReport {
+        let saved = item.saved
+        let hasRegion = try await client.nodes().contains { $0.state == "active" && $0.region.name == saved.region }
+        var new = NewFilesystem(
+            kind: saved.kind, name: item.staging.name, environment: item.staging.environment,
+            region: hasRegion ? RegionID(saved.region) : nil, mode: .createIfMissing, durability: saved.durability?.word,
+            version: saved.modalVersion)
+        new.maximumLag = saved.durability?.lagSeconds
+        new.maximumLagBytes = saved.durability?.lagBytes
+        new.retention = saved.retention
+        if let quota = saved.quotaBytes, quota < saved.tree.bytes {
+            Terminal.error("warning: '\(item.name)' exceeds its quota of \(Show.bytes(quota)), so it is restored without one")
+        } else {
+            new.quotaBytes = saved.quotaBytes
+        }
+        return try await client.createFilesystem(new)
+    }
+
+    private func mismatch(_ filesystem: FilesystemID, _ item: Item, _ store: any BackupStore, _ client: APIClient) async throws -> Mismatch?
+    {
+        let progress = ProgressLine("compare \(item.name)", total: item.saved.tree.bytes)
+        defer { progress.end() }
+        do {
+            try await TreeSession.with(client, filesystem, readOnly: true) {
+                try await TreeComparison(session: $0, store: store, progress: progress).compare(item.saved.tree)
+            }
+            return nil
+        } catch let mismatch as Mismatch {
+            return mismatch
+        }
+    }
+}

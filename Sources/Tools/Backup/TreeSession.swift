@@ -1,0 +1,108 @@
+import APIClient
+import Console
+import FileAPI
+import FileService
+import NIOCore
+import Primitives
+
+/// A session that addresses objects by inode, so that neither path length nor symbolic links matter.
+struct TreeSession: Sendable {
+    /// The most that one `read` or `write` carries.
+    static let transferBytes = 4 << 20
+
+    let client: APIClient
+    let id: SessionID
+
+    /// Runs `body` in a new session that caches nothing. On a volume, the session sees the newest version.
+    static func with<Result>(
+        _ client: APIClient, _ filesystem: FilesystemID, readOnly: Bool, _ body: (TreeSession) async throws -> Result
+    ) async throws -> Result {
+        let id = try await client.openSession(filesystem, options: SessionOptions(readOnly: readOnly, attributeCache: .zero))
+        let session = TreeSession(client: client, id: id)
+        do {
+            if filesystem.kind == .volume { try await session.perform(.reload(.latest, discard: false)) }
+            let result = try await body(session)
+            try? await client.closeSession(id)
+            return result
+        } catch {
+            // In a task of its own, because this one may be cancelled.
+            await Task { try? await client.closeSession(id, isPatient: false, within: .seconds(2)) }.value
+            throw error
+        }
+    }
+
+    @discardableResult
+    func perform(_ operation: FileOperation, payload: ByteBuffer? = nil) async throws -> FileValue {
+        try await client.perform(operation, session: id, payload: payload, within: .seconds(120)).outcome.value
+    }
+
+    /// Performs an operation and extracts its result.
+    func query<Value>(_ operation: FileOperation, _ extract: (FileValue) -> Value?) async throws -> Value {
+        guard let value = extract(try await perform(operation)) else {
+            throw FileFailure(.ioError, operation: "query", object: client.address, cause: "unexpected response")
+        }
+        return value
+    }
+
+    func stat(_ path: FilePath) async throws -> FileAttributes {
+        try await query(.stat(path: path, followLinks: false)) { if case .attributes(let found) = $0 { found } else { nil } }
+    }
+
+    /// Nil if the name does not exist.
+    func find(_ path: FilePath) async throws -> FileAttributes? {
+        do {
+            return try await stat(path)
+        } catch {
+            guard (error as? FileFailure)?.code == .notFound else { throw error }
+            return nil
+        }
+    }
+
+    func statistics() async throws -> FilesystemStatistics {
+        try await query(.statistics) { if case .statistics(let found) = $0 { found } else { nil } }
+    }
+
+    func details(_ attributes: FileAttributes) async throws -> Entry.Details {
+        let path = FilePath(attributes.inode)
+        var details = Entry.Details()
+        if attributes.type == .symlink {
+            details.target = try await query(.readLink(path: path)) { if case .link(let target) = $0 { target } else { nil } }
+        }
+        let names: [[UInt8]] = try await query(.listXattrs(path: path)) { if case .names(let names) = $0 { names } else { nil } }
+        for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            let value: [UInt8] = try await query(.getXattr(path: path, name: name)) {
+                if case .bytes(let value) = $0 { value } else { nil }
+            }
+            details.xattrs.append(Entry.Xattr(name: name, value: value))
+        }
+        return details
+    }
+
+    /// Opens a file for `body`. After a failure the handle stays open until the session ends.
+    func reading(_ inode: InodeID, _ body: (HandleID) async throws -> Void) async throws {
+        let handle: HandleID = try await query(.open(path: FilePath(inode), mode: .read)) {
+            if case .opened(let handle, _) = $0 { handle } else { nil }
+        }
+        try await body(handle)
+        try await perform(.close(handle: handle, abandon: false))
+    }
+
+    /// Returns fewer bytes only at the end of the file.
+    func read(_ handle: HandleID, at offset: UInt64, length: UInt64) async throws -> [UInt8] {
+        var bytes: [UInt8] = []
+        while UInt64(bytes.count) < length {
+            let count = UInt32(min(length - UInt64(bytes.count), UInt64(Self.transferBytes)))
+            let operation = FileOperation.read(handle: handle, offset: offset + UInt64(bytes.count), length: count)
+            guard let data = try await client.perform(operation, session: id, within: .seconds(120)).data, data.readableBytes > 0 else {
+                break
+            }
+            data.withUnsafeReadableBytes { bytes.append(contentsOf: $0) }
+        }
+        return bytes
+    }
+}
+
+extension FilePath {
+    /// The object itself.
+    init(_ inode: InodeID) { self.init(base: inode, components: []) }
+}

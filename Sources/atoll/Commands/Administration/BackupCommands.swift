@@ -1,0 +1,81 @@
+import ArgumentParser
+import Backup
+
+/// The arguments that `backup` and `restore` share.
+struct BackupOptions: ParsableArguments {
+    @Argument(help: ArgumentHelp("Backup directory.", valueName: "dir"))
+    var directory: String
+
+    @Argument(help: ArgumentHelp("File systems, as NAME or ENVIRONMENT/NAME (default: all, or all of --env).", valueName: "name"))
+    var names: [String] = []
+
+    @OptionGroup var cluster: EndpointOptions
+    @OptionGroup var scope: EnvironmentOptions
+
+    @Option(help: "Client region; requests go to a node in this region.")
+    var region: String?
+
+    @Flag(help: "Print the result as JSON.")
+    var json = false
+
+    func validate() throws {
+        guard !directory.isEmpty else { throw ValidationError("the backup directory is an empty string") }
+    }
+
+    var selection: BackupSelection { BackupSelection(names: names, environment: scope.name, isOneEnvironment: scope.env != nil) }
+}
+
+struct BackupCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup", abstract: "Back up file systems to a directory, or list or verify its backups.",
+        discussion: """
+            Each file system is saved at one point in time while clients keep writing. Only chunks that the directory lacks are \
+            transferred. To resume an interrupted backup, run it again.
+            """)
+
+    @OptionGroup var options: BackupOptions
+
+    @Flag(help: "List the backups in the directory. Needs no cluster.")
+    var list = false
+
+    @Flag(help: "Check the backups in the directory against their SHA-256 digests. Needs no cluster.")
+    var verify = false
+
+    @Option(help: ArgumentHelp("With --verify: check only this backup.", valueName: "id"))
+    var from: UInt64?
+
+    func validate() throws {
+        guard !(list && verify) else { throw ValidationError("--list and --verify are mutually exclusive; specify only one") }
+        guard options.names.isEmpty || !(list || verify) else { throw ValidationError("--list and --verify take no file system names") }
+        guard from == nil || verify else { throw ValidationError("--from needs --verify") }
+    }
+
+    func run() async throws {
+        if list { return try await BackupInspection.list(options.directory, json: options.json) }
+        if verify { return try await BackupInspection.verify(options.directory, backup: from, json: options.json) }
+        try await BackupJob(directory: options.directory, selection: options.selection, json: options.json)
+            .run(on: options.cluster, region: options.region)
+    }
+}
+
+struct RestoreCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore", abstract: "Restore file systems from a backup, into this or another cluster.",
+        discussion: """
+            The backup is verified first. A file system gets its name only when it is complete and verified, and never replaces an \
+            existing one. To resume an interrupted restore, run it again.
+            """)
+
+    @OptionGroup var options: BackupOptions
+
+    @Option(help: ArgumentHelp("Backup to restore, from `atoll backup DIR --list` (default: the newest).", valueName: "id"))
+    var from: UInt64?
+
+    @Option(name: .customLong("as"), help: ArgumentHelp("Restore one file system as NAME or ENVIRONMENT/NAME.", valueName: "name"))
+    var newName: String?
+
+    func run() async throws {
+        try await RestoreJob(directory: options.directory, selection: options.selection, backup: from, newName: newName, json: options.json)
+            .run(on: options.cluster, region: options.region)
+    }
+}
