@@ -11,6 +11,11 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+// Since libfuse 3.17, fuse_session_new is a function-like macro, which Swift cannot import.
+static inline struct fuse_session *atoll_fuse_session_new(struct fuse_args *arguments, const struct fuse_lowlevel_ops *table, void *data) {
+    return fuse_session_new(arguments, table, sizeof *table, data);
+}
+
 static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int keeps_cache) {
     struct fuse_file_info info;
     memset(&info, 0, sizeof info);

@@ -46,7 +46,7 @@ package final class FUSESession: @unchecked Sendable {
         let made = arguments.withUnsafeMutableBufferPointer { buffer -> OpaquePointer? in
             var list = fuse_args(argc: count, argv: buffer.baseAddress, allocated: 0)
             defer { fuse_opt_free_args(&list) }
-            return fuse_session_new(&list, &operations, MemoryLayout<fuse_lowlevel_ops>.size, Unmanaged.passUnretained(self).toOpaque())
+            return atoll_fuse_session_new(&list, &operations, Unmanaged.passUnretained(self).toOpaque())
         }
         guard let made else { throw MountFailure("libfuse refused the mount's options") }
         let (status, cause) = SpokenCause.during { fuse_session_mount(made, mountPoint) }
