@@ -1,5 +1,6 @@
 """The package installs in the ways that the guide gives."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -42,4 +43,4 @@ def test_installs(source, tmp_path):
 
 
 def test_version_is_that_of_the_program(cluster):
-    assert cluster.cli("--version").stdout.strip() == atoll.__version__
+    assert re.fullmatch(rf"{re.escape(atoll.__version__)}( \(\S+\))?\n", cluster.cli("--version").stdout)
