@@ -110,6 +110,10 @@ let package = Package(
         // Optimised in debug builds too, like the cores that call it.
         .target(
             name: "CVector", path: "Sources/Base/CVector", cSettings: [.unsafeFlags(["-O2"])], linkerSettings: [.linkedLibrary("crypto")]),
+        // Only the executable imports it, so a new commit recompiles no library.
+        .target(
+            name: "CCommit", path: "Sources/Base/CCommit",
+            cSettings: [.define("ATOLL_COMMIT", to: Context.environment["ATOLL_COMMIT"] ?? "")]),
         core(.base, "Primitives", ["COpenSSL", deque]),
         core(.base, "Chunks", ["CISAL", "CVector", "Primitives"]),
         module(.base, "Framing", [nioCore]),
@@ -140,7 +144,8 @@ let package = Package(
             ]),
 
         module(
-            .client, "APIClient", ["Primitives", "Framing", "FileAPI", "APISchema", "FileService", httpClient, nioCore, nioHTTP1, nioPosix]),
+            .client, "APIClient",
+            ["Primitives", "Framing", "FileAPI", "APISchema", "FileService", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
         module(.client, "AtollClient", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", nioCore]),
 
         .target(name: "DashboardAssets", path: "Sources/Frontends/DashboardAssets", exclude: ["static", "templates"]),
@@ -190,6 +195,8 @@ let package = Package(
             "FileCommands",
             ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", nioCore]),
         tool(
+            "Backup", ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog", "APIClient", "Console", "LocalCluster", nioCore]),
+        tool(
             "MountHost",
             [
                 "CLinux", "CFuse", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount", "Console",
@@ -225,7 +232,8 @@ let package = Package(
             dependencies: [
                 "Primitives", "FileAPI", "APISchema", "FileService", "Namespace", "NodeCore", "NodeAPI", "Storage", "Transport",
                 "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "Console",
-                "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", arguments,
+                "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", "Backup", "CCommit",
+                arguments,
             ],
             swiftSettings: mixed + asyncWorkaround,
             // Its instructions begin where a huge page can (`ProgramText`).

@@ -17,17 +17,19 @@ struct Atoll: AsyncParsableCommand {
             To see which kind of file system suits a workload, without a cluster:
               atoll compare --simulated --workload dataset
             """,
-        version: AtollVersion.text,
+        version: BuildVersion.text,
         groupedSubcommands: [
             CommandGroup(name: "Comparison and simulation", subcommands: [Compare.self, Builtin.self, Simulate.self, ReplayVerb.self]),
             CommandGroup(
                 name: "Cluster",
                 subcommands: [Up.self, Down.self, Status.self, DashboardCommand.self, Members.self, Regions.self, Fault.self]),
-            CommandGroup(name: "Storage", subcommands: [NFS.self, Volume.self, App.self, Environment.self]),
+            CommandGroup(name: "Storage", subcommands: [NFS.self, Volume.self, DiskUsage.self, App.self, Environment.self]),
             CommandGroup(
                 name: "Mount",
                 subcommands: [MountVerb.self, UnmountVerb.self, Run.self, MountStats.self, MountProfileVerb.self, Explain.self]),
-            CommandGroup(name: "Administration", subcommands: [NodeVerb.self, CollectGarbage.self, CA.self, Keys.self, RouterVerb.self]),
+            CommandGroup(name: "Backup", subcommands: [BackupCommand.self, RestoreCommand.self]),
+            CommandGroup(
+                name: "Administration", subcommands: [NodeVerb.self, CollectGarbage.self, CA.self, Keys.self, Token.self, RouterVerb.self]),
             CommandGroup(name: "Diagnostic", subcommands: [Doctor.self, Check.self, Inspect.self, Bench.self]),
         ])
 }

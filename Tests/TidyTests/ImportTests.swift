@@ -64,6 +64,7 @@ import Testing
             "CZstd", "CLinux", "Primitives", "Chunks", "FileAPI", "APISchema", "Namespace", "NodeAPI", "Storage", "NodeRuntime",
             "APIClient", "FUSEMount", "Workloads", "Simulation", "Console", "LocalCluster", "MountHost", "Experiments",
         ],
+        "Backup": ["APIClient", "APISchema", "Catalog", "Console", "FileAPI", "FileService", "LocalCluster", "Primitives"],
         "NodeServer": [
             "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
             "Workloads",

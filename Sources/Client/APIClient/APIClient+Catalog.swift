@@ -28,6 +28,8 @@ package struct NewFilesystem: Sendable {
     package var version: UInt32?
     /// How many bytes it may hold; nil for no bound.
     package var quotaBytes: UInt64?
+    /// How many files, directories and links it may hold; nil for no limit.
+    package var quotaFiles: UInt64?
     /// Who owns the root directory, and its permission bits; nil for the user root, and mode 755.
     package var rootOwner: UInt32?
     package var rootGroup: UInt32?
@@ -69,6 +71,7 @@ extension APIClient {
                 $0.field("voter_regions", new.voterRegions)
                 $0.field("version", new.version)
                 if let bytes = new.quotaBytes { $0.field("quota_bytes", bytes) }
+                if let files = new.quotaFiles { $0.field("quota_files", files) }
                 if let owner = new.rootOwner { $0.field("root_owner", owner) }
                 if let group = new.rootGroup { $0.field("root_group", group) }
                 if let mode = new.rootMode { $0.field("root_permissions", mode) }

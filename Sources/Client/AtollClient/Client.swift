@@ -59,7 +59,8 @@ public struct Client: Sendable {
             var token = variables["ATOLL_TOKEN"] ?? ""
             if let path = variables["ATOLL_TOKEN_FILE"] {
                 let bytes = try await LocalFile(reading: path).read(upTo: 4_096)
-                token = String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+                let text = String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+                token = text.prefix { !$0.isNewline }.trimmingCharacters(in: .whitespaces)
             }
             var options = options
             if options.environment == nil {

@@ -14,6 +14,7 @@ struct APIResponder: HTTPResponder {
     private let authenticator: Authenticator
     private let configuration: HTTPServerConfiguration
     private let load: RequestLoad
+    private let metrics = HTTPMetrics()
     private let logger: Logger
     private let cookie: LoginCookie
     private let dashboard: DashboardResponder
@@ -22,29 +23,32 @@ struct APIResponder: HTTPResponder {
     let forwarder: RequestForwarder
 
     init(service: any NodeService, configuration: HTTPServerConfiguration, logger: Logger) {
-        authenticator = Authenticator(service: service, adminTokenHash: configuration.adminTokenHash)
+        authenticator = Authenticator(service: service, adminTokens: configuration.adminTokens)
         self.configuration = configuration
         self.logger = logger
         load = RequestLoad(limit: configuration.requestLimit)
         forwarder = RequestForwarder(service: service, configuration: configuration)
         operations = OperationsGate(
             service: service, forwarder: forwarder, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
-        cookie = LoginCookie(adminTokenHash: configuration.adminTokenHash)
+        cookie = LoginCookie(adminTokens: configuration.adminTokens)
         let links = LoginLinks()
         dashboard = DashboardResponder(
             service: service, authenticator: authenticator, cookie: cookie, links: links, assetDirectory: configuration.dashboardAssets)
         var routes = LoginRoutes(authenticator: authenticator, cookie: cookie, links: links).all
         routes +=
             SurveyRoutes(service: service, configuration: configuration, authenticator: authenticator, connections: forwarder.client).all
+        routes += MonitoringRoutes(service: service, http: metrics).all
         routes += FaultRoutes(service: service, injector: configuration.faults).all
         routes.append(ProbeRoute(service: service, connections: forwarder.client).route)
-        table = RouteTable(APIRoutes(service: service, configuration: configuration).all(with: routes))
+        table = RouteTable(APIRoutes(service: service, configuration: configuration, forwarder: forwarder).all(with: routes))
+        metrics.register(table)
     }
 
     /// An answer to HEAD has no content, whatever it says (RFC 9110 §9.3.2): bytes after its head would be taken
     /// for the beginning of the connection's next answer.
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
         var response = try await answer(to: request)
+        metrics.count(response)
         if request.headers.contains(.cookie), !response.headers.contains(.contentSecurityPolicy) { BrowserPolicy.protectData(&response) }
         return request.method == .head ? response.createHeadResponse() : response
     }
@@ -94,6 +98,8 @@ struct APIResponder: HTTPResponder {
             response.headers[.allow] = methods.joined(separator: ", ")
             return response
         case .found(let route, let parameters):
+            let started = ContinuousClock.now
+            defer { route.latency.record(ContinuousClock.now - started) }
             let request = route.access == .open ? request : try withCookieAsBearer(request)
             guard let principal = await admit(request, to: route) else { return Self.unauthorized(request) }
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }

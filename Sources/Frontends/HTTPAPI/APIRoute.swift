@@ -53,6 +53,8 @@ struct APIRoute: Sendable {
     /// Whether the header `atoll-node` forwards it, although it names no file system or session.
     var followsNodeHeader = false
     let latency = LatencyHistogram()
+    /// Whether it is forwarded to the leader of the file system `{id}`, of either kind. Any replica serves it while no leader is known.
+    var prefersLeader = false
     var handler: @Sendable (APIRequest) async throws -> Response
 }
 

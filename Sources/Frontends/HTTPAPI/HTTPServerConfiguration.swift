@@ -18,8 +18,8 @@ package struct HTTPServerConfiguration: Sendable {
     package var host: String
     /// 0 takes a free port.
     package var port: Int
-    /// SHA-256 of the token that may do everything. The token itself is not kept.
-    package var adminTokenHash: Digest
+    /// SHA-256 of the tokens that may do everything. The tokens themselves are not kept.
+    package var adminTokens: AdminTokens
     /// Whether `/metrics` answers without a token. Default no; a local cluster says yes.
     package var openMetrics: Bool
     /// Whether `PUT /v1/faults/links` is allowed: on a local cluster only.
@@ -51,7 +51,7 @@ package struct HTTPServerConfiguration: Sendable {
         precondition((1...64).contains(windowsInFlight), "1 to 64 windows in flight, not \(windowsInFlight)")
         self.host = host
         self.port = port
-        self.adminTokenHash = adminTokenHash
+        adminTokens = AdminTokens([adminTokenHash])
         self.openMetrics = openMetrics
         self.allowFaults = allowFaults
         self.requestLimit = requestLimit

@@ -2,6 +2,8 @@
 package struct NFSSettings: Sendable, Hashable, Codable {
     /// TCP, on `listen.host`. Default 2049, range 0 to 65,535; 0 takes a free one at each start.
     package var port = 2_049
+    /// Overrides `listen.host`.
+    package var host: String?
     /// Whose word counts: `root` makes user 0 nobody, `all` everybody, `none` nobody. Default root. Advice: none only
     /// where every machine that reaches the port is trusted.
     package var squash = "root"
@@ -44,7 +46,7 @@ package struct NFSSettings: Sendable, Hashable, Codable {
     package init(port: Int = 2_049) { self.port = port }
 
     package enum CodingKeys: String, CodingKey, CaseIterable {
-        case port, squash, rules, connections, delegations, tls
+        case port, host, squash, rules, connections, delegations, tls
         case commitEvery = "commit_every_s"
         case pollMicroseconds = "poll_us"
         case requireCertificate = "require_certificate"
@@ -55,6 +57,7 @@ package struct NFSSettings: Sendable, Hashable, Codable {
     package init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
         port = try values.decodeIfPresent(Int.self, forKey: .port) ?? port
+        host = try values.decodeIfPresent(String.self, forKey: .host)
         squash = try values.decodeIfPresent(String.self, forKey: .squash) ?? squash
         rules = try values.decodeIfPresent([Rule].self, forKey: .rules) ?? rules
         connections = try values.decodeIfPresent(Int.self, forKey: .connections) ?? connections

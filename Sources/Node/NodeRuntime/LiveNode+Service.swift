@@ -50,7 +50,7 @@ extension LiveNode: NodeService {
         let bytes = payload.map { Payload(buffer: data.buffers.insert($0), length: UInt32($0.readableBytes)) }
         switch await ask({ .operation($0, session, operation, payload: bytes, deadline: end) }) {
         case .outcome(let outcome, let buffer): return (outcome, buffer.flatMap { data.buffers.remove($0) })
-        case .failed(let failure): throw await namingHistory(in: explained(failure), session: session)
+        case .failed(let failure): throw await addingRemedy(to: explained(failure), session: session)
         case .session, .catalog: preconditionFailure("an operation was answered with another reply")
         }
     }
@@ -96,8 +96,8 @@ extension LiveNode: NodeService {
             latency.record(clock.now - start)
             switch reply {
             case .outcome(let outcome, let buffer): then(.success((outcome, buffer.flatMap { data.buffers.remove($0) })))
-            case .failed(let failure) where failure.code == .noSpace:
-                Task { then(.failure(await self.namingHistory(in: failure, session: session))) }
+            case .failed(let failure) where failure.code == .noSpace || failure.code == .quotaExceeded:
+                Task { then(.failure(await self.addingRemedy(to: failure, session: session))) }
             case .failed(let failure): then(.failure(explained(failure)))
             case .session, .catalog: preconditionFailure("an operation was answered with another reply")
             }
@@ -222,6 +222,7 @@ extension LiveNode: NodeService {
             },
             metrics: [])
         status.featureLevel = view.featureLevel
+        status.certificateExpiry = certificates.expiry
         if detail == .metrics { status.metrics = await metrics(view) }
         if detail == .sizes { status.groups = await addingSizes(to: status.groups) }
         return status

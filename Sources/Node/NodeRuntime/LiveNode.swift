@@ -39,6 +39,8 @@ package final class LiveNode: Sendable {
     let receiver: PeerReceiver
     let group: MultiThreadedEventLoopGroup
     let storageSampler: BlockingSampler<StorageSample>
+    let certificates: CertificateMonitor
+    private let removedPeers = RemovedPeers()
     private let maintenance: Maintenance
     private let started: Instant
     let life = Mutex(Life())
@@ -89,6 +91,7 @@ package final class LiveNode: Sendable {
             [log = parts.log, store = parts.data.store] in
             StorageSample(log: log.statistics(), chunks: try? store.statistics(), disk: try? store.space())
         }
+        certificates = CertificateMonitor(directory: config.tlsDirectory, network: parts.network, clock: parts.clock, logger: logger)
         maintenance = Maintenance(
             store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,
             scrubPause: .seconds(config.limits.upkeepIntervalSeconds), touchSpan: config.limits.touchSpan,
@@ -99,10 +102,14 @@ package final class LiveNode: Sendable {
 
     private func begin(_ parts: NodeParts) async throws {
         // The ports are bound before the loop begins, so that nothing is sent that cannot be answered.
-        let peerPort = try await network.start(host: config.listen.host, port: config.listen.peer, delegate: receiver)
-        let gossipPort = try await gossip.start(host: config.listen.host, port: config.listen.gossip, delegate: receiver)
+        let listen = config.listen
+        let peerPort = try await network.start(host: listen.peerHost ?? listen.host, port: listen.peer, delegate: receiver)
+        let gossipPort = try await gossip.start(host: listen.gossipHost ?? listen.host, port: listen.gossip, delegate: receiver)
         life.withLock {
-            $0.endpoints = [("gossip", "\(config.advertisedHost):\(gossipPort)"), ("peer", "\(config.advertisedHost):\(peerPort)")]
+            $0.endpoints = [
+                ("gossip", "\(config.advertisedHost(for: listen.gossipHost)):\(gossipPort)"),
+                ("peer", "\(config.advertisedHost(for: listen.peerHost)):\(peerPort)"),
+            ]
         }
         for member in config.bootstrap where member.id != config.node.id {
             if let endpoint = Endpoint(member.gossip) {
@@ -122,6 +129,8 @@ package final class LiveNode: Sendable {
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
+        removedPeers.start(loop: loop, network: network, clock: clock, logger: logger)
+        addMetrics { [certificates] in certificates.metrics }
     }
 
     /// Waits until this node knows the cluster (its catalog has been applied here), within a bound: a
@@ -190,6 +199,8 @@ package final class LiveNode: Sendable {
     }
 
     private func closeFiles() async {
+        await removedPeers.stop()
+        certificates.stop()
         maintenance.stop()
         log.close()
         do throws(StorageError) { try data.store.close() } catch {

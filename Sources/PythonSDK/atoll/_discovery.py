@@ -115,6 +115,6 @@ def _acquire(lock: TextIO) -> None:
 
 def _read_token(file: Path) -> str:
     try:
-        return file.read_text(errors="replace").strip()
+        return file.read_text(errors="replace").strip().partition("\n")[0].strip()
     except OSError as error:
         raise AuthError(f"cannot read the token file {file}: {error.strerror}") from None

@@ -1,5 +1,6 @@
 """Finds and runs the `atoll` program, which provides local clusters and mounts."""
 
+import functools
 import os
 import shlex
 import shutil
@@ -10,13 +11,26 @@ from collections.abc import Mapping, Sequence
 from .exception import ExecutionError, TimeoutError
 
 
+@functools.cache
+def _bundled() -> str | None:
+    """The program that a platform wheel installed together with this package."""
+    from importlib import metadata  # Slow to import, and most programs never need it.
+
+    site = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+    for distribution in metadata.distributions(name="atoll", path=[site]):
+        for file in distribution.files or []:
+            if file.parts[-2:] == ("bin", "atoll"):
+                return shutil.which(os.path.normpath(os.path.join(site, file)))
+    return None
+
+
 def find(purpose: str) -> str:
-    """ATOLL_BINARY, else `atoll` on PATH or beside the Python interpreter."""
+    """ATOLL_BINARY, else the program of the platform wheel, else `atoll` on PATH or beside the Python interpreter."""
     if named := os.environ.get("ATOLL_BINARY"):
         if found := shutil.which(named):
             return os.path.abspath(found)
         raise ExecutionError(f"cannot {purpose}: ATOLL_BINARY is {named!r}, which is not an executable file")
-    if found := shutil.which("atoll") or shutil.which("atoll", path=os.path.dirname(sys.executable)):
+    if found := _bundled() or shutil.which("atoll") or shutil.which("atoll", path=os.path.dirname(sys.executable)):
         return os.path.abspath(found)
     raise ExecutionError(f"cannot {purpose}: the atoll program is not on PATH; add it, or set ATOLL_BINARY to its path")
 

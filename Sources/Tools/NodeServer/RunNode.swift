@@ -29,13 +29,13 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     var logger = Logger(label: "atoll")
     logger[metadataKey: "node"] = "\(config.node.name)"
     logger[metadataKey: "region"] = "\(config.node.region)"
-    let token = try readToken(config.adminTokenFile)
+    let tokens = try AdminTokenFile.follow(config.adminTokenFile, logger: logger)
     let https = try httpsSettings(config)
     let stop = StopRequest(endsWithInput: endsWithInput)
     let node = try await LiveNode.start(config: config, logger: logger)
     let server: HTTPServer
     do {
-        var settings = serverSettings(config, token: token)
+        var settings = serverSettings(config, tokens: tokens)
         settings.https = https
         server = try await HTTPServer.start(service: node, configuration: settings, logger: logger)
     } catch {
@@ -115,31 +115,18 @@ private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) 
         scope: "atoll \(config.cluster.id)", certificate: try TLSIdentity.load(from: config.tlsDirectory))
     let server = try await NFSServer.start(service: node, configuration: configuration, logger: logger)
     node.addMetrics { server.metrics }
+    if let tls = configuration.tls { try node.followCertificate { try tls.use($0) } }
     node.announce("nfs", address: HostPort(host: config.advertisedHost(for: settings.host), port: server.port).description)
     return server
 }
 
-private func readToken(_ path: String) throws -> String {
-    var status = stat()
-    guard stat(path, &status) == 0 else { throw LocalFiles.failure("read", path) }
-    guard status.st_mode & 0o077 == 0 else {
-        throw CommandFailure(
-            "read", path, "this secret is readable by other users", hint: "run chmod 600 on it, and make a new one if it may have been read"
-        )
-    }
-    let token = try LocalFiles.text(path).trimmingCharacters(in: .whitespacesAndNewlines)
-    guard token.utf8.count >= 16, token.utf8.count <= 256 else {
-        throw CommandFailure("read", path, "a token must have 16 to 256 characters", hint: "make one with `atoll ca init`")
-    }
-    return token
-}
-
-private func serverSettings(_ config: NodeConfig, token: String) -> HTTPServerConfiguration {
+private func serverSettings(_ config: NodeConfig, tokens: AdminTokens) -> HTTPServerConfiguration {
     var settings = HTTPServerConfiguration(
-        host: config.listen.httpHost ?? config.listen.host, port: config.listen.http, adminTokenHash: SHA256.hash(Array(token.utf8)),
+        host: config.listen.httpHost ?? config.listen.host, port: config.listen.http, adminTokenHash: tokens.hashes[0],
         openMetrics: config.http.openMetrics,
         allowFaults: config.http.allowFaults, requestLimit: config.http.requestLimit, windowBytes: config.http.windowBytes,
         windowsInFlight: config.http.windowsInFlight)
+    settings.adminTokens = tokens
     settings.caFile = "\(config.tlsDirectory)/\(TLSIdentity.authorityFile)"
     let faults = LocalFaults(config)
     settings.faults = faults

@@ -139,6 +139,7 @@ extension NodeReport {
             endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups)
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
+        certificateExpiry = status.certificateExpiry
     }
 }
 

@@ -53,6 +53,9 @@ extension NodeConfig {
             }
             guard ["root", "none", "all"].contains(nfs.squash) else { throw fail("nfs.squash", "must be root, none or all") }
             try checkRules(nfs.rules, file)
+            guard ["read-write", "read-only", "none"].contains(nfs.defaultAccess) else {
+                throw fail("nfs.default_access", "must be read-write, read-only or none")
+            }
             try range("nfs.connections", nfs.connections, 1...65_536)
             try range("nfs.delegations", nfs.delegations, 0...65_536)
             try range("nfs.commit_every_s", nfs.commitEvery, 1...3_600)

@@ -44,7 +44,7 @@ package struct ClusterNodes: Sendable {
         regions = file.regions
         local = Local(file: file, directory: directory)
         seen = nil
-        token = (try? LocalFiles.text(directory.tokenFile).trimmingCharacters(in: .whitespacesAndNewlines)) ?? ""
+        token = (try? TokenFile.first(directory.tokenFile)) ?? ""
     }
 
     private init(nodes: [ClusterFile.Node], seen: Seen, token: String) {

@@ -53,7 +53,7 @@ package struct Connection: Sendable {
             guard let ready = ReadyFile.read(directory.ready(node.name)), ready.process.state == .running,
                 let http = LiveNetwork.http(ready, directory)
             else { continue }
-            let token = try LocalFiles.text(directory.tokenFile).trimmingCharacters(in: .whitespacesAndNewlines)
+            let token = try TokenFile.first(directory.tokenFile)
             let client = client(http, token, node.name, end, operation)
             return Connection(client: client, region: node.region, directory: directory, node: node.name, end: end)
         }

@@ -24,7 +24,7 @@ package struct RemoteEndpoint: Sendable {
         if let file = options.tokenFile ?? environment["ATOLL_TOKEN_FILE"] {
             let given = options.tokenFile == nil ? "ATOLL_TOKEN_FILE" : "--token-file"
             token = try LocalFiles.naming(operation, "\(given) \(file)", hint: "name the file that holds the token") {
-                try LocalFiles.text(file).trimmingCharacters(in: .whitespacesAndNewlines)
+                try TokenFile.first(file)
             }
         }
         return RemoteEndpoint(address: address, token: token, source: source)
