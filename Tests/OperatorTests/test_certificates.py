@@ -21,8 +21,8 @@ HELLO, FATAL = 1, 5
 DAY = 86_400
 
 
-def openssl(*arguments):
-    return subprocess.run(["openssl", "x509", *map(str, arguments)], capture_output=True, text=True, check=True).stdout
+def openssl(*arguments, input=""):
+    return subprocess.run(["openssl", "x509", *map(str, arguments)], input=input, capture_output=True, text=True, check=True).stdout
 
 
 def expiry(path):
@@ -41,7 +41,9 @@ def install(path, text):
 
 
 def expired(authority, path):
-    return openssl("-in", path, "-CA", authority / "ca.pem", "-CAkey", authority / "ca-key.pem", "-days", -1)
+    request = openssl("-x509toreq", "-in", path, "-signkey", path.with_name("node-key.pem"), "-copy_extensions", "copy")
+    signer = ("-CA", authority / "ca.pem", "-CAkey", authority / "ca-key.pem")
+    return openssl("-req", "-copy_extensions", "copy", *signer, "-days", -1, input=request)
 
 
 def files(directory):
