@@ -89,6 +89,17 @@ import Testing
 
     private func object(_ number: InodeID) -> FilePath { FilePath(base: number, components: []) }
 
+    @Test func replayIgnoresAQuotaThatWasLoweredSince() throws {
+        let keeper = try Keeper(cluster, volume)
+        try keeper.write("/a", "acknowledged")
+        try keeper.write("/b", "acknowledged")
+        try keeper.ask(.configureQuota(QuotaChange(bytes: 1, files: 1)))
+        try keeper.loseTheNode()
+        #expect(try keeper.attributes(FilePath("/b")!).size == 12)
+        let failure = #expect(throws: FileFailure.self) { try keeper.write("/c", "refused") }
+        #expect(failure?.code == .quotaExceeded)
+    }
+
     /// What was staged is there again after the node, by the same numbers, and is published then; so are the numbers of what was published.
     @Test func nothingIsLostWithTheNode() throws {
         let keeper = try Keeper(cluster, volume)

@@ -11,7 +11,7 @@ from .exception import InvalidError, NotFoundError
 # Creation fields of the HTTP API that `experimental_options` may set.
 _OPTIONS = frozenset(
     {"region", "durability", "max_lag_s", "max_lag_bytes", "replicas_per_region", "voter_regions", "copies_per_region"}
-    | {"kept_versions", "kept_age_s", "quota_bytes", "root_owner", "root_group", "root_permissions"}
+    | {"kept_versions", "kept_age_s", "quota_bytes", "quota_files", "root_owner", "root_group", "root_permissions"}
 )
 
 

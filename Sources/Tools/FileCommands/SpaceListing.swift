@@ -46,17 +46,15 @@ package struct SpaceListing: Sendable {
         }
     }
 
-    /// `name` is a name, `KIND/NAME` or an id.
+    /// `name` is a name or an id.
     private func select(_ name: String?, _ connection: Connection) async throws -> [FilesystemReport] {
-        let id = name.flatMap { FilesystemID($0) }
-        let all = try await connection.client.filesystems(environment: allEnvironments || id != nil ? nil : target.environment)
-        guard let name else { return all }
-        let found = all.filter { $0.id == id || $0.name == name || "\($0.id.kind.word)/\($0.label)" == name }
-        guard !found.isEmpty else {
-            throw CommandFailure(
-                Self.operation, "'\(name)'", "there is no such file system", hint: "`atoll du --all-environments` lists all")
+        let client = connection.client
+        guard let name else { return try await client.filesystems(environment: allEnvironments ? nil : target.environment) }
+        guard !allEnvironments else {
+            throw CommandFailure.usage(Self.operation, name, "--all-environments takes no name", hint: "choose its environment with -e")
         }
-        return found
+        if let id = FilesystemID(name) { return [try await client.filesystem(id)] }
+        return [try await client.filesystem(kind: nil, environment: target.environment, name: name)]
     }
 
     private static func measure(_ filesystems: [FilesystemReport], _ client: APIClient) async -> [Row] {
