@@ -117,7 +117,7 @@ def test_du_separates_live_history_and_deduplicated_bytes(single):
     put(single, volume, "/a", 30_000, seed=1).raise_for_status()
     for filesystem in [volume, share]:
         for path, size in [("/a", 50_000), ("/dir/copy", 50_000), ("/inline", 100)]:
-            put(single, filesystem, path, size).raise_for_status()
+            put(single, filesystem, path, size, params={"force": "true"}).raise_for_status()
     report = single.json("du", "-e", "measured")
     sizes = {row["name"]: [row[field] for field in report["total"]] for row in report["filesystems"]}
     assert sizes == {"volume": [4, 100_100, 30_000, 50_100], "nfs": [4, 100_100, 0, 50_100]}
@@ -132,9 +132,9 @@ def test_any_node_serves_quotas_and_du(deploy):
     assert api(cluster, "PATCH", share, node=1, json={"quota_bytes": 7000}).is_success
     assert quota(cluster, share) == (7000, 5)
 
-    cluster.nodes[2].kill()
     volume = create(cluster, "volume", "data")
     put(cluster, volume, "/a", 10).raise_for_status()
+    cluster.nodes[2].kill()
 
     def report():
         result = cluster.cli("du", "--json", check=False)
