@@ -1,0 +1,394 @@
+"""`atoll backup` and `atoll restore`."""
+
+import base64
+import itertools
+import json
+import os
+import random
+import shutil
+import signal
+import struct
+import subprocess
+import threading
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import httpx
+import pytest
+
+from deployments import Deployment, atoll
+
+MIB = 1 << 20
+CLIENT = httpx.Client(trust_env=False, timeout=120)
+KINDS = ["volume", "nfs"]
+ATTRIBUTES = ["type", "permissions", "owner", "group", "links", "mtime_ns", "device", "acl", "default_acl"]
+
+
+def encoded(**fields):
+    return {f"{key}_b64": base64.b64encode(value).decode() for key, value in fields.items()}
+
+
+def decoded(record, key):
+    return base64.b64decode(record[f"{key}_b64"]) if f"{key}_b64" in record else record[key].encode()
+
+
+def noise(seed, length):
+    return random.Random(seed).randbytes(length)
+
+
+def acl(user):
+    entries = [(1, 7, -1), (2, 5, user), (4, 5, -1), (16, 5, -1), (32, 0, -1)]
+    return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+
+
+def api(deployment, method, path, headers=None, **options):
+    url = f"http://{deployment.nodes[0].address}/v1{path}"
+    headers = {"authorization": f"Bearer {deployment.token}", **(headers or {})}
+    response = CLIENT.request(method, url, headers=headers, **options)
+    assert response.is_success, response.text
+    return response
+
+
+def create(deployment, kind, name, **settings):
+    return api(deployment, "POST", "/filesystems", json={"kind": kind, "name": name, **settings}).json()["id"]
+
+
+def filesystems(deployment):
+    listed = api(deployment, "GET", "/filesystems").json()["filesystems"]
+    return {f"{entry['environment']}/{entry['name']}": entry for entry in listed}
+
+
+def put(deployment, filesystem, path, content):
+    api(deployment, "PUT", f"/filesystems/{filesystem}/files/{path}?force=true", content=content)
+
+
+def get(deployment, name, path):
+    return api(deployment, "GET", f"/filesystems/{filesystems(deployment)[name]['id']}/files/{path}").content
+
+
+class Session:
+    def __init__(self, deployment, filesystem):
+        self.deployment = deployment
+        opened = api(deployment, "POST", f"/filesystems/{filesystem}/sessions", json={"attribute_cache_ms": 0})
+        self.route = f"/sessions/{opened.json()['session']}/operations"
+
+    def __call__(self, op, **fields):
+        response = api(self.deployment, "POST", self.route, json={"op": op, **fields})
+        return response.content if op == "read" else response.json()
+
+    def write(self, path, *parts):
+        handle = self("open", mode="create", permissions=0o640, **encoded(path=path))["handle"]
+        for offset, content in parts:
+            query = {"op": "write", "handle": handle, "offset": offset}
+            api(self.deployment, "POST", self.route, params=query, content=content, headers={"content-type": "application/octet-stream"})
+        self("close", handle=handle)
+
+    def content(self, place, size):
+        """The file's runs of data, found by seeking so that holes count."""
+        handle, runs, offset = self("open", mode="read", **place)["handle"], [], 0
+        while offset < size:
+            end = self("seek", offset=offset, hole=True, **place)["offset"]
+            runs += [(start, self("read", handle=handle, offset=start, length=min(MIB, end - start))) for start in range(offset, end, MIB)]
+            following = [extent["offset"] for extent in self("extents", offset=end, **place)["extents"] if extent["offset"] >= end]
+            offset = following[0] // 4096 * 4096 if following else size
+        self("close", handle=handle)
+        return runs
+
+    def tree(self, path=b"/", attributes=None):
+        """Everything that a backup must preserve, by path."""
+        attributes = attributes or self("stat", path="/")["attributes"]
+        place = {"path": "/", "path_at": attributes["inode"]}
+        state = {key: attributes.get(key) for key in ATTRIBUTES}
+        names = [entry["name"] for entry in self("list_xattrs", **place)["names"]]
+        state["xattrs"] = {name: decoded(self("get_xattr", name=name, **place), "value") for name in names}
+        found = {path: state}
+        if attributes["type"] == "file":
+            state.update(size=attributes["size"], content=self.content(place, attributes["size"]))
+        elif attributes["type"] == "link":
+            state["target"] = decoded(self("read_link", **place), "target")
+        elif attributes["type"] == "dir":
+            for entry in self("list", limit=10_000, **place)["entries"]:
+                found.update(self.tree(path + decoded(entry, "name") + b"/", entry))
+        return found
+
+
+def populate(session):
+    session("make_directory", path="/shared/empty", parents=True, permissions=0o700)
+    session.write(b"/shared/plain", (0, b"created before the default ACL"))
+    session("set_xattr", path="/shared", name="system.posix_acl_default", **encoded(value=acl(7)))
+    session("set_attributes", path="/shared", owner=5, group=6, permissions=0o2775)
+    session.write(b"/shared/caf\xe9", (0, b"inherits it\0\0"))
+    session.write(b"/empty")
+    session.write(b"/large", (0, noise(1, MIB)))
+    session.write(b"/large", (100_000, b"splits a chunk"))
+    session.write(b"/grown", (0, b"inline"))
+    session.write(b"/grown", (2, b"X"), (MIB, noise(2, 8192)))
+    session.write(b"/sparse", (1 << 33, noise(3, 8192)))
+    session("set_attributes", path="/sparse", size=1 << 34)
+    session("set_xattr", path="/large", name="user.binary", **encoded(value=b"\xff\0"))
+    session("set_xattr", path="/large", name="system.posix_acl_access", **encoded(value=acl(8)))
+    session("set_attributes", path="/large", owner=1000, group=100, permissions=0o6750, mtime_ns=-1_234_567_891, atime_ns=42)
+    session("link", existing="/large", new="/shared/hard")
+    session("symlink", path="/dangling", **encoded(target=b"no\xffwhere"))
+    session("set_attributes", path="/dangling", owner=9, mtime_ns=99, follow_links=False)
+    session("symlink", path="/pointer", target="large")
+    session("make_node", path="/fifo", type="fifo", permissions=0o600)
+    session("link", existing="/fifo", new="/shared/fifo")
+    session("make_node", path="/device", type="char", permissions=0o666, device=(1 << 32) + 3)
+    session("set_xattr", path="/", name="user.root", value="yes")
+    session("set_attributes", path="/", owner=3, permissions=0o1777)
+
+
+def refused(result, text, code=1):
+    assert (result.returncode, len(result.stderr.splitlines())) == (code, 1), result.stderr
+    assert text in result.stderr
+
+
+def intercepted(deployment, hook, *arguments, token=None):
+    """Runs a command through a proxy. `hook(process, request line, body)` precedes each request, and may return another body."""
+    lock, started = threading.Lock(), threading.Event()
+
+    class Proxy(BaseHTTPRequestHandler):
+        def relay(self):
+            body = self.rfile.read(int(self.headers.get("content-length", 0)))
+            started.wait()
+            with lock:
+                body = hook(process, self.requestline, body) or body
+            if process.returncode is not None:
+                return
+            url = f"http://{deployment.nodes[0].address}{self.path}"
+            response = CLIENT.request(self.command, url, headers=self.headers.items(), content=body)
+            with suppress(ConnectionError):
+                self.send_response_only(response.status_code)
+                for name, value in response.headers.items():
+                    if name not in ("connection", "transfer-encoding"):
+                        self.send_header(name, value)
+                self.send_header("connection", "close")
+                self.end_headers()
+                self.wfile.write(response.content)
+
+        do_GET = do_POST = do_PATCH = do_DELETE = relay
+
+    class Server(ThreadingHTTPServer):
+        request_queue_size = 128
+        daemon_threads = False
+
+    with Server(("127.0.0.1", 0), Proxy) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+        variables = {**os.environ, "ATOLL_ENDPOINT": f"127.0.0.1:{server.server_port}", "ATOLL_TOKEN": token or deployment.token}
+        command = [os.environ["ATOLL_BINARY"], *map(str, arguments)]
+        process = subprocess.Popen(command, env=variables, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        started.set()
+        try:
+            output = process.communicate(timeout=180)
+        finally:
+            process.kill()
+            server.shutdown()
+    return subprocess.CompletedProcess(command, process.returncode, *output)
+
+
+def at(marker, action, occurrence=1):
+    """A hook that acts before the given occurrence of a request that contains `marker`."""
+    counter = itertools.count(1)
+
+    def hook(process, line, body):
+        if marker in line.encode() + body and next(counter) == occurrence:
+            action(process)
+
+    return hook
+
+
+def kill(process):
+    process.kill()
+    process.wait()
+
+
+def temporaries(deployment):
+    return [name for name in filesystems(deployment) if "/atoll-" in name]
+
+
+def objects(directory):
+    return sorted((directory / "objects").glob("*/*"), key=lambda path: path.stat().st_size)
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    deployment = Deployment(tmp_path_factory.mktemp("deployment"), 1)
+    try:
+        yield deployment.start()
+    finally:
+        deployment.kill()
+
+
+def test_everything_survives_the_loss_of_the_cluster(deploy, tmp_path):
+    source = deploy().start()
+    api(source, "POST", "/environments", json={"name": "team/prod"})
+    settings = {"kept_versions": 7, "kept_age_s": 86400, "durability": "bounded", "max_lag_s": 2.5, "max_lag_bytes": 1 << 30, "version": 1}
+    ids = {
+        "main/models": create(source, "volume", "models", **settings),
+        "team/prod/home": create(source, "nfs", "home", environment="team/prod", quota_bytes=1 << 30),
+    }
+    expected = {}
+    for name, filesystem in ids.items():
+        session = Session(source, filesystem)
+        populate(session)
+        if name == "main/models":
+            session("commit")
+        expected[name] = Session(source, filesystem).tree()
+    source.cli("backup", tmp_path)
+    before = filesystems(source)
+    assert set(before) == set(ids)
+    source.kill()
+    shutil.rmtree(source.directory)
+
+    assert json.loads(atoll("backup", tmp_path, "--verify", "--json").stdout) == {"verified": [1]}
+    target = deploy()
+    target.nodes[0].config["node"]["region"] = target.nodes[0].config["bootstrap"][0]["region"] = "elsewhere"
+    result = target.start().cli("restore", tmp_path)
+    assert "no region region-1; 'main/models' goes to elsewhere" in result.stderr
+    after = filesystems(target)
+    assert set(after) == set(ids)
+    for name in ids:
+        session = Session(target, after[name]["id"])
+        assert session("stat", path="/large")["attributes"]["atime_ns"] == 42
+        assert session.tree() == expected[name]
+    assert Session(target, after["team/prod/home"]["id"])("statistics")["maximum_bytes"] == 1 << 30
+    models = after["main/models"]
+    usage = api(target, "GET", f"/filesystems/{models['id']}/usage").json()
+    assert (usage["kept_versions"], usage["kept_age_s"], usage["versions"], models["version"]) == (7, 86400, 1, 1)
+    assert models["durability"].startswith("bounded: 2500 ms, 1073741824 bytes")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_second_backup_adds_only_new_chunks(cluster, tmp_path, kind):
+    name, content = f"incremental-{kind}", noise(4, 3 * MIB)
+    filesystem = create(cluster, kind, name)
+    put(cluster, filesystem, "data", content)
+    assert cluster.json("backup", tmp_path, name)["added_bytes"] > len(content)
+    assert cluster.json("backup", tmp_path, name)["added_bytes"] == 0
+    session = Session(cluster, filesystem)
+    session.write(b"/data", (MIB, b"changed"))
+    if kind == "volume":
+        session("commit")
+    assert 0 < cluster.json("backup", tmp_path, name)["added_bytes"] < MIB // 8
+    assert [backup["id"] for backup in json.loads(atoll("backup", tmp_path, "--list", "--json").stdout)["backups"]] == [1, 2, 3]
+
+    refused(cluster.cli("restore", tmp_path, check=False), "already exists", 2)
+    cluster.cli("restore", tmp_path, "--from", 1, "--as", f"old/{name}")
+    cluster.cli("restore", tmp_path, name, "--as", f"{name}-new")
+    assert get(cluster, f"old/{name}", "data") == content
+    assert get(cluster, f"main/{name}-new", "data") == content[:MIB] + b"changed" + content[MIB + 7 :]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_changes_and_garbage_collection_during_a_backup_do_not_reach_it(cluster, tmp_path, kind):
+    name, content = f"busy-{kind}", noise(kind, MIB)
+    filesystem = create(cluster, kind, name)
+    put(cluster, filesystem, "deep/data", content)
+
+    def change(_):
+        put(cluster, filesystem, "deep/data", b"replaced")
+        if kind == "volume":
+            api(cluster, "POST", f"/filesystems/{filesystem}/prune", json={"keep": 1})
+        cluster.cli("gc")
+
+    result = intercepted(cluster, at(b'"list"', change), "backup", tmp_path, name)
+    assert result.returncode == 0, result.stderr
+    cluster.cli("restore", tmp_path, "--as", f"calm-{kind}")
+    assert (get(cluster, f"main/{name}", "deep/data"), get(cluster, f"main/calm-{kind}", "deep/data")) == (b"replaced", content)
+
+
+def test_a_read_only_token_detects_concurrent_changes(cluster, tmp_path):
+    filesystem = create(cluster, "nfs", "scoped")
+    create(cluster, "volume", "hidden")
+    put(cluster, filesystem, "data", b"before")
+    token = api(cluster, "POST", "/tokens", json={"scopes": [{"filesystem": filesystem, "write": False}]}).json()["token"]
+    session = Session(cluster, filesystem)
+
+    def keep_changing(_process, _line, body):
+        if b'"close"' in body:
+            session.write(b"/data", (0, b"during"))
+
+    refused(intercepted(cluster, keep_changing, "backup", tmp_path, token=token), "changed during each of 3 attempts")
+    refused(atoll("backup", tmp_path, "--verify", check=False), "no complete backup")
+    result = intercepted(cluster, at(b'"close"', lambda _: session.write(b"/data", (0, b"after!"))), "backup", tmp_path, token=token)
+    assert result.returncode == 0, result.stderr
+    cluster.cli("restore", tmp_path, "--as", "scoped-copy")
+    assert get(cluster, "main/scoped-copy", "data") == b"after!"
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_an_interrupted_backup_resumes_and_leaves_no_clone(cluster, tmp_path, number):
+    name, content = f"interrupted-{number:d}", noise(6, 4 * MIB)
+    put(cluster, create(cluster, "nfs", name), "data", content)
+
+    def interrupt(process):
+        refused(cluster.cli("backup", tmp_path, name, check=False), "another backup is writing")
+        process.send_signal(number)
+
+    assert intercepted(cluster, at(b'"read"', interrupt, 6), "backup", tmp_path, name).returncode == -number
+    resumed = cluster.json("backup", tmp_path, name)
+    assert resumed["id"] == 1
+    assert resumed["added_bytes"] < len(content)
+    assert not temporaries(cluster)
+    atoll("backup", tmp_path, "--verify")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_killed_restore_shows_no_final_name_and_resumes(cluster, tmp_path, kind):
+    names = [f"killed-{kind}-{number}" for number in (1, 2)]
+    for name in names:
+        filesystem = create(cluster, kind, name)
+        for path in ("a", "b/c"):
+            put(cluster, filesystem, path, noise(name + path, 10_000))
+    cluster.cli("backup", tmp_path, *names)
+    for name in names:
+        api(cluster, "DELETE", f"/filesystems/{filesystems(cluster)[f'main/{name}']['id']}")
+
+    for hook, published in [(at(b"op=write", kill, 4), 0), (at(b"PATCH ", kill, 2), 1)]:
+        assert intercepted(cluster, hook, "restore", tmp_path).returncode == -signal.SIGKILL
+        assert sum(f"main/{name}" in filesystems(cluster) for name in names) == published
+    cluster.cli("restore", tmp_path)
+    assert not temporaries(cluster)
+    for name, path in itertools.product(names, ("a", "b/c")):
+        assert get(cluster, f"main/{name}", path) == noise(name + path, 10_000)
+
+
+def test_a_restore_that_is_corrupted_in_transit_is_not_published(cluster, tmp_path):
+    put(cluster, create(cluster, "volume", "transit"), "data", noise(7, 10_000))
+    cluster.cli("backup", tmp_path, "transit")
+    before = set(filesystems(cluster))
+    result = intercepted(cluster, lambda _, line, body: body[::-1] if "op=write" in line else None, "restore", tmp_path, "--as", "garbled")
+    refused(result, "failed verification")
+    assert set(filesystems(cluster)) == before
+
+
+def test_a_bad_backup_is_refused_and_changes_nothing(cluster, tmp_path):
+    put(cluster, create(cluster, "volume", "fragile"), "data", noise(8, 10_000))
+    cluster.cli("backup", tmp_path, "fragile")
+    before = set(filesystems(cluster))
+    chunk, marker = objects(tmp_path)[-1], tmp_path / "atoll-backup.json"
+    for path, change, text in [
+        (chunk, lambda content: content[::-1], "does not match its SHA-256"),
+        (objects(tmp_path)[0], None, "is missing"),
+        (tmp_path / "backups/1", lambda content: content.replace(b"fragile", b"sturdy"), "backup 1 is damaged"),
+        (marker, lambda content: content.replace(b'"version": 1', b'"version": 2'), "upgrade atoll"),
+        (marker, None, "not an Atoll backup"),
+    ]:
+        content = path.read_bytes()
+        path.write_bytes(change(content)) if change else path.unlink()
+        refused(cluster.cli("restore", tmp_path, "--as", "untouched/copy", check=False), text)
+        refused(atoll("backup", tmp_path, "--verify", check=False), text)
+        path.write_bytes(content)
+    refused(cluster.cli("restore", tmp_path, "--from", 9, check=False), "no backup 9")
+    refused(cluster.cli("restore", tmp_path, "absent", check=False), "not in backup 1")
+    refused(cluster.cli("restore", tmp_path, "--as", "untouched/a b", check=False), "invalid name", 2)
+    refused(cluster.cli("backup", tmp_path / "objects", "fragile", check=False), "neither empty nor an Atoll backup")
+    refused(cluster.cli("backup", tmp_path / "new", "absent", check=False), "no such file system")
+    assert not (tmp_path / "new").exists()
+    assert set(filesystems(cluster)) == before
+    assert "untouched" not in api(cluster, "GET", "/environments").text
+
+    chunk.write_bytes(b"rot")
+    cluster.cli("backup", tmp_path, "fragile")
+    assert json.loads(atoll("backup", tmp_path, "--verify", "--json").stdout) == {"verified": [2, 1]}
