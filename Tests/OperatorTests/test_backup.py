@@ -146,14 +146,13 @@ def refused(result, text, code=1):
 
 def intercepted(deployment, hook, *arguments, token=None):
     """Runs a command through a proxy. `hook(process, request line, body)` precedes each request, and may return another body."""
-    lock, started = threading.Lock(), threading.Event()
+    started = threading.Event()
 
     class Proxy(BaseHTTPRequestHandler):
         def relay(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             started.wait()
-            with lock:
-                body = hook(process, self.requestline, body) or body
+            body = hook(process, self.requestline, body) or body
             if process.returncode is not None:
                 return
             url = f"http://{deployment.nodes[0].address}{self.path}"
@@ -325,6 +324,7 @@ def test_an_interrupted_backup_resumes_and_leaves_no_clone(cluster, tmp_path, nu
     def interrupt(process):
         refused(cluster.cli("backup", tmp_path, name, check=False), "another backup is writing")
         process.send_signal(number)
+        process.wait()
 
     assert intercepted(cluster, at(b'"read"', interrupt, 6), "backup", tmp_path, name).returncode == -number
     resumed = cluster.json("backup", tmp_path, name)

@@ -92,7 +92,14 @@ package struct RestoreJob: Sendable {
 
         let environments = Set(try await client.environments().map(\.name))
         for environment in Set(pending.map(\.name.environment)).subtracting(environments).sorted() {
-            try await client.createEnvironment(environment)
+            do throws(FileFailure) {
+                try await client.createEnvironment(environment)
+            } catch {
+                guard error.code == .permissionDenied else { throw error }
+                throw CommandFailure(
+                    operation, "environment '\(environment)'", "it does not exist, and the token may not create it",
+                    hint: "use an admin token, or create the environment first")
+            }
             if !json { Terminal.line("Created environment '\(environment)'.") }
         }
         var restored = existing
