@@ -1,0 +1,59 @@
+"""Builds the Debian package."""
+
+import email.utils
+import gzip
+import hashlib
+import re
+import shutil
+from pathlib import Path
+from string import Template
+
+import tree
+from program import run
+
+_SOURCES = Path(__file__).with_name("debian")
+
+
+def _dependencies(root: Path) -> str:
+    tree.write(root.parent / "debian/control", "Source: atoll\n\nPackage: atoll\nArchitecture: any\n")
+    output = run("dpkg-shlibdeps", "-O", "--ignore-missing-info", root / "usr/bin/atoll", *root.glob("usr/lib/atoll/*"), cwd=root.parent)
+    # Debian's symbols file dates fuse_session_custom_io to 3.2.3, but older releases than Debian 12's 3.14 may lack it.
+    return re.sub(r"libfuse3-3 \(>= [^)]*\)", "libfuse3-3 (>= 3.14)", output.strip().removeprefix("shlibs:Depends="))
+
+
+def _apply_debian_layout(root: Path, version: str, maintainer: str) -> None:
+    usr = root / "usr"
+    (root / "lib").mkdir()
+    (usr / "lib/systemd").rename(root / "lib/systemd")
+    (usr / tree.COMPLETIONS["zsh"]).parent.rename(usr / "share/zsh/vendor-completions")
+    if not any((usr / "lib").iterdir()):
+        (usr / "lib").rmdir()
+    (usr / tree.LICENSE).unlink()
+    shutil.copyfile(_SOURCES / "copyright", usr / "share/doc/atoll/copyright")
+    date = email.utils.formatdate(localtime=True)
+    changelog = f"atoll ({version}) unstable; urgency=medium\n\n  * Release {version}.\n\n -- {maintainer}  {date}\n"
+    tree.write(usr / "share/doc/atoll/changelog.gz", gzip.compress(changelog.encode(), mtime=0))
+    tree.write(usr / "share/lintian/overrides/atoll", (_SOURCES / "lintian-overrides").read_bytes())
+
+
+def build(source: tree.Build, scratch: Path, output: Path, *, maintainer: str, level: int) -> None:
+    root = scratch / "root"
+    tree.stage(source, root / "usr", prefix="/usr", portable=False)
+    _apply_debian_layout(root, source.version, maintainer)
+    files = tree.files(root)
+    sums = "".join(f"{hashlib.md5(file.read_bytes(), usedforsecurity=False).hexdigest()}  {file.relative_to(root)}\n" for file in files)
+    tree.write(root / "DEBIAN/md5sums", sums)
+    architecture = run("dpkg", "--print-architecture").strip()
+    control = Template((_SOURCES / "control").read_text(encoding="utf-8")).substitute(
+        version=source.version,
+        architecture=architecture,
+        maintainer=maintainer,
+        kibibytes=sum(file.stat().st_size // 1024 + 1 for file in files),
+        libraries=_dependencies(root),
+    )
+    tree.write(root / "DEBIAN/control", control)
+    for script in ("postinst", "prerm", "postrm"):
+        shutil.copyfile(_SOURCES / script, root / "DEBIAN" / script)
+        (root / "DEBIAN" / script).chmod(0o755)
+    package = output / f"atoll_{source.version}_{architecture}.deb"
+    run("dpkg-deb", "--root-owner-group", "-Zxz" if level else "-Znone", f"-z{level}", "--build", root, package)

@@ -1,0 +1,94 @@
+"""The files of an installation, relative to its prefix. Every kind of package is made from this tree."""
+
+import functools
+import gzip
+import os
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+import completions
+import manual
+import notices
+import program
+
+UNIT = "lib/systemd/system/atoll.service"
+LICENSE = "share/doc/atoll/LICENSE"
+NOTICES = "share/doc/atoll/THIRD-PARTY-NOTICES"
+COMPLETIONS = {
+    "bash": "share/bash-completion/completions/atoll",
+    "zsh": "share/zsh/site-functions/_atoll",
+    "fish": "share/fish/vendor_completions.d/atoll.fish",
+}
+_MANUAL = "share/man/man1/atoll.1.gz"
+_SAMPLE = "share/atoll/node.yaml"
+_LIBRARIES = "lib/atoll/*.so*"
+_FILES = ["bin/atoll", UNIT, LICENSE, NOTICES, _MANUAL, _SAMPLE, *COMPLETIONS.values()]
+_OWN_DIRECTORIES = ["lib/atoll", "share/atoll", "share/doc/atoll"]
+
+
+@dataclass(frozen=True)
+class Build:
+    program: Path
+    version: str
+    checkouts: Path
+
+    @functools.cached_property
+    def help_files(self) -> dict[str, str | bytes]:
+        """The completions and the man page, by path."""
+        scripts = {path: completions.render(self.program, shell) for shell, path in COMPLETIONS.items()}
+        return {**scripts, _MANUAL: gzip.compress(manual.render(self.program, self.version).encode(), mtime=0)}
+
+
+def write(path: Path, content: str | bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content.encode() if isinstance(content, str) else content)
+
+
+def files(directory: Path) -> list[Path]:
+    return sorted(path for path in directory.rglob("*") if path.is_file())
+
+
+def stage(build: Build, directory: Path, *, prefix: str, portable: bool) -> None:
+    """A portable tree carries every library but glibc. Others carry only the Swift runtime, if it is not linked statically."""
+    bundled = {name: path for name, path in program.libraries(build.program).items() if portable or program.is_from_toolchain(path)}
+    write(directory / NOTICES, notices.render(build.checkouts, bundled))
+    program.copy(build.program, directory, bundled)
+    for path, content in build.help_files.items():
+        write(directory / path, content)
+    write(directory / LICENSE, (program.REPOSITORY / "LICENSE").read_bytes())
+    write(directory / _SAMPLE, (program.REPOSITORY / "deploy/node.yaml").read_bytes())
+    unit = (program.REPOSITORY / "deploy/atoll.service").read_text(encoding="utf-8")
+    write(directory / UNIT, unit.replace("/usr/local/", prefix.rstrip("/") + "/"))
+
+
+def publish(staged: Path, destination: Path, *, obsolete: list[str]) -> None:
+    """Copies all files before it renames any into place: a failed copy changes no file, and running nodes keep their program.
+
+    Afterwards, deletes the other files that match an `obsolete` pattern.
+    """
+    targets = {file: destination / file.relative_to(staged) for file in files(staged)}
+    pending = {target: target.with_name(f".{target.name}.{os.getpid()}") for target in targets.values()}
+    try:
+        for file, target in targets.items():
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(file, pending[target])
+        for target, temporary in pending.items():
+            temporary.replace(target)
+    finally:
+        for temporary in filter(os.path.exists, pending.values()):
+            temporary.unlink()
+    for stale in {file for pattern in obsolete for file in destination.glob(pattern)} - set(targets.values()):
+        stale.unlink()
+
+
+def install(staged: Path, destination: Path) -> None:
+    publish(staged, destination, obsolete=[_LIBRARIES])
+
+
+def uninstall(destination: Path) -> None:
+    for file in [*(destination / name for name in _FILES), *destination.glob(_LIBRARIES)]:
+        file.unlink(missing_ok=True)
+    for directory in (destination / name for name in _OWN_DIRECTORIES):
+        if directory.is_dir() and not any(directory.iterdir()):
+            directory.rmdir()
