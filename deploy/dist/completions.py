@@ -10,7 +10,7 @@ _TWO_WORDS = "mount (?:stats|profile)"
 
 
 def render(program: Path, shell: str) -> str:
-    script = run(program, "--generate-completion-script", shell)
+    script = run(program, "--generate-completion-script", shell).removeprefix("#!/bin/bash\n")
     function = rf"^_atoll_{_TWO_WORDS}\(\) \{{\n(?s:.*?)^\}}\n"
     list_entry = rf"^ *'{_TWO_WORDS}:.*\n|^complete .* -fa '{_TWO_WORDS}'.*\n"
     script = re.sub(f"{function}|{list_entry}", "", script, flags=re.MULTILINE)
