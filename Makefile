@@ -4,6 +4,8 @@
 # SwiftPM orders compiler flags by hash seed; without this, alternating build and test recompiles
 # everything. For build commands only: the programs themselves must run with random hashing.
 BUILD_ENV := SWIFT_DETERMINISTIC_HASHING=1
+# The commit that `atoll --version` names. Set it when building outside a git checkout.
+COMMIT ?= $(shell git describe --always --dirty --abbrev=7 --exclude='*' 2>/dev/null)
 SCRATCH ?= .build
 # Debug information slows every build. DEBUG_INFO=dwarf gives debuggers and profilers line numbers.
 DEBUG_INFO ?= none
@@ -14,25 +16,48 @@ PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
-    python3-setuptools-whl rsync sqlite3 flite
+    python3-setuptools-whl rsync sqlite3 flite binutils dpkg-dev patchelf groff-base zsh fish
 # The browser that Tests/BrowserTests drives, and a font for it.
 BROWSER_PACKAGES := chromium fonts-liberation
+# For `make install` and `make dist`.
+DIST_PACKAGES := binutils dpkg-dev patchelf python3 python3-pip
 INPUT ?=
 REPORT ?= atoll-report
+PREFIX ?= /usr/local
+DESTDIR ?=
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard
+    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard \
+    install uninstall dist test-dist
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
 	ATOLL=$$(./deploy/binary-path.sh $(SCRATCH)/release release) DEMO_DIR=$(DEMO_DIR) REPORT=$(REPORT) INPUT=$(INPUT) ./deploy/demo.sh
 
 release: packages
-	$(BUILD_ENV) swift build $(RELEASE) --product atoll
+	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(RELEASE) --static-swift-stdlib --product atoll
+
+# See docs/guides/install.md.
+PACKAGED = $$(./deploy/binary-path.sh $(SCRATCH)/release release) --checkouts $(SCRATCH)/release/checkouts
+install: release
+	@./deploy/install-packages.sh $(DIST_PACKAGES)
+	./deploy/dist/package.py install $(PACKAGED) --prefix '$(PREFIX)' --destdir '$(DESTDIR)'
+
+uninstall:
+	./deploy/dist/package.py uninstall --prefix '$(PREFIX)' --destdir '$(DESTDIR)'
+
+# A tarball, a Debian package and a platform wheel in dist/.
+dist: release
+	@./deploy/install-packages.sh $(DIST_PACKAGES)
+	./deploy/dist/package.py dist $(PACKAGED)
+
+# Installs and uses each of them in a fresh Debian root. Needs root.
+test-dist: dist
+	./deploy/dist/test.sh dist $(SCRATCH)/dist-roots
 
 build: packages
-	$(BUILD_ENV) swift build $(DEBUG) --build-tests
+	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(DEBUG) --build-tests
 
 # Every test. JOBS names some of the jobs of deploy/ci/plan.py.
 test: build test-packages python-environment
@@ -144,4 +169,4 @@ format-check:
 
 clean:
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \
-	    $(SCRATCH)/test-logs $(DEMO_DIR)
+	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots dist $(DEMO_DIR)
