@@ -1,0 +1,214 @@
+"""The Dockerfile, the Compose file and the Helm chart, without a container engine. `make test-containers` runs this file."""
+
+import json
+import os
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from clusters import wait_for
+from deployments import atoll
+from pods import CHART, Release, helm_template
+from sandboxes import PROGRAM, ROOT, USER, Host, Network, image_entrypoint, run, tool
+
+ANY_CLUSTER = {"cluster": {"id": "0" * 22}}
+
+
+@pytest.fixture
+def network(tmp_path):
+    network = Network(tmp_path)
+    yield network
+    network.close()
+
+
+class Operator:
+    """Has the CA, and runs the command line on a host of its own."""
+
+    def __init__(self, network):
+        self.directory, self.host = network.directory, Host(network)
+        self.authority = self.directory / "authority"
+        self.values = {"cluster": {"id": re.search(r"cluster (\w{22})\b", atoll("ca", "init", self.authority).stdout)[1]}}
+        (self.directory / "bin").mkdir()
+        (self.directory / "bin/atoll").symlink_to(os.environ["ATOLL_BINARY"])
+
+    def issue(self, release, *pods):
+        secret = self.directory / f"{release.name}-secret"
+        variables = {**os.environ, "PATH": f"{self.directory / 'bin'}:{os.environ['PATH']}"}
+        script = CHART.parent / "issue-secret.sh"
+        run(script, "-n", f"{release.name}.storage.svc", self.authority, secret, release.domain, *pods, env=variables)
+        release.set_secret(secret)
+        return secret
+
+    def cli(self, endpoint, *arguments, **options):
+        variables = {"ATOLL_ENDPOINT": f"https://{endpoint}:7443", "ATOLL_CA_FILE": "/ca/ca.pem", "ATOLL_TOKEN_FILE": "/ca/admin-token"}
+        return self.host.run([PROGRAM, *arguments], mounts=[(self.authority, "/ca", True)], variables=variables, user=0, **options)
+
+    def wait_until_healthy(self, endpoint, nodes):
+        def is_healthy():
+            result = self.cli(endpoint, "doctor", check=False)
+            return f"{nodes}/{nodes} nodes are ready" in result.stdout and not re.search("not seen as alive|no leader", result.stdout)
+
+        wait_for(is_healthy, timeout=120)
+
+    def read(self, endpoint, path):
+        """Waits, because a node can learn of a commit a moment after another."""
+        return wait_for(lambda: self.cli(endpoint, "volume", "get", "data", path, "-", check=False).stdout)
+
+
+def test_dockerfile_passes_lint_and_names_the_user():
+    dockerfile = ROOT / "deploy/container/Dockerfile"
+    tool("hadolint", dockerfile)
+    assert f"\nUSER {USER}:{USER}\n" in dockerfile.read_text()
+
+
+def test_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
+    tool("helm", "lint", "--strict", CHART, "--set-string", f"image.repository=atoll,cluster.id={'0' * 22}")
+    optional = {
+        "image": {"repository": "atoll", "pullSecrets": ["registry"]},
+        "storage": {"className": "fast"},
+        "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
+        "nodeSelector": {"disk": "ssd"},
+        "tolerations": [{"key": "storage", "operator": "Exists"}],
+        "podAnnotations": {"a": "b"},
+    }
+    for values in [{}, optional]:
+        (tmp_path / "chart.yaml").write_text(helm_template("atoll", {**ANY_CLUSTER, **values}).stdout)
+        assert tool("kubernetes-validate", "--strict", tmp_path / "chart.yaml").stdout.count("passed") == 5
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({"cluster": {"id": ""}}, "/cluster/id"),
+        ({"replica": 5}, "'replica' not allowed"),
+        ({"replicas": 2}, "less than founderCount"),
+        ({"firstNodeId": 2}, "founders is empty"),
+        ({"founders": [{"region": "other", "host": "elsewhere"}]}, "belongs to the founder elsewhere"),
+        ({"replicas": 4, "nodeIds": {"atoll-1": 4}}, "two pods have node id 4"),
+        ({"config": {"data_dir": "/data"}}, "config.data_dir is set by the chart"),
+    ],
+)
+def test_chart_refuses_wrong_values(values, message):
+    result = helm_template("atoll", {**ANY_CLUSTER, **values}, check=False)
+    assert result.returncode != 0 and message in result.stderr
+
+
+def test_compose_starts_three_regions(network):
+    path = ROOT / "deploy/container/compose.yaml"
+    services = json.loads(tool("docker-compose", "--file", path, "--profile", "cli", "config", "--format", "json").stdout)["services"]
+
+    def container(service):
+        mounts = [(None, target, False) for target in service["tmpfs"]]
+        for volume in service["volumes"]:
+            source = network.directory / volume["source"] if volume["type"] == "volume" else Path(volume["source"])
+            if not source.exists():
+                source.mkdir()
+            mounts.append((source, volume["target"], volume.get("read_only")))
+        user = int(service.get("user", str(USER)).split(":")[0])
+        return {"mounts": mounts, "variables": service.get("environment"), "user": user, "capabilities": service.get("cap_add", [])}
+
+    setup, cli, client = services.pop("setup"), services.pop("cli"), Host(network)
+
+    def run_setup(**options):
+        return client.run([*setup["entrypoint"], *setup["command"]], **container(setup), **options)
+
+    def command_line(*arguments, **options):
+        return client.run([*image_entrypoint(), *arguments], **container(cli), **options).stdout
+
+    assert run_setup().stdout.count("created node") == 3
+    assert run_setup().stdout == ""
+    hosts = {name: Host(network, name) for name in services}
+    for name, service in services.items():
+        hosts[name].start([*image_entrypoint(), *service["command"]], **container(service))
+    for name, service in services.items():
+        hosts[name].wait_until_succeeds(service["healthcheck"]["test"][1:])
+
+    command_line("volume", "create", "data")
+    command_line("volume", "put", "data", "-", "/hello", input="hello")
+    for name in services:
+        wait_for(
+            lambda name=name: (
+                command_line("volume", "get", "data", "/hello", "-", f"--endpoint=https://{name}:7443", check=False) == "hello"
+            )
+        )
+
+    shutil.rmtree(network.directory / "authority")
+    refused = run_setup(check=False)
+    assert refused.returncode == 1 and "CA is missing" in refused.stderr
+
+
+@pytest.mark.timeout(600)
+def test_chart_survives_new_addresses_renewal_and_a_lost_volume(network):
+    operator = Operator(network)
+    release = Release(network, "atoll", operator.values)
+    operator.issue(release, "atoll-0=1", "atoll-1=2", "atoll-2=3")
+    names = [f"atoll-{ordinal}.{release.domain}" for ordinal in range(3)]
+    pods = [release.start_pod(ordinal) for ordinal in range(3)]
+    release.wait_until_ready(*pods)
+    network.publish(pods[0].address, "atoll.storage.svc")
+    operator.cli("atoll.storage.svc", "volume", "create", "data")
+    operator.cli("atoll.storage.svc", "volume", "put", "data", "-", "/first", input="one")
+    assert operator.read(names[2], "/first") == "one"
+
+    # Two pods return at new addresses. The third keeps running, and has cached their old ones.
+    for ordinal in [1, 2]:
+        pods[ordinal].close()
+        pods[ordinal] = release.start_pod(ordinal)
+    release.wait_until_ready(*pods)
+    operator.wait_until_healthy(names[0], 3)
+    operator.cli(names[1], "volume", "put", "data", "-", "/second", input="two")
+    assert operator.read(names[0], "/second") == "two"
+
+    # The new Secret renews two certificates, and gives the last pod a new id.
+    secret = operator.issue(release, "atoll-0=1", "atoll-1=2", "atoll-2=101")
+    pods[2].close()
+    (release.directory / "data-atoll-2").rename(release.directory / "lost")
+    certificate = (secret / "atoll-0.pem").read_text().strip()
+    wait_for(
+        lambda: certificate in operator.host.run(["openssl", "s_client", "-connect", f"{names[0]}:7443"], input="", check=False).stdout
+    )
+
+    template = release.template
+    release.upgrade({**operator.values, "nodeIds": {"atoll-2": 101}})
+    assert release.template == template, "the other pods would restart"
+    pods[2] = release.start_pod(2)
+    release.wait_until_ready(pods[2])
+    operator.cli(names[0], "node", "remove", "default-3", "--force", "--yes")
+    operator.wait_until_healthy(names[0], 3)
+    assert operator.read(names[2], "/second") == "two"
+
+
+@pytest.mark.timeout(600)
+def test_chart_spans_regions_with_one_release_each(network):
+    operator = Operator(network)
+    regions = ["us", "eu", "ap"]
+    founders = [{"region": region, "host": f"{region}-0.{region}-nodes.storage.svc.cluster.local"} for region in regions]
+    releases, pods = [], []
+    for number, region in enumerate(regions, start=1):
+        values = {"region": region, "replicas": 2, "founders": founders, "firstNodeId": number, "nodeIdStep": 100}
+        releases.append(Release(network, region, {**operator.values, **values}))
+        operator.issue(releases[-1], f"{region}-0={number}", f"{region}-1={100 + number}")
+    # A pod that is not a founder can start first, when none of its seeds has an address yet.
+    pods = [releases[0].start_pod(1), *(release.start_pod(0) for release in releases)]
+    releases[0].wait_until_ready(*pods)
+    operator.cli(founders[0]["host"], "volume", "create", "data")
+    operator.cli(founders[0]["host"], "volume", "put", "data", "-", "/hello", input="hello")
+    assert operator.read(founders[2]["host"], "/hello") == "hello"
+    assert "us-101" in operator.cli(founders[0]["host"], "node", "list").stdout
+
+
+def test_chart_adds_a_region_to_a_single_pod(network):
+    operator = Operator(network)
+    first = Release(network, "us", {**operator.values, "region": "us", "replicas": 1, "founderCount": 1})
+    founders = [{"region": "us", "host": f"us-0.{first.domain}"}]
+    values = {"region": "eu", "replicas": 1, "founders": founders, "firstNodeId": 100, "newRegion": True}
+    second = Release(network, "eu", {**operator.values, **values})
+    operator.issue(first, "us-0=1")
+    operator.issue(second, "eu-1=101")
+    with pytest.raises(AssertionError, match="the Secret has no eu-0-key"):
+        second.start_pod(0)
+    operator.issue(second, "eu-0=100")
+    first.wait_until_ready(first.start_pod(0), second.start_pod(0))
+    assert "eu-100" in operator.cli(founders[0]["host"], "node", "list").stdout

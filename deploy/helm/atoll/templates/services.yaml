@@ -1,0 +1,28 @@
+# Gives each pod its DNS name. Founders must find each other before any of them is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-nodes
+  labels: {{- include "atoll.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "atoll.selector" . | nindent 4 }}
+  ports:
+    - {name: peer, port: 7400, protocol: TCP}
+    - {name: gossip, port: 7400, protocol: UDP}
+    - {name: https, port: 7443, protocol: TCP}
+---
+# For clients: the pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "atoll.labels" . | nindent 4 }}
+  annotations: {{- toYaml .Values.service.annotations | nindent 4 }}
+spec:
+  type: {{ .Values.service.type }}
+  sessionAffinity: {{ .Values.service.sessionAffinity }}
+  selector: {{- include "atoll.selector" . | nindent 4 }}
+  ports:
+    - {name: https, port: 7443, protocol: TCP}

@@ -1,0 +1,109 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "atoll.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ .Release.Name }}-nodes
+  replicas: {{ .Values.replicas }}
+  # No founder becomes ready before the others have started. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{- include "atoll.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "atoll.labels" . | nindent 8 }}
+      annotations:
+        {{- /* Restarts the pods when their configuration changes, but not when a pod is added or replaced. */}}
+        checksum/config: {{ pick .Values "cluster" "config" "domain" | toJson | sha256sum | quote }}
+        kubectl.kubernetes.io/default-container: node
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      # Kubernetes would define ATOLL_* variables for a Service named atoll.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . | quote }}
+        {{- end }}
+      {{- end }}
+      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
+      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.zoneSpread }}
+          labelSelector:
+            matchLabels: {{- include "atoll.selector" . | nindent 14 }}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "atoll.selector" . | nindent 14 }}
+      initContainers:
+        - name: copy-secrets
+          command: [/bin/sh, /etc/atoll/copy-secrets.sh, $(POD_NAME)]
+          {{- include "atoll.secretsContainer" . | nindent 10 }}
+      containers:
+        - name: node
+          args: [node, --config, /etc/atoll/$(POD_NAME).yaml]
+          {{- include "atoll.container" . | nindent 10 }}
+          ports:
+            - {name: peer, containerPort: 7400, protocol: TCP}
+            - {name: gossip, containerPort: 7400, protocol: UDP}
+            - {name: https, containerPort: 7443, protocol: TCP}
+          # Allows half an hour to replay the log or to wait for the other founders.
+          startupProbe:
+            httpGet: {path: /healthz, port: https, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 360
+          livenessProbe:
+            httpGet: {path: /healthz, port: https, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: https, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/atoll, readOnly: true}
+            - {name: credentials, mountPath: /run/atoll, readOnly: true}
+            - {name: data, mountPath: /var/lib/atoll}
+        - name: follow-secrets
+          command: [/bin/sh, /etc/atoll/copy-secrets.sh, $(POD_NAME), "5"]
+          {{- include "atoll.secretsContainer" . | nindent 10 }}
+      volumes:
+        - name: config
+          configMap: {name: {{ .Release.Name }}}
+        - name: secret
+          secret:
+            secretName: {{ .Values.secretName | default .Release.Name }}
+            # 0440
+            defaultMode: 288
+        - name: credentials
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}

@@ -1,0 +1,65 @@
+# One release runs the nodes of one region. See docs/guides/containers.md.
+
+image:
+  # Required: where you pushed the image of deploy/container/Dockerfile.
+  repository: ""
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+cluster:
+  # Required: the id that `atoll ca init` printed.
+  id: ""
+  name: production
+
+region: default
+# Set this on a release that adds a region to a running cluster.
+newRegion: false
+replicas: 3
+
+# The Secret with the files of issue-secret.sh. Defaults to the release's name.
+secretName: ""
+
+# Pod N has the node id firstNodeId + N * nodeIdStep. Ids must be unique across all releases of a cluster.
+firstNodeId: 1
+nodeIdStep: 1
+# Exceptions by pod name, such as {atoll-1: 101}. A pod that has lost its volume needs an id that no node has ever had.
+nodeIds: {}
+
+# The founding nodes have the ids 1, 2, and so on. Never change these two values after the first start.
+# By default the founders are the first `founderCount` pods of this release.
+founderCount: 3
+# For several regions, list them as {region, host}, identically in every release.
+founders: []
+
+# Nodes reach each other at POD.DOMAIN. Defaults to RELEASE-nodes.NAMESPACE.svc.cluster.local.
+domain: ""
+
+storage:
+  size: 100Gi
+  # Defaults to the Kubernetes cluster's default class.
+  className: ""
+
+# More keys of node.yaml (docs/reference/configuration.md).
+config:
+  # Cloud machines can be paused or live-migrated, which makes lease reads unsafe.
+  lease_reads: false
+  limits:
+    cache_bytes: 536870912
+
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+
+# The Service for clients.
+service:
+  type: ClusterIP
+  # A session exists on one node. Some load balancers accept only None.
+  sessionAffinity: ClientIP
+  annotations: {}
+
+# DoNotSchedule keeps the pods spread evenly over zones. It needs machines that have a zone label.
+zoneSpread: DoNotSchedule
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
