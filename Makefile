@@ -16,7 +16,7 @@ PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
-    python3-setuptools-whl rsync sqlite3 flite binutils dpkg-dev patchelf groff-base zsh fish
+    python3-setuptools-whl rsync sqlite3 flite binutils dpkg-dev patchelf groff-base zsh fish openssl bubblewrap xz-utils
 # The browser that Tests/BrowserTests drives, and a font for it.
 BROWSER_PACKAGES := chromium fonts-liberation
 # For `make install` and `make dist`.
@@ -29,7 +29,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard \
-    install uninstall dist test-dist
+    install uninstall dist test-dist test-operator test-containers test-upgrade
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -72,7 +72,7 @@ ifdef ATOLL_BINARY
 TESTED_ATOLL := $(ATOLL_BINARY)
 else
 TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
-docs docs-check test-python test-browser test-client: build test-packages
+docs docs-check test-python test-browser test-operator test-client test-containers test-upgrade: build test-packages
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
@@ -96,9 +96,23 @@ test-python: python-environment test-packages
 test-browser: python-environment test-packages
 	$(PYTEST) Tests/BrowserTests $(PYTEST_ARGS)
 
+# Operator tasks on nodes set up as in the deploy guide: HTTPS, certificates, tokens, quotas, backup, monitoring, packages.
+test-operator: python-environment test-packages
+	PROMTOOL_DIRECTORY=$(abspath $(SCRATCH))/promtool $(PYTEST) Tests/OperatorTests $(PYTEST_ARGS)
+
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client:
 	./deploy/test-client-package.sh "$(TESTED_ATOLL)" $(SCRATCH)/client
+
+# The Dockerfile, the Compose file and the Helm chart, without a container engine. Needs root and micromamba.
+test-containers: python-environment
+	./deploy/container/tools.sh $(SCRATCH)/container-tools
+	CONTAINER_TOOLS=$(SCRATCH)/container-tools $(PYTEST) Tests/OperatorTests/containers.py $(PYTEST_ARGS)
+
+# A rolling upgrade from the first release under writes. Builds that release unless OLD_ATOLL names its program.
+test-upgrade: python-environment
+	old=$(or $(OLD_ATOLL),$$(./deploy/build-first-release.sh $(SCRATCH)/first-release)) && \
+	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py
 
 python-environment:
 	./deploy/python/environment.sh $(SCRATCH)/sdk
@@ -169,4 +183,4 @@ format-check:
 
 clean:
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \
-	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots dist $(DEMO_DIR)
+	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool dist $(DEMO_DIR)

@@ -1,6 +1,7 @@
 """Divides the tests into jobs, and decides which jobs may run at the same time."""
 
 import os
+import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -70,7 +71,12 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
 
     suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
-    waiting[1:1] = [make("test-python"), swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()]), make("test-browser")]
+    commands = swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])
+    waiting[1:1] = [make("test-python"), commands, make("test-browser"), make("test-operator")]
+    if shutil.which("micromamba") and os.geteuid() == 0:
+        waiting.append(make("test-containers"))
+    else:
+        print("Skipping test-containers: it needs root, and micromamba to install helm and docker-compose.")
     waiting += [swift(bundle, "threads", THREADS, []), make("docs-check")]
 
     computing = [make("test-client"), *(swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items())]
