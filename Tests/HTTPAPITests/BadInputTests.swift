@@ -58,7 +58,7 @@ extension Fixture {
     @Test func routes() async throws {
         try await Fixture.run { fixture in
             for (method, path, status) in [
-                ("GET", "/", 404), ("GET", "/v1", 404), ("GET", "/v1/nothing", 404), ("GET", "/v2/status", 404),
+                ("GET", "/nothing", 404), ("GET", "/v1", 404), ("GET", "/v1/nothing", 404), ("GET", "/v2/status", 404),
                 ("POST", "/v1/status", 405),
                 ("DELETE", "/v1/filesystems", 405), ("GET", "/v1/filesystems/nonsense", 400),
                 ("GET", "/v1/filesystems/vo-0000000000000000000000", 404),
