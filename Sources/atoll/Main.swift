@@ -34,6 +34,13 @@ struct Atoll: AsyncParsableCommand {
         ])
 }
 
+/// The commands in the completion scripts. The parser would write a name with a space, such as `mount stats`, into them unquoted.
+private struct CompletedCommands: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "atoll", version: BuildVersion.text,
+        subcommands: Atoll.configuration.subcommands.filter { !$0._commandName.contains(" ") })
+}
+
 /// Exit codes: 0 done, 1 failed (not found, unavailable, refused), 2 usage or already exists.
 /// Errors are one line on standard error: what was asked, of what, why, and what to do next.
 @main struct Main {
@@ -65,7 +72,8 @@ struct Atoll: AsyncParsableCommand {
         }
         // Help, version, and mistakes in the arguments.
         guard Atoll.exitCode(for: error) != .success else {
-            print(Atoll.message(for: error))
+            let isScript = CommandLine.arguments.contains { $0.hasPrefix("--generate-completion-script") }
+            print(isScript ? CompletedCommands.message(for: error) : Atoll.message(for: error))
             Exit.now(0)
         }
         let message = Atoll.message(for: error)

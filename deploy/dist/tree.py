@@ -7,7 +7,6 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-import completions
 import manual
 import notices
 import program
@@ -36,8 +35,12 @@ class Build:
     @functools.cached_property
     def help_files(self) -> dict[str, str | bytes]:
         """The completions and the man page, by path."""
-        scripts = {path: completions.render(self.program, shell) for shell, path in COMPLETIONS.items()}
+        scripts = {path: self._completions(shell) for shell, path in COMPLETIONS.items()}
         return {**scripts, _MANUAL: gzip.compress(manual.render(self.program, self.version).encode(), mtime=0)}
+
+    def _completions(self, shell: str) -> str:
+        """The script is sourced, so it needs no interpreter line."""
+        return program.run(self.program, "--generate-completion-script", shell).removeprefix("#!/bin/bash\n")
 
 
 def write(path: Path, content: str | bytes) -> None:

@@ -6,7 +6,7 @@ package import Transport
 package struct HTTPServerConfiguration: Sendable {
     package struct HTTPS: Sendable {
         let address: HostPort
-        let certificate: ServerCertificate
+        package let certificate: ServerCertificate
 
         package init(address: HostPort, certificate: ServerCertificate) {
             self.address = address

@@ -3,6 +3,7 @@ import Logging
 import NFSProtocol
 import NIOCore
 import NIOTLS
+import Primitives
 import Transport
 
 /// One connection: records in, replies out. It reads no more while too much of what it has read is not answered.
@@ -33,6 +34,8 @@ final class NFSConnection: ChannelInboundHandler {
     private var isLastRecord = false
     /// TLS has been begun, and its handshake is not over.
     private var isShakingHands = false
+    /// Set if the client presented a node's certificate. It is checked at every read, because the node may be removed later.
+    private var certifiedNode: NodeID?
     /// Set once the client sends nothing more: the end of the connection, where its answers take too long.
     private var end: Scheduled<Void>?
     private let halfClosedLimit: Duration
@@ -62,6 +65,7 @@ final class NFSConnection: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard let id, !isClosing else { return }
+        if let certifiedNode, !owner.accepts(certifiedNode, address: address) { return close() }
         do throws(RecordError) {
             for record in try take(unwrapInboundIn(data)) {
                 lastHeard = .now()
@@ -114,7 +118,9 @@ final class NFSConnection: ChannelInboundHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .handshakeCompleted? = event as? TLSUserEvent, let id {
             isShakingHands = false
-            owner.secured(id, address: address, by: StreamTLS.client(context.pipeline.syncOperations))
+            let client = StreamTLS.client(context.pipeline.syncOperations)
+            certifiedNode = client.flatMap { PeerName(uri: $0) }?.node
+            owner.secured(id, address: address, by: client)
         }
         // The client has closed its side (shutdown(2)), and waits for the answers to what it has sent.
         if case .inputClosed? = event as? ChannelEvent, end == nil {

@@ -41,6 +41,7 @@ final class NFSLoop: @unchecked Sendable {
 
     let loop: any EventLoop
     let tls: StreamTLS?
+    private let revocations: RevocationList?
     /// Nil where the loop shall sleep whenever it can.
     let poller: Poller?
     private let seam: SeamSessions
@@ -56,6 +57,7 @@ final class NFSLoop: @unchecked Sendable {
         self.seam = seam
         self.loop = loop
         tls = configuration.tls
+        revocations = configuration.revocations
         poller = configuration.pollWindow > .zero ? Poller(window: configuration.pollWindow) : nil
         limit = configuration.connections
         replyLimit = configuration.replyBytes
@@ -154,6 +156,13 @@ final class NFSLoop: @unchecked Sendable {
     func secured(_ id: ConnectionID, address: String, by client: String?) {
         secured.insert(id)
         logger.info("an NFS client connected with TLS", metadata: ["address": "\(address)", "certificate": "\(client ?? "none")"])
+    }
+
+    /// False, with a line in the log, if the node whose certificate a client presented has been removed.
+    func accepts(_ node: NodeID, address: String) -> Bool {
+        guard revocations?.contains(node) == true else { return true }
+        logger.info("refused an NFS client with a removed node's certificate", metadata: ["address": "\(address)", "peer": "\(node)"])
+        return false
     }
 
     func refused(_ address: String, _ error: any Error) {

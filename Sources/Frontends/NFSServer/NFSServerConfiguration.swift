@@ -19,6 +19,8 @@ package struct NFSServerConfiguration: Sendable {
     package let security: NFSTransportSecurity
     /// Nil where there is none.
     package let tls: StreamTLS?
+    /// The nodes whose certificates are refused.
+    package var revocations: RevocationList?
     /// Connections at once; more are closed as they come.
     package var connections: Int
     package var limits = NFSLimits()

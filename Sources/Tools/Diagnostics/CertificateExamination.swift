@@ -8,8 +8,8 @@ import Transport
 struct CertificateExamination {
     let cluster: ClusterNodes
 
-    func findings(_ reports: [(node: String, report: NodeReport)]) -> [Finding] {
-        var found: [Finding] = []
+    func findings(_ asked: ClusterNodes.Asked<NodeReport>) -> [Finding] {
+        var found = asked.untrusted.map { Finding(.wrong, "certificate of \($0.node.name)", $0.reason) }
         var known: [String: CertificateExpiry] = [:]
         if let local = cluster.local {
             for node in local.file.nodes {
@@ -21,17 +21,17 @@ struct CertificateExamination {
                 }
             }
         }
-        for (node, report) in reports {
+        for (node, report) in asked.answers {
             if let expiry = report.certificateExpiry {
-                known[node] = expiry
+                known[node.name] = expiry
             } else if cluster.local == nil {
-                found.append(Finding(.note, "certificate of \(node)", "not checked: the node runs an older version"))
+                found.append(Finding(.note, "certificate of \(node.name)", "not checked: the node runs an older version"))
             }
         }
         let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970) * 1_000_000_000)
         for (node, expiry) in known.sorted(by: { $0.key < $1.key }) {
             found += expiry.warnings(at: now).map {
-                Finding($0.isExpired ? .wrong : .doubtful, "\($0.subject) of \(node)", "\($0.event); renew it with `\($0.command)`")
+                Finding($0.isExpired ? .wrong : .doubtful, "\($0.subject) of \(node)", "\($0.event); renew it \($0.remedy)")
             }
         }
         guard found.isEmpty, let first = known.values.map(\.earliest).min() else { return found }

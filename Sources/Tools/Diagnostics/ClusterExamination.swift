@@ -12,7 +12,7 @@ struct ClusterExamination {
 
     func findings() async -> [Finding] {
         let asked = await cluster.poll { client in try await client.status() }
-        let certificates = CertificateExamination(cluster: cluster).findings(asked.answers.map { ($0.node.name, $0.answer) })
+        let certificates = CertificateExamination(cluster: cluster).findings(asked)
         if asked.answers.isEmpty, !asked.refused.isEmpty {
             let advice: String =
                 cluster.local.map { "check that \($0.directory.tokenFile) belongs to this cluster" }

@@ -30,15 +30,21 @@ struct MountedVolume {
     }
 
     /// The node that has the session, with the mount's own token unless --token-file names another.
-    func target(_ target: ClientTarget) -> ClientTarget {
+    func target(_ target: ClientTarget, _ operation: String) throws -> ClientTarget {
         let cluster = target.cluster
         guard cluster.endpoint == nil else { return target }
+        let endpoint = ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"]
+        if let endpoint, APIAddress.isSecure(endpoint), !APIAddress.isSecure(record.address) {
+            throw CommandFailure(
+                operation, point.path, "ATOLL_ENDPOINT asks for HTTPS, but this mount uses plain HTTP",
+                hint: "remount it, or pass --endpoint \(record.address) to send the token unencrypted")
+        }
         let directory = ClusterDirectory(cluster.dataDirectory)
         if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
         var node = Node(endpoint: record.address, tokenFile: cluster.tokenFile)
         if let file = record.tokenFile, Self.isReadableFile(file) {
             node.tokenFile = cluster.tokenFile ?? file
-        } else if LocalFiles.exists(directory.tokenFile), ProcessInfo.processInfo.environment["ATOLL_ENDPOINT"] == nil {
+        } else if LocalFiles.exists(directory.tokenFile), endpoint == nil {
             node.tokenFile = cluster.tokenFile ?? directory.tokenFile
         }
         var target = target

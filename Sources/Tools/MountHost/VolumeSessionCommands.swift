@@ -13,7 +13,7 @@ package enum VolumeSessionCommands {
     /// `options` is called with the command's name once the connection is open.
     package static func commit(_ name: String, _ target: ClientTarget, options: (String) throws -> CommitOptions, json: Bool) async throws {
         let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
-        let verb = FilesystemVerb(kind: .volume, verb: "commit", target: mount?.target(target) ?? target)
+        let verb = FilesystemVerb(kind: .volume, verb: "commit", target: try mount?.target(target, "volume commit") ?? target)
         try await verb.run { connection in
             let options = try options(verb.operation)
             let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
@@ -38,7 +38,7 @@ package enum VolumeSessionCommands {
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
         let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
-        let verb = FilesystemVerb(kind: .volume, verb: "reload", target: mount?.target(target) ?? target)
+        let verb = FilesystemVerb(kind: .volume, verb: "reload", target: try mount?.target(target, "volume reload") ?? target)
         try await verb.run { connection in
             let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
             let sessions = StagedSessions(connection, verb.operation)
@@ -56,7 +56,7 @@ package enum VolumeSessionCommands {
 
     package static func status(_ name: String, _ target: ClientTarget, json: Bool) async throws {
         let mount = try MountedVolume(name, "volume status")
-        let verb = FilesystemVerb(kind: .volume, verb: "status", target: mount?.target(target) ?? target)
+        let verb = FilesystemVerb(kind: .volume, verb: "status", target: try mount?.target(target, "volume status") ?? target)
         try await verb.run { connection in
             let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
             let sessions = StagedSessions(connection, verb.operation)

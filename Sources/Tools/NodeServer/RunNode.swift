@@ -33,6 +33,7 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     let https = try httpsSettings(config)
     let stop = StopRequest(endsWithInput: endsWithInput)
     let node = try await LiveNode.start(config: config, logger: logger)
+    if let https, config.http.certificateFile != nil { node.reportExpiry(of: https.certificate) }
     let server: HTTPServer
     do {
         var settings = serverSettings(config, tokens: tokens)
@@ -109,10 +110,11 @@ private func httpsSettings(_ config: NodeConfig) throws -> HTTPServerConfigurati
 /// The NFS server, where the configuration wants one.
 private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) async throws -> NFSServer? {
     guard let settings = config.nfs else { return nil }
-    let configuration = try NFSServerConfiguration(
+    var configuration = try NFSServerConfiguration(
         host: settings.host ?? config.listen.host, settings: settings, node: NodeID(config.node.id), dataDirectory: config.dataDirectory,
         identity: "atoll \(config.cluster.id) n\(config.node.id)",
         scope: "atoll \(config.cluster.id)", certificate: try TLSIdentity.load(from: config.tlsDirectory))
+    configuration.revocations = node.revocations
     let server = try await NFSServer.start(service: node, configuration: configuration, logger: logger)
     node.addMetrics { server.metrics }
     if let tls = configuration.tls { try node.followCertificate { try tls.use($0) } }

@@ -1,16 +1,16 @@
 package import Primitives
 
-/// When a node's certificate and its CA's certificate expire.
+/// When the certificates that a node uses expire.
 package struct CertificateExpiry: Sendable, Hashable, JSONEncodable {
     /// A certificate that has expired or is about to.
     package struct Warning: Sendable, Hashable {
-        /// `certificate` or `CA certificate`.
+        /// `certificate`, `CA certificate` or `HTTPS certificate`.
         package let subject: String
         /// Such as `expires at 2027-01-02T03:04:05Z`.
         package let event: String
         package let isExpired: Bool
-        /// The command that renews it.
-        package let command: String
+        /// Completes the advice "renew it …".
+        package let remedy: String
     }
 
     private static let noticeSeconds: Int64 = 30 * 86_400
@@ -18,23 +18,27 @@ package struct CertificateExpiry: Sendable, Hashable, JSONEncodable {
     package var node: WallTime
     /// Nil if the node's `ca.pem` lacks the CA that signed its certificate.
     package var authority: WallTime?
+    /// Of `http.certificate_file`. Nil if the node has none.
+    package var https: WallTime?
 
-    package init(node: WallTime, authority: WallTime?) {
+    package init(node: WallTime, authority: WallTime?, https: WallTime? = nil) {
         self.node = node
         self.authority = authority
+        self.https = https
     }
 
-    package var earliest: WallTime { min(node, authority ?? node) }
+    package var earliest: WallTime { min(node, authority ?? node, https ?? node) }
 
     package func warnings(at now: WallTime) -> [Warning] {
-        func warning(_ subject: String, _ end: WallTime?, _ command: String) -> Warning? {
+        func warning(_ subject: String, _ end: WallTime?, _ remedy: String) -> Warning? {
             guard let end, end.seconds - now.seconds < Self.noticeSeconds else { return nil }
             let event = "\(end < now ? "expired" : "expires") at \(end.rfc3339)"
-            return Warning(subject: subject, event: event, isExpired: end < now, command: command)
+            return Warning(subject: subject, event: event, isExpired: end < now, remedy: remedy)
         }
         return [
-            warning("certificate", node, "atoll ca renew AUTHORITY TLS_DIR"),
-            warning("CA certificate", authority, "atoll ca renew AUTHORITY AUTHORITY"),
+            warning("certificate", node, "with `atoll ca renew AUTHORITY TLS_DIR`"),
+            warning("CA certificate", authority, "with `atoll ca renew AUTHORITY AUTHORITY`"),
+            warning("HTTPS certificate", https, "with its issuer and overwrite `http.certificate_file`"),
         ].compactMap { $0 }
     }
 
@@ -42,6 +46,7 @@ package struct CertificateExpiry: Sendable, Hashable, JSONEncodable {
         writer.object {
             $0.field("node", node.seconds)
             $0.field("ca", authority?.seconds)
+            if let https { $0.field("https", https.seconds) }
         }
     }
 
@@ -51,6 +56,6 @@ package struct CertificateExpiry: Sendable, Hashable, JSONEncodable {
             return WallTime(nanoseconds: Int64(seconds) * 1_000_000_000)
         }
         guard let node = time("node") else { return nil }
-        self.init(node: node, authority: time("ca"))
+        self.init(node: node, authority: time("ca"), https: time("https"))
     }
 }

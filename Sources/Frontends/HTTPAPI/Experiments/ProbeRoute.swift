@@ -32,7 +32,7 @@ struct ProbeRoute: Sendable {
         guard record.owner != nil else { throw JSON.invalid("filesystem", "must be ephemeral, because the probe writes to it") }
         let timeout = min(request.within, Self.longest)
         let local = LocalProbe(service: service, filesystem: id, status: await service.status(), deadline: .now + timeout)
-        let peers = Peers(connections: connections, token: request.token)
+        let peers = Peers(connections: connections, for: request)
         let samples = try json.bool("local") ? [await local.run()] : await everyRegion(record, local, peers, timeout)
         return .json { writer in writer.object { $0.field("samples", samples) } }
     }
@@ -42,10 +42,15 @@ struct ProbeRoute: Sendable {
         let regions: [RegionID] = nodes.reduce(into: []) { if !$0.contains($1.region) { $0.append($1.region) } }
         let samples = await withTaskGroup(of: ProbeSample.self) { group in
             for region in regions {
-                let member = Self.prober(in: region, record, local.status)
+                let member = Self.prober(in: region, record, local.status, peers)
                 group.addTask {
                     if member?.id == local.status.node { return await local.run() }
-                    let missing = ProbeSample.Outcome.failed(cause: "no node of \(region.name) responded")
+                    var cause = "no node of \(region.name) responded"
+                    if let member, peers.skips(member) {
+                        let name: String = nodes.first { $0.id == member.id }?.name ?? "\(member.id)"
+                        cause = "node \(name) has no HTTPS listener"
+                    }
+                    let missing = ProbeSample.Outcome.failed(cause: cause)
                     let fallback = ProbeSample(region: region, node: nil, read: missing, write: missing)
                     guard let member else { return fallback }
                     let sample = await peers.call(member, within: timeout + Self.slack) { try await $0.probe(record.id, within: timeout) }
@@ -58,9 +63,10 @@ struct ProbeRoute: Sendable {
     }
 
     /// A live node with a replica, if there is one. A dead node is tried too: a simulated partition leaves its HTTP port reachable.
-    private static func prober(in region: RegionID, _ record: FilesystemRecord, _ status: NodeStatus) -> NodeStatus.Member? {
-        func rank(_ member: NodeStatus.Member) -> (Int, Int, NodeID) {
-            (member.status == "alive" ? 0 : 1, record.plan.contains(member.id) ? 0 : 1, member.id)
+    private static func prober(in region: RegionID, _ record: FilesystemRecord, _ status: NodeStatus, _ peers: Peers) -> NodeStatus.Member?
+    {
+        func rank(_ member: NodeStatus.Member) -> (Int, Int, Int, NodeID) {
+            (peers.skips(member) ? 1 : 0, member.status == "alive" ? 0 : 1, record.plan.contains(member.id) ? 0 : 1, member.id)
         }
         return status.members.filter { $0.region == region }.min { rank($0) < rank($1) }
     }

@@ -1,12 +1,18 @@
+internal import APIClient
 internal import FileAPI
 internal import Synchronization
 
 /// The sessions that this node opened on other nodes for its clients.
 final class ForwardedSessions: Sendable {
-    /// Where a session is, and the token that opened it.
+    /// Where a session is.
     struct Holder: Sendable {
         let address: String
-        let token: String
+
+        /// The address for a request. A session that was opened over plain HTTP may be on a node without HTTPS.
+        func address(for operation: String, isSecure: Bool) throws(FileFailure) -> String {
+            guard !isSecure || APIAddress.isSecure(address) else { throw .needsHTTPS(operation, nodes: ["the node at \(address)"]) }
+            return address
+        }
     }
 
     private struct State {

@@ -14,7 +14,7 @@ struct RequestForwarder: Sendable {
     /// Headers that describe one connection or one hop (RFC 9110 §7.6.1).
     private static let hopHeaders: Set<String> = [
         "connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade", "host", "expect", "content-length", APIHeader.node,
-        APIHeader.hops,
+        APIHeader.hops, HTTPField.Name.atollTLS.canonicalName,
     ]
     /// Added to a request's timeout, so that the other node's own error arrives first.
     private static let slack = Duration.seconds(2)
@@ -58,7 +58,7 @@ struct RequestForwarder: Sendable {
         if route.name == "openSession", status == .created {
             let body = try await reply.body.collect(upTo: APILimits.requestBytes)
             let session = SessionID(try JSONParser.parse(Array(body.readableBytesView)).identifier("session"))
-            sessions.add(session, at: ForwardedSessions.Holder(address: address, token: request.token))
+            sessions.add(session, at: ForwardedSessions.Holder(address: address))
             return Response(status: status, headers: headers, body: ResponseBody(byteBuffer: body))
         }
         if route.name == "closeSession", status == .noContent { sessions.remove(try request.sessionID()) }
@@ -72,13 +72,14 @@ struct RequestForwarder: Sendable {
 
     /// As `NodeService.submit`, for the operations connection. Nil if the session is on this node.
     func submit(
-        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration,
+        _ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, token: String, isSecure: Bool,
         then: @escaping @Sendable (FileAnswer) -> Void
     ) -> (@Sendable () -> Void)? {
         guard let holder = sessions.holder(of: session) else { return nil }
-        let remote = client.sharingConnections(address: holder.address, token: holder.token)
-        let task = Task {
+        let task = Task { [client] in
             do throws(FileFailure) {
+                let address = try holder.address(for: operation.name, isSecure: isSecure)
+                let remote = client.sharingConnections(address: address, token: token)
                 then(.success(try await remote.perform(operation, session: session, payload: payload, within: within)))
             } catch {
                 then(.failure(error))

@@ -31,22 +31,37 @@ final class RequestRouter: Sendable {
         }
         if let text = request.request.headers[.atollNode] {
             guard let number = UInt64(text) else { throw JSON.invalid(APIHeader.node, "must be the id of a node") }
-            if await ownID() != NodeID(number) { return Self.addresses(of: [NodeID(number)], await service.status()) }
+            if await ownID() != NodeID(number) { return try await addresses(of: [NodeID(number)], for: request) }
         }
-        if let session = try request.namedSession() { return sessions.holder(of: session).map { [$0.address] } }
+        if let session = try request.namedSession() {
+            guard let holder = sessions.holder(of: session) else { return nil }
+            return [try holder.address(for: request.request.method.rawValue, isSecure: request.isSecure)]
+        }
         guard isOfFilesystem, let id = try? request.filesystemID(), id.kind == .volume || route.prefersLeader, service.catalogFailure == nil
         else { return nil }
         let record = try await service.filesystem(id, request.request.method.rawValue)
-        guard !record.plan.contains(await ownID()) else { return route.prefersLeader ? await otherLeader(of: id) : nil }
-        return Self.addresses(of: record.plan.replicas.map(\.node), await service.status())
+        guard !record.plan.contains(await ownID()) else {
+            return route.prefersLeader ? try await otherLeader(of: id, for: request) : nil
+        }
+        return try await addresses(of: record.plan.replicas.map(\.node), for: request)
+    }
+
+    /// Fails if the request arrived over TLS and none of the live nodes has an HTTPS listener.
+    private func addresses(of nodes: [NodeID], for request: APIRequest) async throws(FileFailure) -> [String] {
+        let members = Self.live(nodes, await service.status())
+        let addresses = members.compactMap { $0.apiAddress(httpsOnly: request.isSecure) }
+        guard request.isSecure, addresses.isEmpty, !members.isEmpty else { return addresses }
+        let records = await service.catalog().nodes.values
+        let names: [String] = members.map { member in records.first { $0.id == member.id }?.name ?? "\(member.id)" }
+        throw .needsHTTPS(request.request.method.rawValue, nodes: names)
     }
 
     /// The address of the file system's leader. Nil if this node leads, or knows no leader that is alive.
-    private func otherLeader(of id: FilesystemID) async -> [String]? {
+    private func otherLeader(of id: FilesystemID, for request: APIRequest) async throws(FileFailure) -> [String]? {
         let status = await service.status()
         guard let leader = status.groups.first(where: { $0.filesystem == id })?.leader, leader != status.node else { return nil }
-        let addresses = Self.addresses(of: [leader], status)
-        return addresses.isEmpty ? nil : addresses
+        let found = try await addresses(of: [leader], for: request)
+        return found.isEmpty ? nil : found
     }
 
     /// Whether the request's session was opened through this node, on a node that gossip has since declared dead. A client that sees only
@@ -54,7 +69,7 @@ final class RequestRouter: Sendable {
     func hasLostSession(of request: APIRequest) async -> Bool {
         guard let session = try? request.namedSession(), let holder = sessions.holder(of: session) else { return false }
         let status = await service.status()
-        return !Self.addresses(of: status.members.map(\.id), status).contains(holder.address)
+        return !Self.live(status.members.map(\.id), status).contains { $0.apiAddress(httpsOnly: false) == holder.address }
     }
 
     private func ownID() async -> NodeID {
@@ -65,13 +80,12 @@ final class RequestRouter: Sendable {
     }
 
     /// Nearest first. Nodes that gossip has declared dead are left out, and suspects come last.
-    private static func addresses(of nodes: [NodeID], _ status: NodeStatus) -> [String] {
+    private static func live(_ nodes: [NodeID], _ status: NodeStatus) -> [NodeStatus.Member] {
         func rank(_ member: NodeStatus.Member) -> (Int, Int, Duration) {
             (member.status == "alive" ? 0 : 1, member.region == status.region ? 0 : 1, member.roundTrip ?? .seconds(1))
         }
         return status.members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
             .sorted { rank($0) < rank($1) }
-            .compactMap(\.httpAddress)
     }
 }
 

@@ -24,7 +24,7 @@ struct APIListener: Sendable {
         var quiet = logger
         // Hummingbird logs its own start at `info`; the node does that itself.
         quiet.logLevel = max(logger.logLevel, .warning)
-        let gate = responder.operations
+        let gate = responder.operations.forListener(isSecure: certificate != nil)
         let server = HTTPServerBuilder { answer in
             let http = HTTP1Channel(responder: answer, configuration: .init(idleTimeout: .seconds(Int64(gate.idleSeconds))))
             return ListenerChannel(api: APIChannel(http: http, gate: gate), certificate: certificate)
@@ -97,7 +97,7 @@ private struct ListenerChannel: ServerChildChannel {
     func handle(value: HTTP1Channel.Value, logger: Logger) async { await api.handle(value: value, logger: logger) }
 }
 
-/// Marks requests that arrived over TLS as a proxy would, so that the login cookie gets the `Secure` attribute.
+/// Marks requests that arrived over TLS, so that they are forwarded only over TLS and the login cookie gets the `Secure` attribute.
 private struct ListenerResponder: HTTPResponder {
     typealias Context = BasicRequestContext
 
@@ -105,9 +105,10 @@ private struct ListenerResponder: HTTPResponder {
     let isSecure: Bool
 
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
-        guard isSecure else { return try await api.respond(to: request, context: context) }
+        guard isSecure || request.headers.contains(.atollTLS) else { return try await api.respond(to: request, context: context) }
         var head = request.head
-        head.headerFields[.forwardedProtocol] = "https"
+        head.headerFields[.atollTLS] = isSecure ? "1" : nil
+        if isSecure { head.headerFields[.forwardedProtocol] = "https" }
         return try await api.respond(to: Request(head: head, body: request.body), context: context)
     }
 }

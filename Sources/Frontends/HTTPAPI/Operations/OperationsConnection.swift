@@ -23,6 +23,8 @@ final class OperationsConnection: ChannelDuplexHandler {
     }
 
     private let gate: OperationsGate
+    /// For operations that are forwarded to another node.
+    private let token: String
     private let tokenHash: Digest
     private var principal: Principal
     private var decoder = FrameDecoder(limits: FrameLimits(header: APILimits.requestBytes, attachment: Int(APILimits.windowBytes)))
@@ -35,9 +37,10 @@ final class OperationsConnection: ChannelDuplexHandler {
     private var waitsToRead = false
     private var isLeaving = false
 
-    init(_ gate: OperationsGate, _ principal: Principal, _ tokenHash: Digest) {
+    init(_ gate: OperationsGate, _ principal: Principal, _ token: String, _ tokenHash: Digest) {
         self.gate = gate
         self.principal = principal
+        self.token = token
         self.tokenHash = tokenHash
     }
 
@@ -178,7 +181,8 @@ final class OperationsConnection: ChannelDuplexHandler {
         let (loop, connection) = (context.eventLoop, NIOLoopBound(self, eventLoop: context.eventLoop))
         let finish: @Sendable (FileAnswer) -> Void = { answer in loop.execute { connection.value.ended(number, answer) } }
         let giveUp =
-            gate.forwarder.submit(operation, session: session, payload: payload, within: within, then: finish)
+            gate.forwarder.submit(
+                operation, session: session, payload: payload, within: within, token: token, isSecure: gate.isSecure, then: finish)
             ?? gate.service.submit(operation, session: session, payload: payload, within: within, then: finish)
         pending[number]?.giveUp = giveUp
     }

@@ -13,6 +13,14 @@ struct OperationsGate: Sendable {
     let load: RequestLoad
     /// As `HTTPServerConfiguration.idleSeconds`.
     let idleSeconds: Int
+    /// Whether the connections arrive on the HTTPS listener.
+    var isSecure = false
+
+    func forListener(isSecure: Bool) -> OperationsGate {
+        var gate = self
+        gate.isSecure = isSecure
+        return gate
+    }
 }
 
 /// HTTP/1.1 as Hummingbird serves it, and a look at the first request of each connection.

@@ -31,11 +31,17 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
         }
         held.append(part)
         guard case .end = part, case .head(let head)? = held.first else { return }
-        let hash = Authenticator.tokenHash(head.headers.first(name: "authorization"))
+        let authorization = head.headers.first(name: "authorization")
+        let hash = Authenticator.tokenHash(authorization)
+        let token = String(authorization?.split(separator: " ", maxSplits: 1).last ?? "")
         context.eventLoop.makeFutureWithTask { [gate] in await gate.authenticator.principal(tokenHash: hash) }
             .assumeIsolated().whenSuccess { principal in
                 guard context.channel.isActive else { return }
-                if let principal, let hash, !self.isInputClosed { self.begin(context, principal, hash) } else { self.passOn(context) }
+                if let principal, let hash, !self.isInputClosed {
+                    self.begin(context, principal, token, hash)
+                } else {
+                    self.passOn(context)
+                }
             }
     }
 
@@ -60,7 +66,7 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     /// The decoder leaves first: it has stopped behind the request, and the client says nothing before it has the answer.
-    private func begin(_ context: ChannelHandlerContext, _ principal: Principal, _ tokenHash: Digest) {
+    private func begin(_ context: ChannelHandlerContext, _ principal: Principal, _ token: String, _ tokenHash: Digest) {
         let pipeline = context.pipeline.syncOperations
         do {
             let decoder = try pipeline.handler(type: ByteToMessageHandler<HTTPRequestDecoder>.self)
@@ -73,7 +79,7 @@ final class OperationsUpgrade: ChannelInboundHandler, RemovableChannelHandler {
                 context.writeAndFlush(self.wrapOutboundOut(.head(answer)), promise: nil)
                 pipeline.removeHandler(encoder, promise: nil)
                 pipeline.removeHandler(idle, promise: nil)
-                let connection = OperationsConnection(self.gate, principal, tokenHash)
+                let connection = OperationsConnection(self.gate, principal, token, tokenHash)
                 do { try pipeline.addHandler(connection, position: .after(self)) } catch { return context.close(promise: nil) }
                 pipeline.removeHandler(context: context, promise: nil)
             }

@@ -67,6 +67,8 @@ struct ClusterProblem: Sendable, JSONEncodable {
         } else if !node.isUp {
             problem = critical(
                 "Node \(name) is \(node.gossip == "left" ? "stopped" : "down or cut off").", "Restart it, or check its network.")
+        } else if node.report == nil, node.isSkipped {
+            problem = warning("Node \(name) has no HTTPS listener, so its details are missing.", "Set `listen.https` on it.")
         } else if node.report == nil {
             problem = warning("Node \(name) did not report its status.", "Check its load, and that other nodes can reach its HTTP port.")
         }
@@ -87,7 +89,7 @@ struct ClusterProblem: Sendable, JSONEncodable {
         return expiry.warnings(at: .now()).map {
             ClusterProblem(
                 isCritical: $0.isExpired, message: "The \($0.subject) of node \(node.record.name) \($0.event).",
-                hint: "Renew it with `\($0.command)`.", node: node.record.id)
+                hint: "Renew it \($0.remedy).", node: node.record.id)
         }
     }
 

@@ -15,6 +15,8 @@ struct ClusterSurvey: Sendable {
         var member: NodeStatus.Member?
         /// Nil if the node did not respond.
         var report: NodeReport?
+        /// Not asked, because the request arrived over TLS and the node has no HTTPS listener.
+        var isSkipped = false
 
         var gossip: String { member?.status ?? "unknown" }
         /// A busy node can miss the survey's timeout, so gossip's word counts too.
@@ -31,11 +33,13 @@ struct ClusterSurvey: Sendable {
     private let respondingNodes: Set<NodeID>
     private var replicas: [GroupID: [NodeID: GroupReport]] = [:]
 
-    init(status: NodeStatus, catalog: CatalogState, reports: [NodeReport], principal: Principal) {
+    init(status: NodeStatus, catalog: CatalogState, reports: [NodeReport], skipped: Set<NodeID> = [], principal: Principal) {
         self.status = status
         self.catalog = catalog
         nodes = catalog.nodes.values.filter { $0.state != .removed }.map { record in
-            Node(record: record, member: status.members.first { $0.id == record.id }, report: reports.first { $0.node == record.id })
+            Node(
+                record: record, member: status.members.first { $0.id == record.id }, report: reports.first { $0.node == record.id },
+                isSkipped: skipped.contains(record.id))
         }
         filesystems = catalog.filesystems(of: nil, in: nil).filter { principal.allows($0, write: false) }
         upNodes = Set(nodes.filter(\.isUp).map(\.record.id))
@@ -56,7 +60,8 @@ struct ClusterSurvey: Sendable {
             for await case let report? in group { reports.append(report) }
             return reports
         }
-        return ClusterSurvey(status: status, catalog: await service.catalog(), reports: reports, principal: principal)
+        let skipped = Set(status.members.filter(peers.skips).map(\.id))
+        return ClusterSurvey(status: status, catalog: await service.catalog(), reports: reports, skipped: skipped, principal: principal)
     }
 
     /// In the order in which their first nodes joined.

@@ -33,7 +33,7 @@ struct SurveyRoutes: Sendable {
             APIRoute(
                 method: .get, path: "/v1/cluster", name: "getCluster",
                 about: "Regions, nodes, leaders and problems of the whole cluster, as this node sees them.", givesSchema: "Cluster"
-            ) { .json(await report($0.token, $0.principal)) },
+            ) { .json(await report(peers($0), $0.principal)) },
             APIRoute(
                 method: .get, path: "/v1/usage", name: "getUsage",
                 about: "Size, leader and replicas of the file systems that the token may see.",
@@ -48,17 +48,16 @@ struct SurveyRoutes: Sendable {
         ]
     }
 
-    private func survey(_ token: String, _ principal: Principal) async -> ClusterSurvey {
-        await ClusterSurvey.collect(service, Peers(connections: connections, token: token), principal)
-    }
+    private func peers(_ request: APIRequest) -> Peers { Peers(connections: connections, for: request) }
 
-    private func report(_ token: String, _ principal: Principal) async -> ClusterReport {
-        ClusterReport(survey: await survey(token, principal), places: configuration.regionPlaces(), faults: configuration.faults?.active())
+    private func report(_ peers: Peers, _ principal: Principal) async -> ClusterReport {
+        let survey = await ClusterSurvey.collect(service, peers, principal)
+        return ClusterReport(survey: survey, places: configuration.regionPlaces(), faults: configuration.faults?.active())
     }
 
     private func usage(_ request: APIRequest) async throws -> Response {
         let ids = try request.argument("ids").map { Set($0.split(separator: ",").compactMap { FilesystemID(String($0)) }) }
-        let survey = await survey(request.token, request.principal)
+        let survey = await ClusterSurvey.collect(service, peers(request), request.principal)
         return .json(UsageReport(survey: survey, filesystems: survey.filesystems.filter { ids?.contains($0.id) ?? true }))
     }
 
@@ -67,22 +66,22 @@ struct SurveyRoutes: Sendable {
         let isAdmitted = streams.begin()
         streams.end()
         guard isAdmitted else { throw streams.refusal(of: "GET") }
-        let token = request.token
+        let others = peers(request)
         let body = ResponseBody { writer in
             let isAdmitted = streams.begin()
             defer { streams.end() }
-            if isAdmitted { try await stream(token, to: &writer) }
+            if isAdmitted { try await stream(others, to: &writer) }
             try await writer.finish(nil)
         }
         return Response(status: .ok, headers: [.contentType: "text/event-stream", .cacheControl: "no-store"], body: body)
     }
 
     /// Ends early when the token is revoked or the node begins to stop.
-    private func stream(_ token: String, to writer: inout any ResponseBodyWriter) async throws {
+    private func stream(_ peers: Peers, to writer: inout any ResponseBodyWriter) async throws {
         let end = ContinuousClock.now + Self.streamLifetime
         while ContinuousClock.now < end {
-            guard let principal = await authenticator.principal(token: token) else { return }
-            let report = await report(token, principal)
+            guard let principal = await authenticator.principal(token: peers.token) else { return }
+            let report = await report(peers, principal)
             guard report.survey.status.state != "draining" else { return }
             try await writer.write(ByteBuffer(string: "event: cluster\ndata: \(JSONWriter.text(report.write))\n\n"))
             try await Task.sleep(for: Self.eventInterval)

@@ -13,6 +13,7 @@ final class CertificateMonitor: Sendable {
 
     private struct State {
         var listeners: [Listener] = []
+        var https: ServerCertificate?
         /// Why the previous poll failed, and the last failure that was logged.
         var failure: String?
         var loggedFailure: String?
@@ -47,12 +48,13 @@ final class CertificateMonitor: Sendable {
     /// Of the certificates in use, which may differ from the files.
     var expiry: CertificateExpiry {
         let identity = network.identity
-        return CertificateExpiry(node: identity.expires, authority: identity.authorityExpires)
+        let https = state.withLock { $0.https }
+        return CertificateExpiry(node: identity.expires, authority: identity.authorityExpires, https: https?.expires)
     }
 
     var metrics: [NodeStatus.Metric] {
         let current = expiry
-        let times: [(String, WallTime?)] = [("node", current.node), ("ca", current.authority)]
+        let times: [(String, WallTime?)] = [("node", current.node), ("ca", current.authority), ("https", current.https)]
         return times.compactMap { name, time in
             guard let time else { return nil }
             return NodeStatus.Metric(
@@ -67,6 +69,8 @@ final class CertificateMonitor: Sendable {
             state.listeners.append(listener)
         }
     }
+
+    func watch(https: ServerCertificate) { state.withLock { $0.https = https } }
 
     private func reload() {
         do {
@@ -110,7 +114,7 @@ final class CertificateMonitor: Sendable {
         for warning in warnings {
             logger.log(
                 level: warning.isExpired ? .error : .warning, "the \(warning.subject) \(warning.event)",
-                metadata: ["hint": "renew it with `\(warning.command)`"])
+                metadata: ["hint": "renew it \(warning.remedy)"])
         }
     }
 }
@@ -118,4 +122,10 @@ final class CertificateMonitor: Sendable {
 extension LiveNode {
     /// Calls `listener` with the identity in use, and again after each reload.
     package func followCertificate(_ listener: @escaping @Sendable (TLSIdentity) throws -> Void) throws { try certificates.add(listener) }
+
+    /// Includes the HTTPS listener's own certificate in the status, the metrics and the warnings about expiry.
+    package func reportExpiry(of certificate: ServerCertificate) { certificates.watch(https: certificate) }
+
+    /// The certificates that this node refuses because their nodes were removed.
+    package var revocations: RevocationList { network.revocations }
 }

@@ -2,6 +2,7 @@ internal import Glibc
 package import Logging
 package import NIOCore
 internal import NIOSSL
+package import Primitives
 internal import Synchronization
 
 /// The certificate and key of the HTTPS listener. New connections get the latest valid pair in the files.
@@ -29,6 +30,12 @@ package final class ServerCertificate: Sendable {
         self.certificateFile = certificateFile
         self.keyFile = keyFile
         current = Mutex(loaded)
+    }
+
+    /// When the certificate in use expires. Dates that `WallTime` cannot hold, such as the year 9999, are clamped.
+    package var expires: WallTime {
+        let seconds = Int64(current.withLock { $0.validity.end })
+        return WallTime(nanoseconds: min(max(seconds, 0), Int64.max / 1_000_000_000) * 1_000_000_000)
     }
 
     /// Adds TLS to a new connection. Call it on the connection's event loop.

@@ -61,6 +61,7 @@ package final class PeerNetwork: Sendable {
     package var node: NodeID { context.node }
     package var region: RegionID { context.me.region }
     package var identity: TLSIdentity { context.identity }
+    package var revocations: RevocationList { RevocationList(context: context) }
 
     /// Another certificate, for connections from now on.
     package func use(_ identity: TLSIdentity) throws(TransportError) {

@@ -105,11 +105,14 @@ package struct ClusterNodes: Sendable {
         package var answers: [(node: ClusterFile.Node, answer: Answer)] = []
         /// Those that do not take the token.
         package var refused: [ClusterFile.Node] = []
+        /// Those with which the TLS handshake failed, for example because their certificate has expired.
+        package var untrusted: [(node: ClusterFile.Node, reason: String)] = []
     }
 
     private enum Said<Answer: Sendable>: Sendable {
         case answer(Answer)
         case refusal
+        case untrusted(String)
         case nothing
     }
 
@@ -153,7 +156,7 @@ package struct ClusterNodes: Sendable {
                     do {
                         said = .answer(try await Bounded.run(bound) { try await question(client) })
                     } catch {
-                        said = (error as? FileFailure)?.isAboutToken == true ? .refusal : .nothing
+                        said = Self.said(error)
                     }
                     await client.shutdown()
                     return (node, said)
@@ -164,13 +167,21 @@ package struct ClusterNodes: Sendable {
                 switch said {
                 case .answer(let answer): out.answers.append((node, answer))
                 case .refusal: out.refused.append(node)
+                case .untrusted(let reason): out.untrusted.append((node, reason))
                 case .nothing: break
                 }
             }
             out.answers.sort { $0.node.id < $1.node.id }
             out.refused.sort { $0.id < $1.id }
+            out.untrusted.sort { $0.node.id < $1.node.id }
             return out
         }
+    }
+
+    private static func said<Answer: Sendable>(_ error: any Error) -> Said<Answer> {
+        guard let failure = error as? FileFailure else { return .nothing }
+        if failure.isAboutTLS { return .untrusted("\(failure.cause); \(failure.hint)") }
+        return failure.isAboutToken ? .refusal : .nothing
     }
 
     /// Nodes that answer, best first: whoever leads the catalog in the newest term, then those that hear its

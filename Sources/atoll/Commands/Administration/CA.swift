@@ -54,8 +54,13 @@ struct CAIssue: AsyncParsableCommand {
     @Option(help: "Peer address (host:port) of an existing node; repeatable.") var seed: [String] = []
     @Option(help: "Directory where these files will be installed on the node.") var directory = "/etc/atoll"
     @Option(help: "Days until the certificate expires, 1 to 3650.") var days = 365
+    @Flag(help: "In node.yaml, serve plain HTTP on 127.0.0.1 only.") var httpsOnly = false
 
     func run() async throws {
+        guard !httpsOnly || !seed.isEmpty else {
+            throw CommandFailure.usage(
+                "ca issue", output, "--https-only applies only to node.yaml", hint: "add --name, --region, --host and --seed")
+        }
         if let client { return try issue(client: client) }
         guard let node else {
             throw CommandFailure.usage("ca issue", output, "no node or client specified", hint: "specify --node N or --client NAME")
@@ -88,7 +93,7 @@ struct CAIssue: AsyncParsableCommand {
         }
         try JoinConfiguration.write(
             to: "\(output)/node.yaml", node: .init(id: node, name: name, region: region), cluster: cluster, address: address, seeds: seed,
-            directory: directory)
+            directory: directory, httpsOnly: httpsOnly)
         return true
     }
 }
