@@ -3,10 +3,16 @@ package import FileAPI
 internal import NIOHTTP1
 package import Primitives
 
+extension FileFailure {
+    /// Whether the node that answered lacks the route, because it runs an older version.
+    package var isMissingRoute: Bool { code == .notFound && cause == "there is no such route" }
+}
+
 extension APIClient {
     /// The space that a file system uses, and its quota. Fails without retrying if the file system is unavailable.
-    package func space(of filesystem: FilesystemID) async throws(FileFailure) -> FilesystemSpace {
-        let call = Call(.GET, "/v1/filesystems/\(filesystem)/space", object: filesystem.description, isRepeatable: false)
+    package func space(of filesystem: FilesystemID, within: Duration? = nil) async throws(FileFailure) -> FilesystemSpace {
+        var call = Call(.GET, "/v1/filesystems/\(filesystem)/space", object: filesystem.description, isRepeatable: false)
+        call.timeout = within
         return try FilesystemSpace(json: try await json(call))
     }
 

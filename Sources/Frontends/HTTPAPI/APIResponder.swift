@@ -10,6 +10,7 @@ internal import Primitives
 struct APIResponder: HTTPResponder {
     typealias Context = BasicRequestContext
 
+    private let service: any NodeService
     private let table: RouteTable
     private let authenticator: Authenticator
     private let configuration: HTTPServerConfiguration
@@ -24,6 +25,7 @@ struct APIResponder: HTTPResponder {
 
     init(service: any NodeService, configuration: HTTPServerConfiguration, logger: Logger) {
         authenticator = Authenticator(service: service, adminTokens: configuration.adminTokens)
+        self.service = service
         self.configuration = configuration
         self.logger = logger
         load = RequestLoad(limit: configuration.requestLimit)
@@ -48,7 +50,7 @@ struct APIResponder: HTTPResponder {
     /// for the beginning of the connection's next answer.
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
         var response = try await answer(to: request)
-        metrics.count(response)
+        metrics.count(response, to: request)
         if request.headers.contains(.cookie), !response.headers.contains(.contentSecurityPolicy) { BrowserPolicy.protectData(&response) }
         return request.method == .head ? response.createHeadResponse() : response
     }
@@ -105,8 +107,7 @@ struct APIResponder: HTTPResponder {
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
             let matched = APIRequest(
                 request: request, principal: principal, parameters: parameters, query: query, within: try Self.timeout(of: request))
-            if let forwarded = try await forwarder.response(to: matched, route) { return forwarded }
-            return try await route.handler(matched)
+            return try await forwarder.serve(matched, route, on: service)
         }
     }
 

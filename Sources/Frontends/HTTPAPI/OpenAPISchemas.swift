@@ -19,6 +19,7 @@ enum OpenAPISchemas {
             "code": {"type": "string", "description": "such as not_found, already_exists, invalid, unavailable, timed_out, conflict, stale"},
             "operation": {"type": "string"}, "object": {"type": "string"}, "cause": {"type": "string"}, "hint": {"type": "string"}}}}},
         "Name": {"type": "object", "required": ["name"], "properties": {"name": {"type": "string"}}},
+        "Rename": {"$ref": "#/components/schemas/Name"},
         "Endpoints": {"type": "object", "additionalProperties": {"type": "string"}},
         "Status": {"type": "object", "properties": {"node": {"type": "integer"}, "region": {"type": "string"}, "cluster": {"type": "string"},
             "version": {"type": "string"}, "state": {"enum": ["starting", "ready", "halted", "draining"]}, "pid": {"type": "integer"},

@@ -8,6 +8,8 @@ extension HTTPField.Name {
     static let atollTimeout = Self(APIHeader.timeout)!
     static let atollNode = Self(APIHeader.node)!
     static let atollHops = Self(APIHeader.hops)!
+    /// The code of an error, so that a node which relays the response need not read its body.
+    static let atollError = Self("atoll-error")!
     static let atollReplayed = Self(APIHeader.replayed)!
     static let idempotencyKey = Self(APIHeader.idempotencyKey)!
     static let atollCost = Self(APIHeader.cost)!
@@ -33,6 +35,7 @@ extension Response {
 
     static func failure(_ failure: FileFailure, status: Int? = nil) -> Response {
         var response = Response.json(status: .init(code: status ?? failure.httpStatus), failure)
+        response.headers[.atollError] = failure.code.word
         if failure.code.isRetryable { response.headers[.retryAfter] = "1" }
         return response
     }

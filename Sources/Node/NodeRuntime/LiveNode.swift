@@ -26,6 +26,7 @@ package final class LiveNode: Sendable {
     let config: NodeConfig
     let logger: Logger
     let historyMeter = HistoryMeter()
+    let spaceMeter = SpaceMeter()
     let clock: NodeClock
     let loop: NodeLoop
     let network: PeerNetwork

@@ -26,7 +26,11 @@ package struct BackupSelection: Sendable {
         let wanted = names.map { QualifiedName($0, in: environment) }
         if let absent = wanted.first(where: { !items.map(name).contains($0) }) { throw missing(absent) }
         guard wanted.isEmpty else { return items.filter { wanted.contains(name($0)) } }
-        return items.filter { !isOneEnvironment || name($0).environment == QualifiedName("", in: environment).environment }
+        return items.filter { coversEnvironment(of: name($0)) }
+    }
+
+    func coversEnvironment(of name: QualifiedName) -> Bool {
+        !isOneEnvironment || name.environment == QualifiedName("", in: environment).environment
     }
 }
 
@@ -35,15 +39,19 @@ package struct BackupJob: Sendable {
     /// Starts the name of the temporary clone that freezes a network file system.
     static let clonePrefix = "atoll-backup-"
     private static let liveAttempts = 3
+    /// A clone blocks its node's event loop for a time that grows with the metadata. Above either size, the user is warned.
+    private static let largeClone: (files: UInt64, bytes: UInt64) = (100_000, 100 << 30)
 
     private let operation = "backup"
     let directory: String
     let selection: BackupSelection
+    let mayClone: Bool
     let json: Bool
 
-    package init(directory: String, selection: BackupSelection, json: Bool) {
+    package init(directory: String, selection: BackupSelection, mayClone: Bool, json: Bool) {
         self.directory = directory
         self.selection = selection
+        self.mayClone = mayClone
         self.json = json
     }
 
@@ -133,20 +141,18 @@ package struct BackupJob: Sendable {
             defer { progress.end() }
             return try await TreeSaver(session: session, store: store, progress: progress, added: added, isLive: isLive).save()
         }
-        if saved.kind == .volume {
-            let retention = try await client.usage(of: source.id, within: .seconds(120)).retention
-            saved.retention = RetentionChange(versions: retention.versions, ageSeconds: retention.ageSeconds)
-        }
+        try await readLimits(of: source.id, into: &saved, client)
         do {
             try await TreeSession.with(client, source.id, readOnly: true) { session in
-                saved.quotaBytes = try await session.statistics().maximumBytes
-                guard saved.kind == .volume else { return }
+                let statistics = try await session.statistics()
+                saved.quotaBytes = statistics.maximumBytes
+                guard saved.kind == .volume else { return warnOfLargeClone(saved.name, statistics) }
                 saved.version = try await session.query(.sessionStatus) { if case .session(let status) = $0 { status } else { nil } }
                     .version.rawValue
                 saved.tree = try await copy(session, isLive: false)
             }
             if saved.kind == .volume { return saved }
-            if let clone = try await freeze(source, client, store) {
+            if mayClone, let clone = try await freeze(source, client, store) {
                 saved.tree = try await TreeSession.with(client, clone, readOnly: true) { try await copy($0, isLive: false) }
                 await deleteClones(of: store, client)
                 return saved
@@ -166,8 +172,31 @@ package struct BackupJob: Sendable {
             }
         }
         throw CommandFailure(
-            operation, "'\(saved.name)'", "it changed during each of \(Self.liveAttempts) attempts, and could not be frozen by a clone",
-            hint: "pause its writers, or use a token that may write to its environment")
+            operation, "'\(saved.name)'", "it changed during each of \(Self.liveAttempts) attempts, and was not frozen by a clone",
+            hint: "pause its writers, or \(mayClone ? "use a token that may write to its environment" : "omit --no-clone")")
+    }
+
+    /// Reads the retention and the file quota, which a node of an older version does not report.
+    private func readLimits(of id: FilesystemID, into saved: inout SavedFilesystem, _ client: APIClient) async throws {
+        do throws(FileFailure) {
+            if saved.kind == .volume {
+                let retention = try await client.usage(of: id, within: .seconds(120)).retention
+                saved.retention = RetentionChange(versions: retention.versions, ageSeconds: retention.ageSeconds)
+            }
+            saved.quotaFiles = try await client.space(of: id, within: .seconds(120)).quota.files
+        } catch {
+            guard error.isMissingRoute else { throw error }
+            let lost = saved.kind == .volume && saved.retention.isEmpty ? "retention or file quota" : "file quota"
+            Terminal.error("warning: '\(saved.name)' is saved without any \(lost), because its node runs an older version")
+        }
+    }
+
+    private func warnOfLargeClone(_ name: QualifiedName, _ statistics: FilesystemStatistics) {
+        let files = statistics.files + statistics.directories
+        guard mayClone, files > Self.largeClone.files || statistics.bytes > Self.largeClone.bytes else { return }
+        Terminal.error(
+            "warning: cloning '\(name)' (\(files) files, \(Show.bytes(statistics.bytes))) can stall its nodes and cause elections; "
+                + "to avoid that, pause its writers and use --no-clone")
     }
 
     /// Clones a network file system: the clone is one point in time, and keeps its chunks from being collected.

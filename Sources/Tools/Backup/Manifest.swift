@@ -37,8 +37,9 @@ struct Manifest: Sendable, JSONEncodable {
 
     /// Reads and verifies a manifest, by default the newest.
     static func load(_ chosen: UInt64?, from store: any BackupStore, _ operation: String) async throws -> Manifest {
-        let newest = try await store.backups().last
-        guard let id = chosen ?? newest else {
+        var id = chosen
+        if id == nil { id = try await store.backups().last }
+        guard let id else {
             throw CommandFailure(operation, store.location, "it has no complete backup", hint: "run `atoll backup` to its end first")
         }
         let key = StoreKey.manifest(id)
@@ -80,6 +81,7 @@ struct SavedFilesystem: Sendable {
     var modalVersion: UInt32?
     var durability: SavedDurability?
     var quotaBytes: UInt64?
+    var quotaFiles: UInt64?
     var retention = RetentionChange()
     /// The version of a volume that was saved.
     var version: UInt64?
@@ -105,6 +107,7 @@ struct SavedFilesystem: Sendable {
             SavedDurability(word: $0, lagSeconds: json["max_lag_s"]?.double, lagBytes: json["max_lag_bytes"]?.uint64)
         }
         quotaBytes = try json.optionalUnsigned("quota_bytes")
+        quotaFiles = try json.optionalUnsigned("quota_files")
         retention = try RetentionChange(json: json)
         version = try json.optionalUnsigned("version")
         let pages = try json.strings("tree").map { (text: String) throws -> Digest in
@@ -124,6 +127,7 @@ struct SavedFilesystem: Sendable {
         writer.field("max_lag_s", durability?.lagSeconds)
         writer.field("max_lag_bytes", durability?.lagBytes)
         writer.field("quota_bytes", quotaBytes)
+        writer.field("quota_files", quotaFiles)
         retention.writeFields(to: &writer)
         writer.field("version", version)
         writer.field("files", tree.files)

@@ -9,6 +9,7 @@ import Primitives
 /// `atoll restore`. It fills and verifies each file system under a staging name, and renames them all at the end.
 package struct RestoreJob: Sendable {
     static let stagingPrefix = "atoll-restore-"
+    private static let omissionWarningLimit = 10
 
     private let operation = "restore"
     let directory: String
@@ -47,6 +48,29 @@ package struct RestoreJob: Sendable {
                 }
             }
         }
+        if backup == nil, selection.names.isEmpty { try await warnOfOmissions(from: manifest, store) }
+    }
+
+    /// The newest backup may have covered only some file systems. Names those that only earlier backups hold.
+    private func warnOfOmissions(from newest: Manifest, _ store: any BackupStore) async throws {
+        var seen = Set(newest.filesystems.map(\.name))
+        var omitted: [(name: QualifiedName, backup: UInt64)] = []
+        for id in try await store.backups().reversed() where id < newest.id {
+            guard let earlier = try? await Manifest.load(id, from: store, operation) else {
+                Terminal.error(
+                    "warning: cannot read backup \(id), which may hold other file systems; see `atoll backup \(directory) --verify`")
+                continue
+            }
+            for saved in earlier.filesystems where selection.coversEnvironment(of: saved.name) && seen.insert(saved.name).inserted {
+                omitted.append((saved.name, id))
+            }
+        }
+        for (name, id) in omitted.prefix(Self.omissionWarningLimit) {
+            Terminal.error(
+                "warning: '\(name)' is not in backup \(newest.id); to restore it, run `atoll restore \(directory) \(name) --from \(id)`")
+        }
+        let rest = omitted.count - Self.omissionWarningLimit
+        if rest > 0 { Terminal.error("warning: earlier backups hold \(rest) more; see `atoll backup \(directory) --list`") }
     }
 
     private func plan(_ manifest: Manifest) throws -> [Item] {
@@ -102,9 +126,10 @@ package struct RestoreJob: Sendable {
             }
             if !json { Terminal.line("Created environment '\(environment)'.") }
         }
+        let limits = try await RestoredLimits(client)
         var restored = existing
         for item in pending {
-            restored[item.name] = try await naming(item) { try await stage(item, in: existing[item.staging], store, client) }
+            restored[item.name] = try await naming(item) { try await stage(item, in: existing[item.staging], store, client, limits) }
         }
         for item in items {
             guard let report = restored[item.name] else { continue }
@@ -129,16 +154,23 @@ package struct RestoreJob: Sendable {
         do {
             return try await body()
         } catch let failure as FileFailure {
-            throw CommandFailure(operation, "'\(item.name)'", failure.cause, hint: "fix that, then run the same command again to resume")
+            let cause = failure.isMissingRoute ? "its node runs an older version" : failure.cause
+            throw CommandFailure(operation, "'\(item.name)'", cause, hint: "fix that, then run the same command again to resume")
         }
     }
 
     /// Fills and verifies the staging file system, which an earlier run may have created.
-    private func stage(_ item: Item, in earlier: FilesystemReport?, _ store: any BackupStore, _ client: APIClient) async throws
+    private func stage(_ item: Item, in earlier: FilesystemReport?, _ store: any BackupStore, _ client: APIClient, _ limits: RestoredLimits)
+        async throws
         -> FilesystemReport
     {
         let staging: FilesystemReport
-        if let earlier { staging = earlier } else { staging = try await create(item, client) }
+        if let earlier {
+            staging = earlier
+            try await limits.lift(from: earlier.id)
+        } else {
+            staging = try await create(item, client, limits)
+        }
         if staging.region.name != item.saved.region {
             Terminal.error("warning: this cluster has no region \(item.saved.region); '\(item.name)' goes to \(staging.region.name)")
         }
@@ -154,12 +186,22 @@ package struct RestoreJob: Sendable {
                 operation, "'\(item.name)'", "the restored copy failed verification and was deleted: \(mismatch.cause)",
                 hint: "run the same command again")
         }
-        // The checkpoints are incomplete trees, which no rollback should reach.
-        if item.saved.kind == .volume { _ = try await client.prune(staging.id, .keep(1)) }
+        if item.saved.kind == .volume { try await dropCheckpoints(of: staging.id, named: item.name, client) }
+        try await limits.apply(item.saved, to: staging.id, named: item.name)
         return staging
     }
 
-    private func create(_ item: Item, _ client: APIClient) async throws -> FilesystemReport {
+    /// The checkpoints are incomplete trees, which no rollback should reach.
+    private func dropCheckpoints(of volume: FilesystemID, named name: QualifiedName, _ client: APIClient) async throws {
+        do throws(FileFailure) {
+            _ = try await client.prune(volume, .keep(1))
+        } catch {
+            guard error.isMissingRoute || error.code == .notSupported else { throw error }
+            Terminal.error("warning: earlier versions of '\(name)' are incomplete, and a cluster with older nodes cannot prune them")
+        }
+    }
+
+    private func create(_ item: Item, _ client: APIClient, _ limits: RestoredLimits) async throws -> FilesystemReport {
         let saved = item.saved
         let hasRegion = try await client.nodes().contains { $0.state == "active" && $0.region.name == saved.region }
         var new = NewFilesystem(
@@ -169,11 +211,7 @@ package struct RestoreJob: Sendable {
         new.maximumLag = saved.durability?.lagSeconds
         new.maximumLagBytes = saved.durability?.lagBytes
         new.retention = saved.retention
-        if let quota = saved.quotaBytes, quota < saved.tree.bytes {
-            Terminal.error("warning: '\(item.name)' exceeds its quota of \(Show.bytes(quota)), so it is restored without one")
-        } else {
-            new.quotaBytes = saved.quotaBytes
-        }
+        new.quotaBytes = limits.initialQuotaBytes(of: saved)
         return try await client.createFilesystem(new)
     }
 

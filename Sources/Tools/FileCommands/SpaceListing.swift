@@ -78,7 +78,7 @@ package struct SpaceListing: Sendable {
     }
 
     private static func note(_ failure: FileFailure) -> String {
-        failure.cause == "there is no such route" ? "its node runs an older version" : failure.cause
+        failure.isMissingRoute ? "its node runs an older version" : failure.cause
     }
 
     private func showTable(_ rows: [Row], _ total: FilesystemSpace) {

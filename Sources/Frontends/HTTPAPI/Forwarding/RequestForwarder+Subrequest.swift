@@ -3,12 +3,34 @@ internal import FileAPI
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
+internal import NodeAPI
 internal import Primitives
 internal import Synchronization
 
 extension RequestForwarder {
+    /// Serves a request here or on another node. A leader that runs an older version lacks the routes that prefer it, so a replica
+    /// serves those itself, as it does while no leader is known.
+    func serve(_ request: APIRequest, _ route: APIRoute, on service: any NodeService) async throws -> Response {
+        guard route.prefersLeader, request.request.headers[.atollNode] == nil else {
+            if let forwarded = try await response(to: request, route) { return forwarded }
+            return try await route.handler(request)
+        }
+        let body = try await request.body(limit: Int(APILimits.requestBytes))
+        func copy() -> APIRequest {
+            APIRequest(
+                request: Request(head: request.request.head, body: RequestBody(buffer: body)), principal: request.principal,
+                parameters: request.parameters, query: request.query, within: request.within)
+        }
+        if let forwarded = try await response(to: copy(), route) {
+            guard forwarded.status == .notFound, await service.quota(of: try request.filesystemID()) != nil else { return forwarded }
+            // Reading the body frees the connection.
+            try await forwarded.body.write(CollectedBody())
+        }
+        return try await route.handler(copy())
+    }
+
     /// Calls `route` for the file system `id` with the rights of `request`, on the node that would serve it for a client.
-    func call(_ route: APIRoute, on id: FilesystemID, json: String, for request: APIRequest) async throws {
+    func call(_ route: APIRoute, on id: FilesystemID, json: String, for request: APIRequest, service: any NodeService) async throws {
         var head = request.request.head
         head.method = route.method
         head.headerFields[.contentLength] = nil
@@ -17,10 +39,7 @@ extension RequestForwarder {
         let subrequest = APIRequest(
             request: Request(head: head, body: RequestBody(buffer: ByteBuffer(string: json))), principal: request.principal,
             parameters: ["id": id.description[...]], query: [], within: request.within)
-        guard let response = try await response(to: subrequest, route) else {
-            _ = try await route.handler(subrequest)
-            return
-        }
+        let response = try await serve(subrequest, route, on: service)
         let body = CollectedBody()
         try await response.body.write(body)
         guard response.status.kind != .successful else { return }

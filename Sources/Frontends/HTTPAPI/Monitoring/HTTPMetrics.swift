@@ -1,3 +1,5 @@
+internal import FileAPI
+internal import HTTPTypes
 internal import Hummingbird
 internal import NodeAPI
 internal import Synchronization
@@ -20,10 +22,15 @@ final class HTTPMetrics: Sendable {
         routes.withLock { $0 = all }
     }
 
-    func count(_ response: Response) {
+    /// `server_error` means that the node failed a client, so it includes neither probes nor refusals by a quota.
+    func count(_ response: Response, to request: Request) {
+        let path = (request.head.path ?? "").prefix { $0 != "?" }
+        guard path != "/healthz", path != "/readyz" else { return }
+        let isOverQuota = response.headers[.atollError] == FileFailure.Code.quotaExceeded.word
         switch response.status.code {
         case ..<400: successes.wrappingAdd(1, ordering: .relaxed)
         case ..<500: clientErrors.wrappingAdd(1, ordering: .relaxed)
+        case _ where isOverQuota: clientErrors.wrappingAdd(1, ordering: .relaxed)
         default: serverErrors.wrappingAdd(1, ordering: .relaxed)
         }
     }

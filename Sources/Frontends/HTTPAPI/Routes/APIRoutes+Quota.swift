@@ -44,7 +44,7 @@ extension APIRoutes {
     /// Changes the quota from a route that any node serves, with or without a replica.
     func setQuota(_ wanted: QuotaChange, of id: FilesystemID, _ request: APIRequest) async throws {
         let json = JSONWriter.text { writer in writer.object { wanted.writeFields(to: &$0) } }
-        try await forwarder.call(quotaRoute, on: id, json: json, for: request)
+        try await forwarder.call(quotaRoute, on: id, json: json, for: request, service: service)
     }
 
     func changeSettings(_ operation: FileOperation, of id: FilesystemID, _ request: APIRequest) async throws {

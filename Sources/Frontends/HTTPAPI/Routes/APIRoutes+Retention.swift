@@ -14,17 +14,21 @@ extension APIRoutes {
                 method: .get, path: "/v1/filesystems/{id}/usage", name: "getVolumeUsage",
                 about: "Live bytes, history bytes and retention of a volume, from this node's replica.", givesSchema: "VolumeUsage"
             ) { try await getUsage($0) },
-            APIRoute(
-                method: .patch, path: "/v1/filesystems/{id}/retention", name: "configureRetention",
-                about: "Changes which versions a volume keeps, from its next commit on. Requires the right to delete the volume.",
-                takes: .json, takesSchema: "Retention", givesSchema: "Retention", prefersLeader: true
-            ) { try await configureRetention($0) },
+            retentionRoute,
             APIRoute(
                 method: .post, path: "/v1/filesystems/{id}/prune", name: "pruneVolume",
                 about: "Drops old versions now, without changing the retention. Requires the right to delete the volume.", takes: .json,
                 takesSchema: "PruneRequest", givesSchema: "Pruned"
             ) { try await pruneVolume($0) },
         ]
+    }
+
+    private var retentionRoute: APIRoute {
+        APIRoute(
+            method: .patch, path: "/v1/filesystems/{id}/retention", name: "configureRetention",
+            about: "Changes which versions a volume keeps, from its next commit on. Requires the right to delete the volume.",
+            takes: .json, takesSchema: "Retention", givesSchema: "Retention", prefersLeader: true
+        ) { try await configureRetention($0) }
     }
 
     private func getUsage(_ request: APIRequest) async throws -> Response {
@@ -38,7 +42,7 @@ extension APIRoutes {
         let json = try await request.json(knownFields: RetentionChange.fields)
         let wanted = try RetentionChange(json: json)
         guard !wanted.isEmpty else { throw JSON.invalid("body", "give kept_versions, kept_age_s or both") }
-        try await setRetention(wanted, of: volume.id, request)
+        try await changeSettings(.configureRetention(wanted), of: volume.id, request)
         guard let usage = await service.usage(of: volume.id) else { throw Self.noReplica(of: volume.id) }
         return .json(usage.retention)
     }
@@ -56,8 +60,10 @@ extension APIRoutes {
         }
     }
 
+    /// Changes the retention from a route that any node serves, with or without a replica.
     func setRetention(_ wanted: RetentionChange, of volume: FilesystemID, _ request: APIRequest) async throws {
-        try await changeSettings(.configureRetention(wanted), of: volume, request)
+        let json = JSONWriter.text { writer in writer.object { wanted.writeFields(to: &$0) } }
+        try await forwarder.call(retentionRoute, on: volume, json: json, for: request, service: service)
     }
 
     /// The volume of `{id}`. Dropping history destroys data, so `manage` requires the same rights as deleting the volume.

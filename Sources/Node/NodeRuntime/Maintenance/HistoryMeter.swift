@@ -37,14 +37,6 @@ actor HistoryMeter {
             historyBytes: historyBytes(of: id, state))
     }
 
-    func space(of id: FilesystemID, _ state: NamespaceState) -> FilesystemSpace {
-        // A network file system changes without a new version, so its result cannot be cached.
-        let history = id.kind == .volume ? historyBytes(of: id, state) : state.historyBytes()
-        return FilesystemSpace(
-            files: state.statistics.inodes - 1, liveBytes: state.statistics.allocated, historyBytes: history,
-            deduplicatedBytes: state.deduplicatedBytes(), quota: Quota(state.settings))
-    }
-
     func estimate(_ rule: PruneRule, of id: FilesystemID, _ state: NamespaceState, at time: WallTime) -> PruneEstimate {
         let dropped = state.versionsDropped(by: rule.limit, at: time)
         guard !dropped.isEmpty else { return PruneEstimate(versions: 0, bytes: 0) }

@@ -23,8 +23,9 @@ extension LiveNode: VolumeUsageService {
     }
 
     package func space(of filesystem: FilesystemID) async -> FilesystemSpace? {
-        guard let state = await loop.read({ $0.namespace(of: filesystem) }) else { return nil }
-        return await historyMeter.space(of: filesystem, state)
+        let (state, applied) = await loop.read { ($0.namespace(of: filesystem), $0.applied(of: filesystem)) }
+        guard let state else { return nil }
+        return await spaceMeter.space(of: filesystem, state, applied: applied)
     }
 
     func addingSizes(to groups: [GroupReport]) async -> [GroupReport] {

@@ -44,7 +44,11 @@ struct BackupCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("With --verify: check only this backup.", valueName: "id"))
     var from: UInt64?
 
+    @Flag(help: "Read network file systems in place instead of cloning them. Fails if one keeps changing.")
+    var noClone = false
+
     func validate() throws {
+        guard !noClone || !(list || verify) else { throw ValidationError("--no-clone does not apply to --list or --verify") }
         guard !(list && verify) else { throw ValidationError("--list and --verify are mutually exclusive; specify only one") }
         guard options.names.isEmpty || !(list || verify) else { throw ValidationError("--list and --verify take no file system names") }
         guard from == nil || verify else { throw ValidationError("--from needs --verify") }
@@ -53,7 +57,7 @@ struct BackupCommand: AsyncParsableCommand {
     func run() async throws {
         if list { return try await BackupInspection.list(options.directory, json: options.json) }
         if verify { return try await BackupInspection.verify(options.directory, backup: from, json: options.json) }
-        try await BackupJob(directory: options.directory, selection: options.selection, json: options.json)
+        try await BackupJob(directory: options.directory, selection: options.selection, mayClone: !noClone, json: options.json)
             .run(on: options.cluster, region: options.region)
     }
 }
