@@ -132,6 +132,15 @@ def test_shells_parse_the_completions(debian_root, shell, path):
     run(shell, "-n", script)
 
 
+@pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
+def test_the_program_prints_valid_completions(shell, tmp_path):
+    require(shell)
+    script = tmp_path / "script"
+    script.write_text(atoll("--generate-completion-script", shell).stdout)
+    assert "volume" in script.read_text()
+    run(shell, "-n", script)
+
+
 def test_bash_completes_a_subcommand(debian_root):
     script = 'source "$1"; COMP_WORDS=(atoll volume cre); COMP_CWORD=2; _atoll atoll cre volume; echo "${COMPREPLY[@]}"'
     assert run("bash", "-c", script, "bash", debian_root / "usr/share/bash-completion/completions/atoll").stdout == "create\n"
