@@ -145,17 +145,21 @@ def refused(result, text, code=1):
 
 
 def intercepted(deployment, hook, *arguments, token=None):
-    """Runs a command through a proxy. `hook(process, request line, body)` precedes each request, and may return another body."""
+    """Runs a command through a proxy. `hook(process, request line, body)` precedes each request.
+
+    It may return another body as bytes, or another path as a string.
+    """
     started = threading.Event()
 
     class Proxy(BaseHTTPRequestHandler):
         def relay(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             started.wait()
-            body = hook(process, self.requestline, body) or body
+            change = hook(process, self.requestline, body)
+            path, body = (change, body) if isinstance(change, str) else (self.path, change or body)
             if process.returncode is not None:
                 return
-            url = f"http://{deployment.nodes[0].address}{self.path}"
+            url = f"http://{deployment.nodes[0].address}{path}"
             response = CLIENT.request(self.command, url, headers=self.headers.items(), content=body)
             with suppress(ConnectionError):
                 self.send_response_only(response.status_code)
@@ -204,6 +208,11 @@ def kill(process):
 
 def temporaries(deployment):
     return [name for name in filesystems(deployment) if "/atoll-" in name]
+
+
+def quota(deployment, name):
+    (row,) = deployment.json("du", name)["filesystems"]
+    return row["quota_bytes"], row["quota_files"]
 
 
 def objects(directory):
@@ -345,7 +354,7 @@ def test_a_killed_restore_shows_no_final_name_and_resumes(cluster, tmp_path, kin
     for name in names:
         api(cluster, "DELETE", f"/filesystems/{filesystems(cluster)[f'main/{name}']['id']}")
 
-    for hook, published in [(at(b"op=write", kill, 4), 0), (at(b"PATCH ", kill, 2), 1)]:
+    for hook, published in [(at(b"op=write", kill, 4), 0), (at(b'"killed-', kill, 2), 1)]:
         assert intercepted(cluster, hook, "restore", tmp_path).returncode == -signal.SIGKILL
         assert sum(f"main/{name}" in filesystems(cluster) for name in names) == published
     cluster.cli("restore", tmp_path)
@@ -392,3 +401,61 @@ def test_a_bad_backup_is_refused_and_changes_nothing(cluster, tmp_path):
     chunk.write_bytes(b"rot")
     cluster.cli("backup", tmp_path, "fragile")
     assert json.loads(atoll("backup", tmp_path, "--verify", "--json").stdout) == {"verified": [2, 1]}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_exceeded_quotas_are_restored_even_after_an_interruption(cluster, tmp_path, kind):
+    name, copy = f"full-{kind}", f"refilled-{kind}"
+    filesystem = create(cluster, kind, name)
+    for path in ("a", "b"):
+        put(cluster, filesystem, path, noise(path, 10_000))
+    cluster.cli(kind, "configure", name, "--quota-bytes", 5000, "--quota-files", 1)
+    cluster.cli("backup", tmp_path, name)
+    before_rename = at(f'"{copy}"'.encode(), kill)
+    assert intercepted(cluster, before_rename, "restore", tmp_path, "--as", copy).returncode == -signal.SIGKILL
+    (staging,) = temporaries(cluster)
+    left = quota(cluster, staging.removeprefix("main/"))
+    # The resumed run has to write this file again, despite the quota.
+    api(cluster, "DELETE", f"/filesystems/{filesystems(cluster)[staging]['id']}/files/b")
+    cluster.cli("restore", tmp_path, "--as", copy)
+    assert left == quota(cluster, copy) == (5000, 1)
+    assert get(cluster, f"main/{copy}", "b") == noise("b", 10_000)
+
+
+def test_no_clone_reads_in_place_and_detects_changes(cluster, tmp_path):
+    filesystem = create(cluster, "nfs", "in-place")
+    put(cluster, filesystem, "data", b"before")
+    seen = []
+
+    def change(_):
+        seen.extend(temporaries(cluster))
+        put(cluster, filesystem, "data", b"after")
+
+    result = intercepted(cluster, at(b'"close"', change), "backup", tmp_path, "in-place", "--no-clone")
+    assert (result.returncode, result.stderr, seen) == (0, "", [])
+    cluster.cli("restore", tmp_path, "--as", "in-place-copy")
+    assert get(cluster, "main/in-place-copy", "data") == b"after"
+
+
+def test_a_restore_names_what_only_earlier_backups_hold(cluster, tmp_path):
+    ids = [create(cluster, "volume", name) for name in ("earlier", "newest")]
+    cluster.cli("backup", tmp_path, "earlier", "newest")
+    cluster.cli("backup", tmp_path, "newest")
+    for filesystem in ids:
+        api(cluster, "DELETE", f"/filesystems/{filesystem}")
+    warning = f"warning: 'main/earlier' is not in backup 2; to restore it, run `atoll restore {tmp_path} main/earlier --from 1`\n"
+    assert cluster.cli("restore", tmp_path).stderr == warning
+    assert cluster.cli("restore", tmp_path, "main/earlier", "--from", 1).stderr == ""
+    assert cluster.cli("restore", tmp_path, "newest", "--as", "newest-named").stderr == ""
+
+
+def test_a_node_without_the_newer_routes_is_backed_up_and_restored(cluster, tmp_path):
+    put(cluster, create(cluster, "volume", "aging"), "data", b"content")
+
+    def older(_process, line, _body):
+        return "/v1/absent" if any(f"/{route} " in line for route in ("usage", "space", "prune")) else None
+
+    saved = intercepted(cluster, older, "backup", tmp_path, "aging")
+    refused(saved, "warning: 'main/aging' is saved without any retention or file quota", 0)
+    refused(intercepted(cluster, older, "restore", tmp_path, "--as", "aged"), "cannot prune", 0)
+    assert get(cluster, "main/aged", "data") == b"content"

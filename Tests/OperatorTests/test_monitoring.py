@@ -132,6 +132,21 @@ def test_histograms_count_requests_by_route_and_operation(single):
     assert bounds[counts.index(1)] < after.sum("atoll_operation_duration_seconds_sum", operation="commit") <= bounds[counts.index(1) + 1]
 
 
+def test_probes_are_not_counted_and_a_quota_refusal_is_a_client_error(deploy):
+    deployment = deploy().start()
+    node = deployment.nodes[0]
+    volume = deployment.json("volume", "create", "small", "--quota-bytes", 1)["id"]
+    before = Scrape(deployment, node)
+    for probe in ("/healthz", "/readyz?from=balancer"):
+        get(node, probe)
+    url, headers = f"http://{node.address}/v1/filesystems/{volume}/files/a", {"authorization": f"Bearer {deployment.token}"}
+    assert httpx.put(url, headers=headers, content=b"too much", trust_env=False, timeout=60).status_code == 507
+    after = Scrape(deployment, node)
+    # The one success is the first scrape.
+    for result, count in [("server_error", 0), ("client_error", 1), ("success", 1)]:
+        assert after.sum("atoll_requests_total", result=result) - before.sum("atoll_requests_total", result=result) == count
+
+
 def test_disk_gauges_describe_the_data_directory(single):
     scrape = Scrape(single, single.nodes[0])
     assert scrape.sum("atoll_disk_size_bytes") == shutil.disk_usage(single.directory).total

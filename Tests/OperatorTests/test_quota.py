@@ -1,5 +1,6 @@
 """Quotas and `atoll du`."""
 
+import itertools
 import json
 import random
 from concurrent.futures import ThreadPoolExecutor
@@ -9,6 +10,7 @@ import pytest
 
 from clusters import wait_for
 from deployments import Deployment
+from test_monitoring import Scrape
 
 KINDS = ["volume", "nfs"]
 
@@ -156,3 +158,44 @@ def test_concurrent_changes_do_not_undo_each_other(single):
                 reply.result().raise_for_status()
             assert quota(single, volume) == (value, value)
             assert api(single, "GET", f"{volume}/usage").json()["kept_versions"] == value
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_du_follows_a_change_that_keeps_the_size(single, kind):
+    filesystem = create(single, kind, f"rewritten-{kind}")
+    put(single, filesystem, "/a", 50_000).raise_for_status()
+    for seed, expected in [(0, 50_000), (1, 100_000)]:
+        put(single, filesystem, "/b", 50_000, seed, params={"force": "true"}).raise_for_status()
+        assert api(single, "GET", f"{filesystem}/space").json()["deduplicated_bytes"] == expected
+
+
+def test_a_node_without_a_replica_sets_the_age_limit_and_counts_quota_refusals(deploy):
+    # The only voter is node 3. One of the other two nodes is a learner.
+    cluster = deploy(3)
+    cluster.nodes[1].config["node"]["region"] = cluster.nodes[1].config["bootstrap"][1]["region"] = "region-1"
+    cluster.start()
+    numbers = itertools.count()
+
+    def create_elsewhere():
+        number = next(numbers)
+        node = number % 2
+        placement = {"region": "region-3", "durability": "region", "replicas_per_region": 1, "copies_per_region": 1}
+        settings = {**placement, "kept_age_s": 3600, "quota_bytes": 10}
+        reply = api(cluster, "POST", "/filesystems", node, json={"kind": "volume", "name": f"aged-{number}", **settings})
+        assert reply.is_success, reply.text
+        return node + 1 not in reply.json()["voters"] + reply.json()["learners"] and (node, f"/filesystems/{reply.json()['id']}")
+
+    node, volume = wait_for(create_elsewhere)
+    assert api(cluster, "GET", f"{volume}/usage", 2).json()["kept_age_s"] == 3600
+
+    def errors():
+        scrapes = [Scrape(cluster, each) for each in cluster.nodes]
+        return [scrape.sum("atoll_requests_total", result="server_error") for scrape in scrapes]
+
+    before = errors()
+    assert put(cluster, volume, "/a", 100, node=node).status_code == 507
+    assert errors() == before
+
+
+def test_the_released_rename_schema_stays(single):
+    assert api(single, "GET", "/openapi.json").json()["components"]["schemas"]["Rename"] == {"$ref": "#/components/schemas/Name"}
