@@ -1,5 +1,6 @@
 import APIClient
 import APISchema
+import Catalog
 import Console
 import FileAPI
 import Primitives
@@ -16,7 +17,7 @@ struct RestoredLimits: Sendable {
         let status = try await client.status()
         self.client = client
         isOlderNode = status.supportedFeatureLevel == nil
-        mayHaveOlderNodes = (status.featureLevel ?? 1) <= 1
+        mayHaveOlderNodes = (status.featureLevel ?? 0) <= UInt64(FeatureLevel.baseline.rawValue)
     }
 
     func initialQuotaBytes(of saved: SavedFilesystem) -> UInt64? {
