@@ -48,10 +48,13 @@ def open_with_status(visitors, world, world_api):
 
     def open_page(viewport=NARROW, **fields):
         status = json.dumps(world_api("GET", "/cluster").json() | fields)
-        script = f"export const onCluster = (listener) => queueMicrotask(() => listener({status}));"
-        script += "export function onConnection() {} export function onCatalogChange() {}"
+        script = f"""window.EventSource = class extends EventTarget {{
+            send = () => this.dispatchEvent(new MessageEvent("cluster", {{ data: {json.dumps(status)} }}));
+            timer = setInterval(this.send, 500);
+            close() {{ clearInterval(this.timer); }}
+        }};"""
         page = visitors.open(world, viewport=viewport)
-        page.route("**/assets/live.js", lambda route: route.fulfill(body=script, content_type="text/javascript"))
+        page.add_init_script(script)
         page.reload()
         return page
 
