@@ -94,7 +94,7 @@ struct SeamHandle: Hashable, Sendable {
 
 /// What the machine is told.
 package enum NFSEvent: Sendable {
-    /// `address`: whose it is, for those who look. `port` is the client's source port.
+    /// A client connected from this source address and port.
     case connected(ConnectionID, address: String, port: Int = 0)
     /// One RPC message, without its record marks.
     case record(ConnectionID, [UInt8])
