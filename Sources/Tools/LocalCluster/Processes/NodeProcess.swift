@@ -26,18 +26,19 @@ package struct NodeProcess: Sendable, Hashable {
         return text.trimmingCharacters(in: .whitespacesAndNewlines)
     }()
 
-    private static func stat(of pid: pid_t) -> (state: Character, startTime: UInt64)? {
+    private static func stat(of pid: pid_t) -> (state: Character, startTime: UInt64, threads: Int)? {
         guard let text = try? LocalFiles.text("/proc/\(pid)/stat"), let end = text.lastIndex(of: ")") else { return nil }
         // The name in parentheses may hold spaces: fields count from behind it, the state being the third.
         let fields = text[text.index(after: end)...].split(separator: " ")
         guard fields.count > 19, let state = fields[0].first, let start = UInt64(fields[19]) else { return nil }
-        return (state, start)
+        return (state, start, Int(fields[17]) ?? 1)
     }
 
     package var state: State {
         guard boot == Self.bootID, let now = Self.stat(of: pid), now.startTime == startTime else { return .gone }
         switch now.state {
-        case "Z", "X": return .gone
+        // The main thread can exit first. Ports and file locks are released only with the last thread.
+        case "Z", "X": return now.threads > 1 ? .running : .gone
         case "T", "t": return .paused
         default: return .running
         }
