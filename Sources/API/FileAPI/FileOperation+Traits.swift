@@ -67,6 +67,8 @@ extension FileOperation {
         case .prune: ("prune", [.change, .volume])
         case .configureQuota: ("configure_quota", .change)
         case .clone: ("clone", [])
+        case .batch: ("batch", .change)
+        case .readFiles: ("read_files", .query)
         case .checked(let inner, _, _), .asClient(let inner, _): (inner.name, inner.row.traits.intersection([.change, .query]))
         }
     }

@@ -87,6 +87,10 @@ package enum FileOperation: Hashable, Sendable {
     case configureQuota(QuotaChange)
     /// Gives a file system that was made for it the tree of this one, or of a version of it. Metadata only.
     case clone(into: FilesystemID, version: VersionID?)
+    /// Many changes, with the content of small files as the payload.
+    case batch(ChangeBatch)
+    /// The whole content of up to `FileSlice.limit` small files. Links are not followed.
+    case readFiles([FilePath])
 }
 
 /// A path within a file system, normalised: no empty and no `.` components; `..` is refused.

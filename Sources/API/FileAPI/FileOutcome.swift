@@ -42,6 +42,10 @@ package enum FileValue: Hashable, Sendable {
     case client(NFSClientReply)
     /// Of `checked`: what the change gave, and the attributes; fewer where somebody has removed one meanwhile.
     indirect case checked(FileValue, [FileAttributes])
+    case batch(BatchResult)
+    /// Of `readFiles`, one for each path. Nil where the file has to be read by itself: it is missing, not a regular file, sparse, larger
+    /// than `ChangeBatch.fileLimit`, or beyond `ChangeBatch.contentLimit`.
+    case slices([FileSlice?])
 }
 
 /// A lock as others see it.
@@ -272,6 +276,12 @@ package struct SessionStatus: Hashable, Sendable {
     package var lag: [RegionLag]
     /// Of a session that keeps its snapshot. `version` is then the last one that it loaded or published.
     package var origin: SnapshotOrigin?
+    /// Volumes: how often the session's snapshot has been replaced, as by a reload. Nil if the node is too old to report it.
+    package var reloads: UInt64?
+    /// Whether the session accepts `batch` and `readFiles`.
+    package var acceptsBatches = false
+    /// Volumes: no quota, limit or full disk is near, so a client may acknowledge changes before it sends them.
+    package var hasRoom = false
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []
