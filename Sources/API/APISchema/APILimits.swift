@@ -6,6 +6,8 @@ package enum APILimits {
     package static let snapshotBytes = 1 << 30
     /// Bytes of a JSON request.
     package static let requestBytes = 1 << 20
+    /// Bytes of the JSON at the start of a binary request: `ChangeBatch.encodedLimit` with every byte escaped, and the field names.
+    package static let batchDocumentBytes = 4 << 20
     /// Bytes of a JSON reply that a client takes (a listing of 10,000 long names fits).
     package static let replyBytes = 64 << 20
     /// Bytes of a commit message.
@@ -32,6 +34,8 @@ package enum APIHeader {
     package static let waits = "atoll-waits"
     /// Reply of a `read`: whether the file ended there (`true` or `false`).
     package static let endOfFile = "atoll-end-of-file"
+    /// Reply of `read_files`: the length of the JSON that precedes the content.
+    package static let documentBytes = "atoll-document-bytes"
     /// Reply of file routes: modification time (nanoseconds since 1970) and permission bits (decimal).
     package static let modified = "atoll-mtime-ns"
     package static let permissions = "atoll-permissions"

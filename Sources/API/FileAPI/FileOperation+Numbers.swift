@@ -35,6 +35,9 @@ extension FileOperation {
         case .removeXattr(let at, let name): return .removeXattr(path: path(at), name: name)
         case .listXattrs(let at): return .listXattrs(path: path(at))
         case .checked(let change, let user, let telling): return .checked(change.rebased(number), by: user, telling: telling.map(path))
+        case .batch(let batch):
+            return .batch(ChangeBatch(id: batch.id, changes: batch.changes.map { .init($0.action.rebased(number), time: $0.time) }))
+        case .readFiles(let paths): return .readFiles(paths.map(path))
         default: return self
         }
     }

@@ -21,6 +21,8 @@ extension FileOperation {
         case .rollback(let version): version.description
         case .resolveConflict(let index): "conflict \(index)"
         case .clone(let target, _): "into \(target)"
+        case .batch(let batch): batch.changes.count == 1 ? "1 change" : "\(batch.changes.count) changes"
+        case .readFiles(let paths): paths.count == 1 ? "1 file" : "\(paths.count) files"
         case .client(.lock(let inode, _, _, _, _)), .client(.unlock(let inode, _, _)), .client(.testLock(let inode, _, _, _)),
             .client(.delegate(let inode, _, _)), .client(.giveBack(let inode, _)):
             "\(inode)"
@@ -35,6 +37,7 @@ extension FileOperation {
         func refuse(_ code: FileFailure.Code, _ cause: String) -> FileFailure {
             FileFailure(code, operation: name, object: shortObject, cause: cause)
         }
+        if case .batch(let batch) = self { return batch.refusal }
         if takesWholePaths, paths.contains(where: { $0.base != .root }) {
             return refuse(.notSupported, "only paths from the root are supported")
         }
@@ -58,6 +61,8 @@ extension FileOperation {
         case .setXattr(_, let name, let value, _):
             if name.count > 255 { return refuse(.outOfRange, "an attribute name can be at most 255 bytes") }
             if value.count > 65_536 { return refuse(.tooLarge, "an attribute value can be at most 65,536 bytes") }
+        case .readFiles(let paths) where paths.count > FileSlice.limit:
+            return refuse(.tooLarge, "one request can read at most \(FileSlice.limit) files")
         case .commit(let options) where options.message.utf8.count > 4_096:
             return refuse(.tooLarge, "a commit message can be at most 4,096 bytes")
         case .getXattr(_, let name), .removeXattr(_, let name):
@@ -89,6 +94,8 @@ extension FileOperation {
             [from, to]
         case .checked(let change, _, let telling): change.paths + telling
         case .asClient(let operation, _): operation.paths
+        case .batch(let batch): batch.changes.flatMap(\.action.paths)
+        case .readFiles(let paths): paths
         default: []
         }
     }

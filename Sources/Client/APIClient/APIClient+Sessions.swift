@@ -38,6 +38,10 @@ extension APIClient: SessionServer {
         _ operation: FileOperation, session: SessionID, payload: ByteBuffer? = nil, within: Duration? = nil
     ) async throws(FileFailure) -> FileReply {
         if let answer = try await stream(operation, session: session, payload: payload, within: within) { return answer }
+        switch operation {
+        case .batch, .readFiles: return try await performFramed(operation, session: session, payload: payload, within: within)
+        default: break
+        }
         let path = "/v1/sessions/\(session.rawValue)/operations"
         var call: Call
         if case .write(let handle, let offset) = operation {
@@ -105,7 +109,7 @@ extension FileOperation {
             .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
             "handle \(handle.rawValue)"
         case .client, .checked, .asClient, .statistics, .commit, .reload, .sessionStatus, .history, .diff, .rollback, .conflicts,
-            .resolveConflict, .clone, .configureRetention, .prune, .configureQuota:
+            .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .readFiles:
             word
         }
     }
@@ -116,14 +120,14 @@ extension FileOperation {
     private var changesNothing: Bool {
         switch self {
         case .stat, .list, .read, .sync, .flush, .testLock, .readLink, .getXattr, .listXattrs, .statistics, .sessionStatus, .history, .diff,
-            .conflicts, .seek, .extents:
+            .conflicts, .seek, .extents, .readFiles:
             true
         case .open(_, .read): true
         // Made twice with the same number it is made once.
         case .make(_, let object): object.verifier != 0 && (object.form == .file || object.form == .directory)
         case .open, .write, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange,
             .allocate, .copy, .copyRange, .setXattr, .removeXattr, .lock, .unlock, .client, .checked, .lookup, .asClient, .commit, .reload,
-            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota:
+            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch:
             false
         }
     }

@@ -48,7 +48,7 @@ final class OperationConnections: Sendable {
         // Behind the number.
         var reader = XDRReader(frame.header.dropFirst(8))
         let outcome = try reader.value(StreamedAnswer.self).outcome()
-        return if case .read = operation { (outcome, frame.attachment ?? ByteBuffer()) } else { (outcome, nil) }
+        return (outcome, operation.returnsPayload ? frame.attachment ?? ByteBuffer() : nil)
     }
 
     private func ask(
@@ -65,7 +65,7 @@ final class OperationConnections: Sendable {
             throw FileFailure(
                 .tooLarge, operation: operation.name, object: operation.object, cause: "it exceeds \(APILimits.requestBytes) bytes")
         }
-        let content: ByteBuffer? = if case .write = operation { payload ?? ByteBuffer() } else { nil }
+        let content: ByteBuffer? = operation.takesPayload ? payload ?? ByteBuffer() : nil
         var head = ByteBuffer()
         head.reserveCapacity(Frame.prefixLength + writer.bytes.count)
         Frame.writeHead(.message, header: writer.bytes, attachment: content?.readableBytes, to: &head)
@@ -177,10 +177,5 @@ private struct Upgrader: NIOTypedHTTPClientProtocolUpgrader {
 
 extension FileOperation {
     /// Bytes of a file go with it, or come.
-    fileprivate var movesContent: Bool {
-        switch self {
-        case .read, .write: true
-        default: false
-        }
-    }
+    fileprivate var movesContent: Bool { takesPayload || returnsPayload }
 }

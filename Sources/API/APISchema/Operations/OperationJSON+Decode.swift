@@ -37,6 +37,8 @@ extension FileOperation {
         case "rollback": self = .rollback(to: VersionID(try json.unsigned("to")))
         case "conflicts": self = .conflicts(limit: try json.limit(default: 100, maximum: 10_000))
         case "resolve_conflict": self = .resolveConflict(index: try json.unsigned("index"))
+        case "batch": self = .batch(try ChangeBatch(json: json))
+        case "read_files": self = .readFiles(try json.rows("files") { row throws(FileFailure) in try row.path("path") })
         case "clone": throw JSON.invalid("op", "create a clone with POST /v1/filesystems/{id}/clones")
         default: self = try Self.onPaths(word, json)
         }
@@ -104,7 +106,7 @@ extension JSON {
         return limit
     }
 
-    fileprivate func permissions(_ field: String = "permissions", default fallback: UInt32) throws(FileFailure) -> UInt32 {
+    func permissions(_ field: String = "permissions", default fallback: UInt32) throws(FileFailure) -> UInt32 {
         let value = try small(field, default: fallback)
         guard value <= 0o7777 else { throw JSON.invalid(field, "must be at most 4095 (octal 7777)") }
         return value
@@ -123,7 +125,7 @@ extension JSON {
 }
 
 extension NewObject {
-    fileprivate init(json: JSON) throws(FileFailure) {
+    init(json: JSON) throws(FileFailure) {
         guard let type = FileType(word: try json.string("type")) else { throw JSON.invalid("type", "unknown file type") }
         let form: Form
         switch type {

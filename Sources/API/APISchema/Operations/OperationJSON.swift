@@ -14,7 +14,7 @@ extension FileOperation: JSONEncodable {
         "set_attributes", "copy", "get_xattr", "set_xattr", "remove_xattr", "list_xattrs", "statistics", "lock", "unlock", "commit",
         "reload",
         "session_status", "history", "diff", "rollback", "conflicts", "resolve_conflict", "flush", "exchange", "make_node", "zero_range",
-        "test_lock", "make", "seek", "copy_range", "extents", "allocate",
+        "test_lock", "make", "seek", "copy_range", "extents", "allocate", "batch", "read_files",
     ]
 
     package func write(to writer: inout JSONWriter) {
@@ -24,7 +24,7 @@ extension FileOperation: JSONEncodable {
         }
     }
 
-    private func writeFields(to writer: inout JSONWriter) {
+    func writeFields(to writer: inout JSONWriter) {
         switch self {
         case .stat(let path, let followLinks):
             writer.field("path", path)
@@ -140,6 +140,8 @@ extension FileOperation: JSONEncodable {
         case .configureRetention(let change): change.writeFields(to: &writer)
         case .configureQuota(let change): change.writeFields(to: &writer)
         case .prune(let rule): rule.writeFields(to: &writer)
+        case .batch(let batch): batch.writeFields(to: &writer)
+        case .readFiles(let paths): writer.field(files: paths)
         case .clone(let target, let version):
             writer.field("into", target.description)
             if let version { writer.field("version", version.rawValue) }

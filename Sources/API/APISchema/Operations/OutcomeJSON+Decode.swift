@@ -45,6 +45,8 @@ extension FileValue {
             self = .changes(
                 try json.rows("changes") { json throws(FileFailure) in try PathChange(json: json) }, truncated: try json.bool("truncated"))
         case "conflicts": self = .conflicts(try json.rows("conflicts") { json throws(FileFailure) in try ConflictSummary(json: json) })
+        case "batch": self = .batch(try BatchResult(json: json))
+        case "slices": self = .slices(try json.slices())
         case "lock":
             guard json["start"] != nil else {
                 self = .lock(nil)
@@ -173,6 +175,9 @@ extension SessionStatus {
             readOnly: try json.bool("read_only"),
             lag: json["lag"] == nil ? [] : try json.rows("lag") { row throws(FileFailure) in try RegionLag(json: row) })
         origin = try SnapshotOrigin(fieldsOf: json)
+        reloads = try json.optionalUnsigned("reloads")
+        acceptsBatches = try json.bool("accepts_batches")
+        hasRoom = try json.bool("has_room")
     }
 }
 

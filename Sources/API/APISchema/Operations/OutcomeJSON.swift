@@ -79,6 +79,12 @@ extension FileValue {
         case .conflicts(let conflicts):
             writer.field("type", "conflicts")
             writer.field("conflicts", conflicts)
+        case .batch(let result):
+            writer.field("type", "batch")
+            result.writeFields(to: &writer)
+        case .slices(let slices):
+            writer.field("type", "slices")
+            writer.field(slices: slices)
         case .client: writer.field("type", "nfs_client")
         case .found: writer.field("type", "found")
         case .checked(let value, _): value.writeFields(to: &writer)
@@ -220,6 +226,9 @@ extension SessionStatus: JSONEncodable {
         writer.field("read_only", readOnly)
         if filesystem.kind == .volume { writer.field("lag", lag) }
         origin?.writeFields(to: &writer)
+        if let reloads { writer.field("reloads", reloads) }
+        writer.field("accepts_batches", acceptsBatches)
+        writer.field("has_room", hasRoom)
     }
 }
 

@@ -12,7 +12,13 @@ package enum OperationStream {
 
 extension FileOperation {
     /// How much of `OperationStream.bytesUnderWay` it takes.
-    package func contentBytes(payload: Int) -> Int { if case .read(_, _, let length) = self { Int(length) } else { payload } }
+    package func contentBytes(payload: Int) -> Int {
+        switch self {
+        case .read(_, _, let length): Int(length)
+        case .readFiles(let paths): min(paths.count * ChangeBatch.fileLimit, ChangeBatch.contentLimit)
+        default: payload
+        }
+    }
 }
 
 extension StreamedOperation {
@@ -50,6 +56,8 @@ extension StreamedAnswer {
         case .entries(let entries, let next): self = plain(.entries(entries, nextCookie: next))
         case .data(let length, let endOfFile): self = plain(.data(length: length, endOfFile: endOfFile))
         case .extents(let found): self = plain(.extents(found))
+        case .batch(let result): self = .batch(result, outcome.cost, outcome.waits)
+        case .slices(let slices): self = .slices(slices, outcome.cost, outcome.waits)
         default:
             var writer = JSONWriter()
             outcome.write(to: &writer)
@@ -61,6 +69,8 @@ extension StreamedAnswer {
         switch self {
         case .failed(let failure), .plain(.failed(let failure), _, _, _): throw failure
         case .document(let bytes): return try FileOutcome(json: try JSON.document(bytes, of: "outcome", values: 2_000_000))
+        case .batch(let result, let cost, let waits): return FileOutcome(value: .batch(result), cost: cost, waits: waits)
+        case .slices(let slices, let cost, let waits): return FileOutcome(value: .slices(slices), cost: cost, waits: waits)
         case .plain(let result, let handle, let cost, let waits):
             let value: FileValue
             switch (result, handle) {
@@ -78,7 +88,7 @@ extension StreamedAnswer {
 }
 
 extension JSON {
-    fileprivate static func document(_ bytes: [UInt8], of what: String, values: Int) throws(FileFailure) -> JSON {
+    package static func document(_ bytes: [UInt8], of what: String, values: Int) throws(FileFailure) -> JSON {
         do throws(JSONError) { return try JSONParser.parse(bytes, valueLimit: values) } catch {
             throw FileFailure(.invalid, operation: "decode", object: what, cause: "invalid JSON: \(error)", hint: "see /v1/openapi.json")
         }

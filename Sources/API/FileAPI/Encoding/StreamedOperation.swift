@@ -5,7 +5,7 @@ package import Primitives
 
 /// What the client says of an operation, whose number stands before it.
 package enum StreamedRequest: Hashable, Sendable {
-    /// The bytes of a `write` come beside it.
+    /// The bytes of a `write` or a `batch` come beside it.
     case perform(StreamedOperation, session: SessionID, milliseconds: UInt32)
     /// Nobody waits for it any more.
     case abandon
@@ -23,13 +23,17 @@ package enum StreamedAnswer: Hashable, Sendable {
     case plain(FileResult, handle: HandleID?, OperationCost, [TimePart])
     case document([UInt8])
     case failed(FileFailure)
+    case batch(BatchResult, OperationCost, [TimePart])
+    /// The files' content comes beside it.
+    case slices([FileSlice?], OperationCost, [TimePart])
 }
 
 extension FileOperation {
     /// In XDR; anything else goes as a document.
     package var hasForm: Bool {
         switch self {
-        case .stat, .list, .open(_, .read), .open(_, .write), .read, .write, .sync, .flush, .close: true
+        case .stat, .list, .open(_, .read), .open(_, .write), .read, .write, .sync, .flush, .close, .readFiles: true
+        case .batch(let batch): batch.changes.allSatisfy { if case .operation(let inner) = $0.action { inner.fitsInBatch } else { true } }
         default: false
         }
     }
@@ -96,6 +100,13 @@ extension StreamedOperation: XDRCodable {
             writer.write(UInt32(8))
             writer.write(handle.rawValue)
             writer.write(abandon)
+        case .plain(.batch(let batch)):
+            writer.write(UInt32(9))
+            writer.write(batch)
+        case .plain(.readFiles(let paths)):
+            writer.write(UInt32(10))
+            writer.write(UInt32(paths.count))
+            for path in paths { writer.write(based: path) }
         case .plain(let other): preconditionFailure("\(other.name) goes as a document")
         }
     }
@@ -112,6 +123,11 @@ extension StreamedOperation: XDRCodable {
         case 6: self = .plain(.sync(handle: HandleID(try reader.uint64())))
         case 7: self = .plain(.flush(handle: HandleID(try reader.uint64())))
         case 8: self = .plain(.close(handle: HandleID(try reader.uint64()), abandon: try reader.bool()))
+        case 9: self = .plain(.batch(try reader.value()))
+        case 10:
+            var paths: [FilePath] = []
+            for _ in 0..<(try reader.count()) { paths.append(try reader.basedPath()) }
+            self = .plain(.readFiles(paths))
         case let other: throw .badValue(what: "operation that is known here", value: UInt64(other))
         }
     }
@@ -126,17 +142,22 @@ extension StreamedAnswer: XDRCodable {
             writer.write(result.withoutBirth)
             writer.write(handle != nil)
             if let handle { writer.write(handle.rawValue) }
-            writer.write(cost.wideAreaRoundTrips)
-            writer.write(cost.wideAreaBytes)
-            writer.write(cost.chunksFromRegion)
-            writer.write(cost.chunksFromAfar)
-            writer.write(waits.prefix(TimePart.limit))
+            writer.write(cost, waits)
         case .document(let json):
             writer.write(UInt32(2))
             writer.write(opaque: json)
         case .failed(let failure):
             writer.write(UInt32(3))
             writer.write(failure)
+        case .batch(let result, let cost, let waits):
+            writer.write(UInt32(4))
+            writer.write(result)
+            writer.write(cost, waits)
+        case .slices(let slices, let cost, let waits):
+            writer.write(UInt32(5))
+            writer.write(UInt32(slices.count))
+            for slice in slices { writer.write(slice) }
+            writer.write(cost, waits)
         }
     }
 
@@ -145,18 +166,14 @@ extension StreamedAnswer: XDRCodable {
         case 1:
             let result: FileResult = try reader.value()
             let handle = try reader.bool() ? HandleID(try reader.uint64()) : nil
-            let cost = OperationCost(
-                wideAreaRoundTrips: try reader.uint32(), wideAreaBytes: try reader.uint64(), chunksFromRegion: try reader.uint32(),
-                chunksFromAfar: try reader.uint32())
-            self = .plain(result, handle: handle, cost, try reader.knownTimeParts())
+            self = .plain(result, handle: handle, try reader.cost(), try reader.knownTimeParts())
         case 2: self = .document(Array(try reader.opaque()))
-        case 3:
-            // A newer node may have reasons that are not known here.
-            let code = FileFailure.Code(rawValue: try reader.uint32()) ?? .ioError
-            self = .failed(
-                FileFailure(
-                    code, operation: try reader.string(), object: try reader.string(), cause: try reader.string(),
-                    hint: try reader.string()))
+        case 3: self = .failed(try reader.failureOfAnyVersion())
+        case 4: self = .batch(try reader.value(), try reader.cost(), try reader.knownTimeParts())
+        case 5:
+            var slices: [FileSlice?] = []
+            for _ in 0..<(try reader.count(limit: FileSlice.limit)) { slices.append(try reader.optional(FileSlice.self)) }
+            self = .slices(slices, try reader.cost(), try reader.knownTimeParts())
         case let other: throw .badValue(what: "answer that is known here", value: UInt64(other))
         }
     }
@@ -164,14 +181,33 @@ extension StreamedAnswer: XDRCodable {
 
 extension XDRWriter {
     /// A path with where it begins.
-    fileprivate mutating func write(based path: FilePath) {
+    mutating func write(based path: FilePath) {
         write(path.base)
         write(path)
+    }
+
+    fileprivate mutating func write(_ cost: OperationCost, _ waits: [TimePart]) {
+        write(cost.wideAreaRoundTrips)
+        write(cost.wideAreaBytes)
+        write(cost.chunksFromRegion)
+        write(cost.chunksFromAfar)
+        write(waits.prefix(TimePart.limit))
     }
 }
 
 extension XDRReader {
-    fileprivate mutating func basedPath() throws(XDRError) -> FilePath {
+    /// A code that only a newer node knows becomes `ioError`.
+    mutating func failureOfAnyVersion() throws(XDRError) -> FileFailure {
+        let code = FileFailure.Code(rawValue: try uint32()) ?? .ioError
+        return FileFailure(code, operation: try string(), object: try string(), cause: try string(), hint: try string())
+    }
+
+    fileprivate mutating func cost() throws(XDRError) -> OperationCost {
+        OperationCost(
+            wideAreaRoundTrips: try uint32(), wideAreaBytes: try uint64(), chunksFromRegion: try uint32(), chunksFromAfar: try uint32())
+    }
+
+    mutating func basedPath() throws(XDRError) -> FilePath {
         let base: InodeID = try value()
         let path: FilePath = try value()
         return FilePath(base: base, components: path.components)

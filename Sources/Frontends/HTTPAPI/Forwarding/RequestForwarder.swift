@@ -103,7 +103,8 @@ struct RequestForwarder: Sendable {
     /// Uses the first destination that accepts a connection.
     private func send(_ request: APIRequest, to destinations: [Destination]) async throws -> (String, HTTPClientResponse) {
         guard request.request.method == .put else {
-            let body = try await request.body(limit: Int(APILimits.windowBytes))
+            let document = min(try request.number("document_bytes") ?? 0, UInt64(APILimits.batchDocumentBytes))
+            let body = try await request.body(limit: Int(APILimits.windowBytes) + Int(document))
             return try await send(request, body.readableBytes > 0 ? .bytes(body) : nil, destinations, within: request.within + Self.slack)
         }
         let body = SharedBody(request.request.body)

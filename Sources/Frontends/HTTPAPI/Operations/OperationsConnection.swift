@@ -174,7 +174,7 @@ final class OperationsConnection: ChannelDuplexHandler {
         do throws(FileFailure) {
             operation = try asked.checked()
             try principal.requireOwnership(of: session)
-            if case .write = operation { payload = content ?? ByteBuffer() }
+            if operation.takesPayload { payload = content ?? ByteBuffer() }
             try admit(operation.contentBytes(payload: payload?.readableBytes ?? 0), number, operation)
         } catch { return answer(number, .failed(error)) }
         let within = Duration.milliseconds(min(max(Int64(milliseconds), 1), APILimits.timeoutMillisecondsMaximum))

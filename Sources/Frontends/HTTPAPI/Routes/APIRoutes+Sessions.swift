@@ -30,9 +30,10 @@ extension APIRoutes {
             APIRoute(
                 method: .post, path: "/v1/sessions/{session}/operations", name: "performOperation",
                 about:
-                    "Executes one file operation. A read returns bytes, with its outcome in headers; a write sends bytes, with op=write, handle and offset in the query.",
+                    "Executes one file operation. A read returns bytes, with its outcome in headers; a write sends bytes, with op=write, handle and offset in the query. A batch sends, and read_files returns, JSON followed by content.",
                 query: [
-                    .init(name: "op", type: "string", about: "write, if the body is binary"),
+                    .init(name: "op", type: "string", about: "write, batch or read_files, if the body is binary"),
+                    .init(name: "document_bytes", type: "integer", about: "for batch and read_files: the length of the JSON in the body"),
                     .init(name: "handle", type: "string", about: "for write: the file handle"),
                     .init(name: "offset", type: "integer", about: "for write: the byte offset (default: append)"),
                 ],
@@ -86,8 +87,15 @@ extension APIRoutes {
     private func perform(_ request: APIRequest) async throws -> Response {
         let session = try request.sessionID()
         try request.principal.requireOwnership(of: session)
-        if request.isBytes { return try await write(request, session: session) }
-        let operation = try FileOperation(json: try await request.json())
+        if request.isBytes {
+            guard let word = try request.argument("op"), word == "batch" || word == "read_files" else {
+                return try await write(request, session: session)
+            }
+            return try await performFramed(word, request, session: session)
+        }
+        let json = try await request.json()
+        let operation = try FileOperation(json: json)
+        if case .readFiles = operation { return try await readFiles(operation, json, session: session, within: request.within) }
         if case .write = operation {
             throw JSON.invalid("op", "a write sends its bytes as application/octet-stream, with op, handle and offset in the query")
         }
@@ -119,7 +127,9 @@ extension APIRoutes {
     }
 
     private func write(_ request: APIRequest, session: SessionID) async throws -> Response {
-        guard try request.argument("op") == "write" else { throw JSON.invalid("op", "must be write when the body is binary") }
+        guard try request.argument("op") == "write" else {
+            throw JSON.invalid("op", "must be write, batch or read_files when the body is binary")
+        }
         guard let text = try request.argument("handle"), let handle = UInt64(text) else {
             throw JSON.invalid("handle", "must be a handle of this session")
         }
