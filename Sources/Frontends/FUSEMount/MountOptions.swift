@@ -14,6 +14,8 @@ package struct MountOptions: Sendable {
     /// How long the kernel believes attributes and names (seconds). Missing names are asked for each time on a network
     /// file system, so that whoever waits for a file sees it at once.
     package var attributeSeconds: Double
+    /// Volumes: the kernel keeps names and attributes until a reload instead, if the node reports reloads.
+    package var cachesUntilReload = false
     /// Volumes: the kernel handles `flock` and `fcntl` locks instead of `VolumeLocks`, and lock files of flufl.lock are allowed.
     package var localLocks = false
     /// Volumes: `flock` and `fcntl` locks fail with EOPNOTSUPP.

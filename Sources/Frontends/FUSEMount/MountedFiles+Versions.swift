@@ -14,18 +14,38 @@ struct MissingNames {
     private var (recent, earlier): (Set<Place>, Set<Place>) = ([], [])
     private var began = ContinuousClock.now
 
-    /// False where there are too many.
-    mutating func insert(_ place: Place, for seconds: Double) -> Bool {
-        if .now - began >= .seconds(seconds) { (recent, earlier, began) = ([], recent, .now) }
+    /// False where there are too many. `span` is the longest time for which the kernel caches any of them, in seconds.
+    mutating func insert(_ place: Place, span: Double) -> Bool {
+        if .now - began >= .seconds(span) { (recent, earlier, began) = ([], recent, .now) }
         guard recent.count < Self.limit else { return false }
         recent.insert(place)
         return true
     }
 
+    /// The name has been created.
+    mutating func remove(_ place: Place) { recent.remove(place) }
+
     mutating func removeAll() -> Set<Place> {
         defer { (recent, earlier) = ([], []) }
         return recent.union(earlier)
     }
+}
+
+/// The last check of the kernel's caches against the session.
+struct Renewal {
+    /// Seconds for which the kernel keeps what is valid until a reload.
+    static let lifetime: Double = 3_600
+
+    /// `CachingSession.resets` and `NodeTable.tick` when it began.
+    var resets: UInt64 = 0
+    var began: UInt64 = 0
+    /// Ends with it.
+    var flight: Flight?
+}
+
+extension MountedFiles.State {
+    /// Whether a reply stays valid until the next reload. A flush changes the times of a file that is being written.
+    func lasts(_ node: Node?, asked: UInt64) -> Bool { asked > renewal.began && node?.writer == nil && node?.pending == nil }
 }
 
 extension MountedFiles {
@@ -47,38 +67,95 @@ extension MountedFiles {
 
     /// How long the kernel may believe that there is no such name (seconds); nil where it has to ask each time, as on a network file system:
     /// others may be about to make what a program waits for.
-    func believesMissing(_ place: Place) -> Double? {
+    func believesMissing(_ place: Place, asked: UInt64) -> Double? {
         guard options.kind == .volume, options.attributeSeconds > 0 else { return nil }
-        return state.withLock { $0.missing.insert(place, for: options.attributeSeconds) } ? options.attributeSeconds : nil
+        let (isLasting, span) = (cachesUntilReload, options.cachesUntilReload ? Renewal.lifetime : options.attributeSeconds)
+        return state.withLock { state in
+            guard state.missing.insert(place, span: span) else { return nil }
+            return isLasting && asked > state.renewal.began ? Renewal.lifetime : options.attributeSeconds
+        }
     }
 
-    /// The kernel asks anew for all attributes, for names that were missing, and for those that are no longer the same object's. Other names
-    /// stay: it would drop pages and working directories with them.
+    var cachesUntilReload: Bool { options.cachesUntilReload && volume?.isCaching == true }
+
+    /// How long the kernel may keep the attributes that it is about to get for an object, in seconds.
+    func lifetime(ofAttributes number: UInt64) -> Double {
+        guard options.cachesUntilReload, let until = state.withLock({ $0.nodes[number]?.lists?.until }) else {
+            return options.attributeSeconds
+        }
+        return max(0, (until - .now) / .seconds(1))
+    }
+
+    /// Ends the pause of a `volume commit` or `volume reload`, and returns when programs see its result.
     func renewAll() async {
         let isServed = await endpoint.resumeWrites()
-        guard let tell = notify.function else { return }
-        let now = ContinuousClock.now
-        let (numbers, missing, believed) = state.withLock { state in
-            let believed = state.nodes.nodes.values.filter { $0.lists.map { now < $0.until } ?? false }
-            return (Array(state.nodes.nodes.keys), state.missing.removeAll(), believed)
+        await renew(isServed: isServed, always: volume?.isCaching != true)
+    }
+
+    /// Renews the kernel's caches when the session changes without `renewAll`, as in a failover or a reload through the API.
+    package func followSnapshot() async {
+        while volume != nil, (try? await Task.sleep(for: .milliseconds(100))) != nil { await renew(isServed: true, always: false) }
+    }
+
+    /// Waits for an earlier renewal, and starts another if the session has changed since that one began.
+    private func renew(isServed: Bool, always: Bool) async {
+        let own = Flight()
+        while let other = state.withLock({ state -> Flight? in
+            defer { state.renewal.flight = state.renewal.flight ?? own }
+            return state.renewal.flight
+        }) {
+            await other.wait()
+            if Task.isCancelled { return }
         }
+        defer {
+            state.withLock { $0.renewal.flight = nil }
+            own.end()
+        }
+        let resets = volume?.resets ?? 0
+        let isNeeded = state.withLock { state in
+            guard always || resets != state.renewal.resets else { return false }
+            (state.renewal.resets, state.renewal.began) = (resets, state.nodes.tick())
+            return true
+        }
+        // A task of its own: an interrupted command must not leave stale entries behind.
+        if isNeeded { await Task { await invalidateChanges(isServed: isServed) }.value }
+    }
+
+    /// Invalidates the names that were missing, the names that now belong to another object, and the attributes that differ. Other names
+    /// stay: the kernel would drop pages and working directories with them.
+    private func invalidateChanges(isServed: Bool) async {
+        guard let tell = notify.function else { return }
+        let (numbers, missing) = state.withLock { ($0.nodes.nodes.keys.sorted(), $0.missing.removeAll()) }
         for place in missing { await tell(place.parent, .name(place.name)) }
         await withTaskGroup(of: Void.self) { group in
-            for (index, node) in believed.enumerated() where isServed {
+            for (index, number) in numbers.enumerated() {
                 if index >= Self.checkedAtOnce { await group.next() }
-                // Many take longer than they are believed.
-                guard let until = node.lists?.until, .now < until else { continue }
-                group.addTask { [places = node.places, inode = node.inode] in
-                    for place in places where await self.isNoLonger(inode, at: place) { await tell(place.parent, .name(place.name)) }
+                guard let node = state.withLock({ $0.nodes[number] }) else { continue }
+                group.addTask { [places = node.places, inode = node.inode, old = node.attributes, until = node.lists?.until] in
+                    var isCurrent = false
+                    for place in places where isServed && until.map({ .now < $0 }) == true {
+                        let found = await self.attributes(at: place)
+                        if found?.inode != inode { await tell(place.parent, .name(place.name)) }
+                        isCurrent = found.map { old?.looksLike($0) == true } ?? false
+                    }
+                    guard !isCurrent else { return }
+                    self.state.withLock { state in state.nodes.update(number) { $0.lists?.until = .now } }
+                    await tell(number, .attributes)
                 }
             }
         }
-        for number in numbers { await tell(number, .attributes) }
     }
 
-    private func isNoLonger(_ inode: InodeID, at place: Place) async -> Bool {
-        do throws(FileFailure) {
-            return try await attributes(.stat(path: try path(place.parent, place.name), followLinks: false)).inode != inode
-        } catch { return error.code == .notFound }
+    private func attributes(at place: Place) async -> FileAttributes? {
+        try? await attributes(.stat(path: try path(place.parent, place.name), followLinks: false))
+    }
+}
+
+extension FileAttributes {
+    /// Whether stat(2) shows the same for both.
+    fileprivate func looksLike(_ other: FileAttributes) -> Bool {
+        var other = other
+        (other.changeID, other.parent, other.changedFrom, other.born) = (changeID, parent, changedFrom, born)
+        return self == other
     }
 }

@@ -47,6 +47,7 @@ package final class MountedFiles: Sendable {
         var retries = OpenRetries()
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
+        var renewal = Renewal()
         var neighbours = Neighbours()
         var walk = TreeWalk()
         var lettingGo = LettingGo()
@@ -75,6 +76,8 @@ package final class MountedFiles: Sendable {
     }
 
     let endpoint: any MountableSession
+    /// The same session, if it is a volume's.
+    let volume: CachingSession?
     let options: MountOptions
     let state: Mutex<State>
     let contents = ContentCache()
@@ -96,9 +99,11 @@ package final class MountedFiles: Sendable {
 
     package init(endpoint: any MountableSession, options: MountOptions, chunks: ChunkCache? = nil) {
         self.endpoint = endpoint
+        volume = endpoint as? CachingSession
         self.options = options
         self.chunks = chunks
         state = Mutex(State(nodes: NodeTable(root: options.root, order: options.kind == .nfs ? .byChange : .byRequest)))
+        if let resets = volume?.resets { state.withLock { $0.renewal.resets = resets } }
     }
 
     // MARK: The seam
@@ -149,13 +154,16 @@ package final class MountedFiles: Sendable {
     /// Gives the object to the kernel, with what is not written yet. `asked` is nil for attributes that came with something done here:
     /// nothing newer is known. Those of a listing may have an age (seconds).
     func give(_ attributes: FileAttributes, at place: Place?, asked: UInt64? = nil, age: Double = 0) -> Entry {
-        let seconds = max(0, options.attributeSeconds - age)
+        let isLasting = cachesUntilReload
         defer { letGoOfSome() }
         return state.withLock { state in
             let number = state.nodes.give(attributes.inode, attributes.type, at: place)
+            if asked == nil, let place { state.missing.remove(place) }
             let asked = asked ?? state.nodes.tick()
             state.nodes.learn(number, attributes, asked: asked)
-            let newest = Self.told(attributes, state.nodes[number])
+            let node = state.nodes[number]
+            let newest = Self.told(attributes, node)
+            let seconds = isLasting && state.lasts(node, asked: asked) ? Renewal.lifetime : max(0, options.attributeSeconds - age)
             state.nodes.update(number) { $0.wasTold(newest, for: seconds) }
             return Entry(number: number, attributes: newest, seconds: seconds)
         }
@@ -249,10 +257,13 @@ package final class MountedFiles: Sendable {
     }
 
     private func tell(_ attributes: FileAttributes, of number: UInt64, asked: UInt64) -> FileAttributes {
-        state.withLock { state in
+        let isLasting = cachesUntilReload
+        return state.withLock { state in
             state.nodes.learn(number, attributes, asked: asked)
-            let newest = Self.told(attributes, state.nodes[number])
-            state.nodes.update(number) { $0.wasTold(newest, for: options.attributeSeconds) }
+            let node = state.nodes[number]
+            let newest = Self.told(attributes, node)
+            let seconds = isLasting && state.lasts(node, asked: asked) ? Renewal.lifetime : options.attributeSeconds
+            state.nodes.update(number) { $0.wasTold(newest, for: seconds) }
             return newest
         }
     }

@@ -87,13 +87,15 @@ package struct MountRun: Sendable {
         options.refusesLocks = settings.refuseLocks
         options.allowsOthers = geteuid() == 0
         if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
+        options.cachesUntilReload = settings.attributeCache == nil
         if let path = settings.subPath {
             do { options.root = try await directory(path, endpoint) } catch {
                 await endpoint.end(closes: !endpoint.isAdopted)
                 throw error
             }
         }
-        let files = MountedFiles(endpoint: endpoint, options: options, chunks: settings.cache.open(beside: point))
+        let session: any MountableSession = found.id.kind == .volume ? CachingSession(endpoint, log: delegate.log) : endpoint
+        let files = MountedFiles(endpoint: session, options: options, chunks: settings.cache.open(beside: point))
         delegate.nameOf.set { [weak files] in files?.path(of: $0) }
         let mount: FUSESession
         let recorder: MountRecorder?
@@ -132,7 +134,7 @@ package struct MountRun: Sendable {
         }
         let tasks =
             [Task { await endpoint.keepAlive() }, Task { await files.sendInBackground() }, Task { await files.flushInBackground() }]
-            + [Task { await files.renewOpenFiles() }] + background(endpoint, found.id.kind)
+            + [Task { await files.renewOpenFiles() }, Task { await files.followSnapshot() }] + background(endpoint, found.id.kind)
         return Served(
             endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
     }
@@ -195,6 +197,7 @@ package struct MountRun: Sendable {
             let endpoint = SessionEndpoint(
                 nodes, found.id, options, link: link, version: begun.version, timeoutPolicy: settings.timeoutPolicy, spool: spool,
                 delegate: delegate)
+            if found.id.kind == .volume { endpoint.begin(with: begun) }
             if left != nil { endpoint.adopt() }
             return endpoint
         } catch {

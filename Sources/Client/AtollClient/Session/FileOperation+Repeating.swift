@@ -7,7 +7,7 @@ extension FileOperation {
     var isJournaled: Bool {
         switch self {
         case .write, .flush, .sync, .close, .make, .makeDirectory, .remove, .rename, .exchange, .makeNode, .zeroRange, .link, .symlink,
-            .setAttributes, .allocate, .copy, .copyRange, .setXattr, .removeXattr:
+            .setAttributes, .allocate, .copy, .copyRange, .setXattr, .removeXattr, .batch:
             true
         default: false
         }

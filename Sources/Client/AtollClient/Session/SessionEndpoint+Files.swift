@@ -22,8 +22,10 @@ extension SessionEndpoint {
             try await reopen(handle, link)
             return state.withLock { (operation.with(handle: $0.files[handle]?.real ?? file.real), $0.files[handle]?.unflushed.count ?? 0) }
         }
+        guard !state.withLock({ $0.numbers.areTheSame }) else { return (operation, 0) }
+        if case .batch(let batch) = operation { state.withLock { $0.learnNumbers(of: batch) } }
         for path in operation.paths where state.withLock({ $0.numbers.real(path.base) }) == nil {
-            try await findByName(path.base, link, end)
+            try await find(path.base, link, end)
         }
         return state.withLock { state in (operation.rebased { state.numbers.real($0) ?? $0 }, 0) }
     }
@@ -42,8 +44,14 @@ extension SessionEndpoint {
             hint: "close the file, and lock it again")
     }
 
-    /// What an earlier session had made is looked for under the name that it has here.
-    private func findByName(_ number: InodeID, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) {
+    /// Finds an object that an earlier session created: by the number that its commit gave it, or else by its name.
+    private func find(_ number: InodeID, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) {
+        if number.committed != number {
+            do throws(FileFailure) {
+                _ = try await call(.stat(path: FilePath(base: number.committed, components: []), followLinks: false), nil, link, end)
+                return state.withLock { if $0.isPresent(link) { $0.numbers.learn(number, is: number.committed) } }
+            } catch { guard error.code == .stale else { throw error } }
+        }
         guard let path = delegate.path(of: number) else {
             throw FileFailure(.stale, operation: "use", object: "\(number)", cause: "its path is no longer known")
         }
@@ -77,6 +85,7 @@ extension SessionEndpoint {
                 return state.opened(real, attributes, writes: true)
             case (.make(let path, let new), .attributes(let attributes)):
                 if isVolume { state.stage(.made(path, new, attributes.inode), [attributes.inode], place) }
+            case (.batch(let batch), .batch(let result)): return .batch(state.staged(batch, payload ?? ByteBuffer(), result, place))
             case (.write(let handle, let offset), _):
                 if let payload {
                     state.files[handle]?.unflushed.append(KeptWrite(offset: offset, bytes: payload))
@@ -169,10 +178,14 @@ extension SessionEndpoint.State {
     }
 
     mutating func opened(_ real: HandleID, _ attributes: FileAttributes, writes: Bool) -> FileValue {
+        .opened(open(real, of: attributes.inode, writes: writes), attributes)
+    }
+
+    mutating func open(_ real: HandleID, of object: InodeID, writes: Bool) -> HandleID {
         let handle = HandleID(next)
         next += 1
-        files[handle] = SessionEndpoint.OpenFile(object: attributes.inode, writes: writes, real: real, generation: link.generation)
-        return .opened(handle, attributes)
+        files[handle] = SessionEndpoint.OpenFile(object: object, writes: writes, real: real, generation: link.generation)
+        return handle
     }
 
     mutating func stage(_ change: SessionJournal.Change, _ subjects: [InodeID], _ place: (InodeID) -> FilePath?) {
@@ -229,13 +242,13 @@ extension FileOperation {
         switch value {
         case .opened: true
         case .session: self != .sessionStatus
-        case .attributes, .entries: isVolume || handle != nil
+        case .attributes, .entries, .slices: isVolume || handle != nil
         default: handle != nil || isVolume && isJournaled
         }
     }
 
     /// The objects whose state it makes.
-    fileprivate func subjects(_ object: InodeID?) -> [InodeID] {
+    func subjects(_ object: InodeID?) -> [InodeID] {
         switch self {
         case .remove, .rename, .exchange: object.map { [$0] } ?? []
         case .copyRange(_, let to, _): to.components.isEmpty ? [to.base] : []

@@ -1,4 +1,5 @@
 package import FileAPI
+import FileService
 import Primitives
 import Synchronization
 
@@ -15,6 +16,9 @@ extension SessionEndpoint {
         _ = try await present(until: end, .sessionStatus)
         try tellLoss()
     }
+
+    /// Learns what the node supports from the status that it reported when the session was opened.
+    package func begin(with status: SessionStatus) { state.withLock { $0.follow(status, asked: nil) } }
 
     package func pauseWrites() async {
         // If the mount's own commit takes long, the command proceeds without the pause.
@@ -45,6 +49,10 @@ extension SessionEndpoint.State {
 
     /// Others may have published or dropped what the journal has, or a part of it. `asked`: `quiet` as it was before the node was asked.
     mutating func follow(_ status: SessionStatus, asked: UInt64?) {
+        if let count = status.reloads, count >= reloads ?? 0 {
+            if count != reloads { snapshot.epoch += 1 }
+            (reloads, snapshot.acceptsBatches) = (count, status.acceptsBatches)
+        }
         isCutOff = status.lag.count { $0.isInTouch } * 2 <= status.lag.count
         guard !isCommitting || writePause != nil else { return }
         if status.staged == 0, asked != nil, asked == quiet {

@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import FileAPI
+import FileService
 import Foundation
 import NIOCore
 import Primitives
@@ -127,6 +128,9 @@ extension SessionEndpoint {
         state.withLock { state in
             state.link = link
             state.isRecovering = false
+            // The next heartbeat reports what the new node supports.
+            state.snapshot.epoch += 1
+            (state.reloads, state.snapshot.acceptsBatches) = (nil, false)
             state.contact = .now
         }
         delegate.log("the node at \(node.address) now serves this mount")
@@ -220,7 +224,7 @@ extension SessionEndpoint {
         switch change {
         case .operation(let operation): _ = try await ask(operation, link)
         case .known(let number, let path):
-            guard state.withLock({ $0.numbers.real(number) }) == nil else { return }
+            guard state.withLock({ $0.numbers.real(number) }) == nil, try await !findCommitted(number, link) else { return }
             let value = try await link.node.client.perform(
                 .stat(path: path, followLinks: false), session: link.session, within: .seconds(20)
             ).outcome.value
@@ -313,6 +317,7 @@ extension SessionEndpoint {
     /// An operation of a session that is not in use yet, its objects by the numbers that the mount shows.
     private func ask(_ operation: FileOperation, _ link: Link) async throws(FileFailure) -> FileValue {
         for path in operation.paths where state.withLock({ $0.numbers.real(path.base) }) == nil {
+            if try await findCommitted(path.base, link) { continue }
             guard let name = delegate.path(of: path.base) else {
                 throw FileFailure(.stale, operation: "use", object: "\(path.base)", cause: "its path is no longer known")
             }
@@ -325,6 +330,18 @@ extension SessionEndpoint {
         }
         let known = state.withLock { state in operation.rebased { state.numbers.real($0) ?? $0 } }
         return try await link.node.client.perform(known, session: link.session, within: .seconds(20)).outcome.value
+    }
+
+    /// Finds a published object under the number that its commit gave it. Unlike its name, that cannot have changed since.
+    private func findCommitted(_ number: InodeID, _ link: Link) async throws(FileFailure) -> Bool {
+        guard number.committed != number else { return false }
+        let stat = FileOperation.stat(path: FilePath(base: number.committed, components: []), followLinks: false)
+        do throws(FileFailure) { _ = try await link.node.client.perform(stat, session: link.session, within: .seconds(10)) } catch {
+            guard error.code == .stale else { throw error }
+            return false
+        }
+        state.withLock { $0.numbers.learn(number, is: number.committed) }
+        return true
     }
 
     private func write(_ writes: [KeptWrite], _ handle: HandleID, _ link: Link) async throws(FileFailure) {

@@ -79,6 +79,9 @@ package final class SessionEndpoint: MountableSession {
         var version: VersionID
         /// What the session sees, for its successor. Nil until the node reports it, and after a commit whose outcome is unknown.
         var origin: SnapshotOrigin?
+        var snapshot = SessionSnapshot()
+        /// `SessionStatus.reloads`, as last reported for the current session.
+        var reloads: UInt64?
         var journal = SessionJournal()
         var hasStaged = false
         var isAdopted = false
@@ -146,6 +149,7 @@ package final class SessionEndpoint: MountableSession {
     }
 
     var isVolume: Bool { filesystem.kind == .volume }
+    package var snapshot: SessionSnapshot { state.withLock { $0.snapshot } }
     package var link: Link { state.withLock { $0.link } }
     /// A loss of staged changes that no commit has reported yet.
     package var loss: FileFailure? { state.withLock { $0.loss } }

@@ -28,7 +28,8 @@ extension FUSEOperations {
             if let kept = session.files.readKept(handle, offset: UInt64(offset), length: UInt32(clamping: size)) {
                 return session.answer(request!, subject, kept)
             }
-            session.carryOut(request!, subject) { asked throws(FileFailure) in
+            let isSlow = size > ChangeBatch.fileLimit || session.files.chunks != nil
+            session.carryOut(request!, subject, isSlow: isSlow) { asked throws(FileFailure) in
                 asked.reply(
                     try await asked.session.files.read(handle, offset: UInt64(offset), length: UInt32(clamping: size)))
             }
@@ -38,7 +39,11 @@ extension FUSEOperations {
             let buffer = ByteBuffer(bytes: UnsafeRawBufferPointer(start: bytes, count: size))
             let appends = atoll_fuse_appends(info) != 0
             let subject = RequestSubject(.write, UInt64(number), detail: .at(UInt64(offset)))
-            FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
+            let session = FUSESession.of(request!)
+            if session.files.writeToNewFile(handle, offset: UInt64(offset), buffer, appends: appends) {
+                return session.answer(request!, subject, written: size)
+            }
+            session.carryOut(request!, subject) { asked throws(FileFailure) in
                 asked.reply(written: try await asked.session.files.write(handle, offset: UInt64(offset), buffer, appends: appends))
             }
         }
@@ -62,6 +67,7 @@ extension FUSEOperations {
         table.fsync = { request, number, _, info in
             let handle = info!.pointee.fh
             FUSESession.of(request!).carryOut(request!, .init(.fsync, UInt64(number))) { asked throws(FileFailure) in
+                try await asked.session.files.sendQueuedChanges()
                 try await asked.session.files.synchronize(UInt64(number), through: handle)
                 asked.done()
             }

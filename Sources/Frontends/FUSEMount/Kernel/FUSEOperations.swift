@@ -52,11 +52,12 @@ enum FUSEOperations {
         table.lookup = { request, parent, name in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.lookup, UInt64(parent), name)) { asked throws(FileFailure) in
+                let moment = asked.session.files.moment()
                 do throws(FileFailure) {
                     asked.reply(try await asked.session.files.lookup(UInt64(parent), name, thread: asked.thread))
                 } catch {
                     guard error.code == .notFound,
-                        let seconds = asked.session.files.believesMissing(Place(parent: UInt64(parent), name: name))
+                        let seconds = asked.session.files.believesMissing(Place(parent: UInt64(parent), name: name), asked: moment)
                     else { throw error }
                     asked.reply(missingFor: seconds)
                 }
@@ -127,7 +128,7 @@ enum FUSEOperations {
     private static func addAttributes(_ table: inout fuse_lowlevel_ops) {
         table.getattr = { request, number, _ in
             FUSESession.of(request!).carryOut(request!, .init(.getattr, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.status(UInt64(number)))
+                asked.reply(try await asked.session.files.status(UInt64(number)), of: UInt64(number))
             }
         }
         table.setattr = { request, number, status, valid, _ in
@@ -137,7 +138,7 @@ enum FUSEOperations {
                 if files.dropsPrivileges(changes, of: UInt64(number)) {
                     try await files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
                 }
-                asked.reply(try await files.change(UInt64(number), changes))
+                asked.reply(try await files.change(UInt64(number), changes), of: UInt64(number))
             }
         }
         table.statfs = { request, number in
@@ -242,6 +243,7 @@ enum FUSEOperations {
         // `sync MOUNTPOINT` syncs the mount's own directory: that publishes what a volume has staged.
         table.fsyncdir = { request, number, _, _ in
             FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
+                try await asked.session.files.sendQueuedChanges()
                 if number == NodeTable.root { try await asked.session.files.commit("sync") }
                 asked.done()
             }

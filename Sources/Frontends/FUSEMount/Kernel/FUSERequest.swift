@@ -59,9 +59,9 @@ struct FUSERequest: @unchecked Sendable {
         if atoll_fuse_reply_open(request, handle, 0) != 0 { files.releaseDirectory(handle) }
     }
 
-    func reply(_ attributes: FileAttributes) {
+    func reply(_ attributes: FileAttributes, of number: UInt64) {
         var status = attributes.status
-        fuse_reply_attr(request, &status, session.options.attributeSeconds)
+        fuse_reply_attr(request, &status, files.lifetime(ofAttributes: number))
     }
 
     /// Content that was read.

@@ -63,6 +63,7 @@ package final class FUSESession: @unchecked Sendable {
                 files?.words($0) ?? ""
             }
         }
+        files.volume?.didSend.set { [weak files] trace in files?.didByItself.function?(.writebehind, NodeTable.root, trace) }
         files.notify.set { [weak self] number, what in await self?.invalidate(number, what) }
     }
 
@@ -122,9 +123,9 @@ package final class FUSESession: @unchecked Sendable {
     }
 
     /// Carries a request out. `body` answers it, or throws what the kernel is told. A signal ends `interruption` at once, and the request only
-    /// where its process is to end.
+    /// where its process is to end. `isSlow` keeps work that copies much, or reads the local disk, off the thread that reads requests.
     func carryOut(
-        _ request: fuse_req_t, _ subject: RequestSubject, interruption: Flight? = nil, isRelease: Bool = false,
+        _ request: fuse_req_t, _ subject: RequestSubject, interruption: Flight? = nil, isRelease: Bool = false, isSlow: Bool = false,
         _ body: @escaping @Sendable (FUSERequest) async throws(FileFailure) -> Void
     ) {
         guard let number = tasks.begin(isRelease: isRelease) else {
@@ -146,17 +147,29 @@ package final class FUSESession: @unchecked Sendable {
             log.add(subject, process: process, began: began, took: .now - trace.began, error: error, trace) { files.words($0) }
             tasks.end(number)
         }
-        // Most are on their way to the node before another thread would have woken. Reads copy much where they need not wait, and look at this
-        // machine's disk.
-        let task = subject.request == .read ? Task(operation: work) : Task.immediate(operation: work)
+        // Most are on their way to the node before another thread would have woken.
+        let task = isSlow ? Task(operation: work) : Task.immediate(operation: work)
         tasks.run(number, task, interruption: interruption, for: process)
     }
 
     /// Content that is at hand, by the thread that reads requests.
     func answer(_ request: fuse_req_t, _ subject: RequestSubject, _ content: [ByteBuffer]) {
+        answerAtOnce(request, subject) { FUSERequest(request: request, session: self, number: 0).send(content) }
+    }
+
+    /// A write that needed no waiting.
+    func answer(_ request: fuse_req_t, _ subject: RequestSubject, written count: Int) {
+        answerAtOnce(request, subject) {
+            fuse_reply_write(request, count)
+            return count
+        }
+    }
+
+    /// `reply` returns the bytes that were moved.
+    private func answerAtOnce(_ request: fuse_req_t, _ subject: RequestSubject, _ reply: () -> Int) {
         let (trace, began) = (RequestTrace(), Date())
         let process = fuse_req_ctx(request)?.pointee.pid ?? 0
-        trace.moved(FUSERequest(request: request, session: self, number: 0).send(content))
+        trace.moved(reply())
         log.add(subject, process: process, began: began, took: .now - trace.began, error: 0, trace) { files.words($0) }
     }
 

@@ -7,7 +7,7 @@ extension FileAttributes {
     /// As stat(2) tells it.
     var status: stat {
         var status = stat()
-        status.st_ino = ino_t(inode.rawValue)
+        status.st_ino = ino_t(inode.committed.rawValue)
         status.st_mode = type.bits | mode & 0o7777
         status.st_nlink = nlink_t(links)
         status.st_uid = owner

@@ -39,7 +39,7 @@ struct MountVerb: AsyncParsableCommand {
     var timeout: Double?
     @Option(help: ArgumentHelp("For volumes: background commit interval (default 5; 0 disables it).", valueName: "seconds"))
     var commitEvery: UInt64?
-    @Option(help: ArgumentHelp("How long to cache names and attributes (default 3; 1 for volumes).", valueName: "seconds"))
+    @Option(help: ArgumentHelp("How long to cache names and attributes (default 3; for volumes, until a reload).", valueName: "seconds"))
     var attributeCache: Double?
     @OptionGroup var locks: VolumeLockOptions
     @Option(help: ArgumentHelp("Log each request to this file, one per line.", valueName: "file"))

@@ -1,0 +1,240 @@
+package import FileAPI
+package import FileService
+package import NIOCore
+package import Primitives
+import Synchronization
+
+/// A volume's session, with the requests that small files cost taken out (docs/internals/mount.md#volume-cache).
+///
+/// Lookups and small reads are answered from a `SnapshotCache`. During a `Burst`, changes are applied to that cache, acknowledged, and
+/// sent later from a `ChangeQueue`. Every request that does go to the node first waits for the queue, so the node sees all changes in
+/// order, and its replies include them.
+package final class CachingSession: MountableSession {
+    /// A file that was opened without the node.
+    struct LocalFile {
+        let inode: InodeID
+        let writes: Bool
+        /// Its handle on the node, once it needs one.
+        var real: HandleID?
+    }
+
+    struct State {
+        var cache = SnapshotCache()
+        var queue = ChangeQueue()
+        var burst: Burst
+        /// `SessionSnapshot.epoch` of the cache's content.
+        var epoch: UInt64
+        /// Counts the times that what the mount has shown became invalid.
+        var resets: UInt64 = 0
+        /// Until then the session may change unnoticed, and everything goes to the node.
+        var suspendedUntil: ContinuousClock.Instant?
+
+        var files: [HandleID: LocalFile] = [:]
+        var nextHandle = CachingSession.firstLocalHandle
+        /// The files that are open for writing on the node, by their handles there.
+        var writers: [HandleID: InodeID] = [:]
+        /// In the upper half of `InodeID.chosenNumbers`; the node uses the lower.
+        var nextInode = InodeID.chosenNumbers.upperBound - UInt64.random(in: 1 << 40..<1 << 51)
+        var listing: Set<InodeID> = []
+        /// The directories of the latest reads that missed the cache.
+        var readDirectories: [InodeID] = []
+
+        var sender = Sender()
+    }
+
+    static let firstLocalHandle: UInt64 = 1 << 63
+    /// Longer than `volume commit` and `volume reload` wait for the node.
+    private static let suspensionMax = Duration.seconds(150)
+    private static let pauseWaitMax = Duration.seconds(10)
+
+    let inner: any MountableSession
+    let state: Mutex<State>
+    /// Receives the trace of each batch, and one line for the mount's log.
+    let didSend = Hook<@Sendable (RequestTrace) -> Void>()
+    let log: @Sendable (String) -> Void
+
+    package init(_ inner: any MountableSession, burstThreshold: Int = 32, log: @escaping @Sendable (String) -> Void) {
+        self.inner = inner
+        self.log = log
+        state = Mutex(State(burst: Burst(threshold: burstThreshold), epoch: inner.snapshot.epoch))
+    }
+
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        try await perform(operation, payload: payload, object: nil)
+    }
+
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
+        let isCaching = isCaching
+        switch operation {
+        case .stat(let path, followLinks: false) where isCaching && path.components.count <= 1: return try await stat(path)
+        case .list(let path, let cookie, let limit) where isCaching && path.components.isEmpty:
+            return try await list(path.base, cookie: cookie, limit: limit)
+        case .open(let path, .read) where isCaching && path.components.isEmpty:
+            if let opened = openLocally(path.base) { return Self.reply(opened) }
+        case .read(let handle, let offset, let length):
+            if isCaching, let reply = try await readLocally(handle, offset: offset, length: length) { return reply }
+            return try await inner.perform(.read(handle: try await realHandle(handle), offset: offset, length: length), payload: nil)
+        case .write(let handle, let offset):
+            return try await inner.perform(.write(handle: try await realHandle(handle), offset: offset), payload: payload)
+        case .flush(let handle): return try await forward(.flush(handle: try await realHandle(handle)))
+        case .sync(let handle): return try await forward(.sync(handle: try await realHandle(handle)))
+        case .close(let handle, let abandon): return try await close(handle, abandon: abandon)
+        case .make, .remove, .rename, .link, .setAttributes:
+            if isCaching, let value = try await enqueue(operation) { return Self.reply(value) }
+        case .commit:
+            let reply = try await forward(operation)
+            try reportLoss()
+            return reply
+        default: break
+        }
+        return operation.isChange ? try await forwardChange(operation, object: object) : try await forward(operation)
+    }
+
+    static func reply(_ value: FileValue, data: ByteBuffer? = nil) -> FileReply { (FileOutcome(value: value, cost: OperationCost()), data) }
+
+    // MARK: Validity
+
+    /// Whether the cache is in use. Empties it first if the session has moved to another snapshot.
+    var isCaching: Bool {
+        let snapshot = inner.snapshot
+        return state.withLock { state in
+            if snapshot.epoch > state.epoch {
+                state.epoch = snapshot.epoch
+                state.reset()
+            }
+            if let end = state.suspendedUntil {
+                guard end <= .now else { return false }
+                state.suspendedUntil = nil
+                state.reset()
+            }
+            return snapshot.acceptsBatches
+        }
+    }
+
+    /// Changes whenever the kernel's caches have to be checked against the session.
+    var resets: UInt64 {
+        _ = isCaching
+        return state.withLock { $0.resets }
+    }
+
+    package var snapshot: SessionSnapshot { inner.snapshot }
+
+    package func confirm() async throws(FileFailure) {
+        try await drain()
+        try await inner.confirm()
+        try reportLoss()
+    }
+
+    /// The node must know all open files before a reload, so that they keep their content.
+    package func pauseWrites() async {
+        state.withLock { $0.suspendedUntil = .now + Self.suspensionMax }
+        let ready = Flight()
+        let work = Task {
+            try? await drain()
+            for handle in state.withLock({ Array($0.files.keys) }) where !Task.isCancelled { _ = try? await realHandle(handle) }
+            ready.end()
+        }
+        await ready.wait(atMost: Self.pauseWaitMax)
+        work.cancel()
+        await inner.pauseWrites()
+    }
+
+    package func resumeWrites() async -> Bool {
+        let isServed = await inner.resumeWrites()
+        // Without a reply it is unknown whether the snapshot has changed.
+        if isServed { state.withLock { $0.suspendedUntil = nil } }
+        return isServed
+    }
+
+    // MARK: Requests to the node
+
+    func forward(_ operation: FileOperation) async throws(FileFailure) -> FileReply {
+        try await drain()
+        return try await inner.perform(operation, payload: nil)
+    }
+
+    /// Sends a change, and keeps the objects that it may affect out of the cache meanwhile.
+    private func forwardChange(_ operation: FileOperation, object: InodeID?) async throws(FileFailure) -> FileReply {
+        let change = state.withLock { ForwardedChange(operation, &$0.cache) }
+        do throws(FileFailure) {
+            try await drain()
+            let reply = try await inner.perform(operation, payload: nil, object: object)
+            state.withLock { state in
+                change.end(reply.outcome.value, &state.cache)
+                if case .opened(let handle, let file) = reply.outcome.value { state.addWriter(handle, of: file.inode) }
+                state.burst.waited(until: .now)
+            }
+            return reply
+        } catch {
+            state.withLock { state in
+                change.end(nil, &state.cache)
+                // The node may still apply it.
+                if error.isUndecided { state.suspendedUntil = max(state.suspendedUntil ?? .now, .now + Self.pauseWaitMax) }
+            }
+            throw error
+        }
+    }
+
+    /// The node's handle for one of the mount's. A file that was opened locally is opened on the node now.
+    func realHandle(_ handle: HandleID) async throws(FileFailure) -> HandleID {
+        guard handle.rawValue >= Self.firstLocalHandle else { return handle }
+        if let real = state.withLock({ $0.files[handle]?.real }) { return real }
+        try await drain()
+        guard let file = state.withLock({ $0.files[handle] }) else { throw .refused(.badHandle, "use", "the file is not open") }
+        if let real = file.real { return real }
+        guard !file.writes else { throw .refused(.ioError, "write", "the node refused to create the file; see the mount's log") }
+        let opened = try await inner.open(FilePath(base: file.inode, components: []), .read).handle
+        let kept = state.withLock { state -> HandleID? in
+            if state.files[handle]?.real == nil { state.files[handle]?.real = opened }
+            return state.files[handle]?.real
+        }
+        if kept != opened { _ = try? await inner.perform(.close(handle: opened, abandon: true)) }
+        guard let kept else { throw .refused(.badHandle, "use", "the file is not open") }
+        return kept
+    }
+
+    private func close(_ handle: HandleID, abandon: Bool) async throws(FileFailure) -> FileReply {
+        var real = handle
+        if handle.rawValue >= Self.firstLocalHandle {
+            let isInFlight = state.withLock { state in
+                state.files[handle].map { $0.writes && $0.real == nil && !state.queue.close($0.inode) } ?? false
+            }
+            // If this fails, the sender closes the node's handle when it arrives.
+            if isInFlight { try? await drain() }
+            guard let found = state.withLock({ $0.files.removeValue(forKey: handle)?.real }) else { return Self.reply(.done) }
+            real = found
+        }
+        defer { state.withLock { $0.removeWriter(real) } }
+        // Closing flushes, which must not overtake a queued change of the file's times.
+        if state.withLock({ $0.writers[real] != nil }) { try? await drain() }
+        return try await inner.perform(.close(handle: real, abandon: abandon), payload: nil)
+    }
+}
+
+extension CachingSession.State {
+    mutating func reset() {
+        cache.removeAll()
+        resets += 1
+    }
+
+    mutating func openLocally(_ inode: InodeID, writes: Bool) -> HandleID {
+        nextHandle += 1
+        files[HandleID(nextHandle)] = CachingSession.LocalFile(inode: inode, writes: writes)
+        return HandleID(nextHandle)
+    }
+
+    mutating func addWriter(_ handle: HandleID, of inode: InodeID) {
+        writers[handle] = inode
+        cache.hold(inode)
+        queue.seal(inode)
+    }
+
+    mutating func removeWriter(_ handle: HandleID) {
+        if let inode = writers.removeValue(forKey: handle) { cache.release(inode) }
+    }
+}
+
+extension FileFailure {
+    /// The request got no answer, so its outcome is unknown.
+    var isUndecided: Bool { code == .timedOut || code == .unavailable }
+}

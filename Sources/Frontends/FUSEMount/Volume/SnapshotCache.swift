@@ -1,0 +1,204 @@
+import FileAPI
+import NIOCore
+import Primitives
+
+/// The names, attributes and small contents of a volume session, as far as the mount knows them.
+///
+/// Only the mount changes its session, so entries do not expire. Everything here can be fetched again, and the cache is emptied
+/// when it is full. A reply is stored only if nothing that it describes was changed while it was in flight.
+struct SnapshotCache {
+    /// Limits: objects and names together, and bytes of content.
+    static let entryLimit = 262_144
+    static let contentLimit = 16 << 20
+    private static let touchedLimit = 8_192
+
+    enum Name: Equatable {
+        case object(InodeID)
+        case missing
+        case unknown
+    }
+
+    private struct Object {
+        var attributes: FileAttributes
+        /// The directory in which it was last seen.
+        var directory: InodeID?
+    }
+
+    private struct Directory {
+        var names: [[UInt8]: Name] = [:]
+        /// Names that are not in `names` do not exist.
+        var isComplete = false
+        /// Lookups that the cache could not answer.
+        var misses: UInt64 = 0
+    }
+
+    private var objects: [InodeID: Object] = [:]
+    private var directories: [InodeID: Directory] = [:]
+    private var nameCount = 0
+    private var contents: [InodeID: ByteBuffer] = [:]
+    private var contentBytes = 0
+
+    /// Orders requests and changes.
+    private var clock: UInt64 = 0
+    /// Replies to requests up to this time are ignored.
+    private var floor: UInt64 = 0
+    private var fetches = 0
+    /// When objects were changed, recorded only while a fetch is in flight.
+    private var touched: [InodeID: UInt64] = [:]
+    /// Objects that the node may change at any moment, with the number of reasons. They are not cached.
+    private var busy: [InodeID: Int] = [:]
+
+    // MARK: Reading
+
+    subscript(inode: InodeID) -> FileAttributes? { objects[inode]?.attributes }
+
+    /// What a path of at most one component names.
+    func resolve(_ path: FilePath) -> Name {
+        guard let name = path.name else { return .object(path.base) }
+        guard let directory = directories[path.base] else { return .unknown }
+        return directory.names[name] ?? (directory.isComplete ? .missing : .unknown)
+    }
+
+    func attributes(at path: FilePath) -> FileAttributes? {
+        guard case .object(let inode) = resolve(path) else { return nil }
+        return self[inode]
+    }
+
+    func directory(of inode: InodeID) -> InodeID? { objects[inode]?.directory }
+
+    /// Counts a lookup that went to the node, and returns the directory's count.
+    mutating func countMiss(in directory: InodeID) -> UInt64 {
+        directories[directory, default: Directory()].misses += 1
+        return directories[directory]?.misses ?? 0
+    }
+
+    mutating func resetMisses(in directory: InodeID) { directories[directory]?.misses = 0 }
+
+    /// The small files of a directory whose content is not cached, in order of creation.
+    func unreadFiles(in directory: InodeID) -> [(inode: InodeID, size: Int)] {
+        let files = (directories[directory]?.names ?? [:]).values.compactMap { name -> (inode: InodeID, size: Int)? in
+            guard case .object(let inode) = name, contents[inode] == nil, let found = self[inode], found.isSmallFile, found.size > 0
+            else { return nil }
+            return (inode, Int(found.size))
+        }
+        return files.sorted { $0.inode < $1.inode }
+    }
+
+    /// Content that is read to its end is evicted, since the kernel then has it.
+    mutating func takeContent(of inode: InodeID, upTo end: UInt64) -> ByteBuffer? {
+        guard let bytes = contents[inode] else { return nil }
+        if end >= bytes.readableBytes { dropContent(of: inode) }
+        return bytes
+    }
+
+    // MARK: Replies
+
+    /// Returns the time to pass along with the reply. `endFetch` must follow.
+    mutating func beginFetch() -> UInt64 {
+        evictIfFull()
+        fetches += 1
+        clock += 1
+        return clock
+    }
+
+    mutating func endFetch() {
+        fetches -= 1
+        if fetches == 0, !touched.isEmpty { touched = [:] }
+    }
+
+    func isUnchanged(_ inode: InodeID, since asked: UInt64) -> Bool { asked > floor && busy[inode] == nil && touched[inode] ?? 0 < asked }
+
+    /// `found` is nil if the name does not exist.
+    mutating func learn(_ found: FileAttributes?, at path: FilePath, asked: UInt64) {
+        let isNamed = path.name != nil && isUnchanged(path.base, since: asked)
+        if isNamed { set(found.map { .object($0.inode) } ?? .missing, at: path) }
+        guard let found, isUnchanged(found.inode, since: asked) else { return }
+        objects[found.inode] = Object(attributes: found, directory: isNamed ? path.base : objects[found.inode]?.directory)
+    }
+
+    /// All entries of the directory have been learned since `asked`.
+    mutating func complete(_ directory: InodeID, asked: UInt64) {
+        if isUnchanged(directory, since: asked) { directories[directory, default: Directory()].isComplete = true }
+    }
+
+    mutating func learn(content: ByteBuffer, of inode: InodeID, asked: UInt64) {
+        guard isUnchanged(inode, since: asked) else { return }
+        dropContent(of: inode)
+        if contentBytes + content.readableBytes > Self.contentLimit { (contents, contentBytes) = ([:], 0) }
+        contents[inode] = content
+        contentBytes += content.readableBytes
+    }
+
+    // MARK: Changes
+
+    mutating func set(_ entry: Name, at path: FilePath) {
+        guard let name = path.name else { return }
+        func update(_ directory: inout Directory) -> Int {
+            let before = directory.names.count
+            directory.names[name] = entry == (directory.isComplete ? .missing : .unknown) ? nil : entry
+            return directory.names.count - before
+        }
+        nameCount += update(&directories[path.base, default: Directory()])
+    }
+
+    /// Stores an object that the mount has just created. A new directory is known to be empty.
+    mutating func insert(_ new: FileAttributes, at path: FilePath) {
+        touch(new.inode)
+        objects[new.inode] = Object(attributes: new, directory: path.base)
+        if new.type == .directory { directories[new.inode] = Directory(isComplete: true) }
+    }
+
+    /// Applies a change that the mount has made to a cached object.
+    mutating func change(_ inode: InodeID, at time: WallTime, _ body: (inout FileAttributes) -> Void = { _ in }) {
+        touch(inode)
+        guard let index = objects.index(forKey: inode) else { return }
+        objects.values[index].attributes.changed = time
+        objects.values[index].attributes.changeID &+= 1
+        body(&objects.values[index].attributes)
+    }
+
+    /// Forgets an object's attributes and content, but not the names in it.
+    mutating func invalidate(_ inode: InodeID) {
+        touch(inode)
+        objects[inode] = nil
+        dropContent(of: inode)
+    }
+
+    mutating func remove(_ inode: InodeID) {
+        invalidate(inode)
+        nameCount -= directories.removeValue(forKey: inode)?.names.count ?? 0
+    }
+
+    /// Keeps an object out of the cache until `release`.
+    mutating func hold(_ inode: InodeID) {
+        busy[inode, default: 0] += 1
+        invalidate(inode)
+    }
+
+    mutating func release(_ inode: InodeID) {
+        if let count = busy[inode] { busy[inode] = count > 1 ? count - 1 : nil }
+        invalidate(inode)
+    }
+
+    mutating func evictIfFull() {
+        if objects.count + nameCount + directories.count >= Self.entryLimit { removeAll() }
+    }
+
+    mutating func removeAll() {
+        (objects, directories, nameCount, contents, contentBytes) = ([:], [:], 0, [:], 0)
+        (floor, touched) = (clock, [:])
+    }
+
+    private mutating func touch(_ inode: InodeID) {
+        guard fetches > 0 else { return }
+        if touched.count >= Self.touchedLimit { (floor, touched) = (clock, [:]) }
+        touched[inode] = clock
+    }
+
+    private mutating func dropContent(of inode: InodeID) { contentBytes -= contents.removeValue(forKey: inode)?.readableBytes ?? 0 }
+}
+
+extension FileAttributes {
+    /// Whether `readFiles` returns its content.
+    var isSmallFile: Bool { type == .file && size <= ChangeBatch.fileLimit }
+}
