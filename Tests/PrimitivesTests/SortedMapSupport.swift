@@ -70,6 +70,6 @@ struct ModelMap {
 /// The pages of a map as text: every boundary shows.
 func shape(_ page: TestMap.Page) -> String {
     page.height == 0
-        ? "(" + page.keys.map { "\($0.value)" }.joined(separator: " ") + ")"
+        ? "(" + (0..<page.entries.count).map { "\(page.key(at: $0).value)" }.joined(separator: " ") + ")"
         : "[" + page.children.map { shape($0) }.joined(separator: " ") + "]"
 }

@@ -3,8 +3,7 @@ extension SortedMap {
     /// searching. It makes the same pages as inserting would.
     @usableFromInline package struct Builder {
         @usableFromInline let salt: UInt64
-        @usableFromInline var keys: [Key] = []
-        @usableFromInline var values: [Value] = []
+        @usableFromInline var entries = PackedEntries()
         /// The open inner page of height `index + 1`; its last child is still open below.
         @usableFromInline var inner: [(keys: [Key], children: [Page])] = []
         @usableFromInline var last: Key?
@@ -15,10 +14,9 @@ extension SortedMap {
         /// False, and nothing taken, where `key` is not after the one before it.
         @inlinable package mutating func append(_ key: Key, _ value: Value) -> Bool {
             if let last, !(last < key) { return false }
-            let level = SortedMap(salt: salt).level(of: key)
+            let level = SortedMap.level(of: key, salt: salt)
             if level > 0 { close(below: level, before: key) }
-            keys.append(key)
-            values.append(value)
+            entries.replace(entries.count..<entries.count, key: key, value: value)
             last = key
             note()
             return true
@@ -28,9 +26,8 @@ extension SortedMap {
 
         @inlinable mutating func close(below level: Int, before key: Key) {
             while inner.count < level { inner.append(([], [])) }
-            var page = Page(leaf: keys, values)
-            keys = []
-            values = []
+            var page = Page(leaf: entries.slice(0..<entries.count))
+            entries = PackedEntries()
             for height in 1..<level {
                 inner[height - 1].children.append(page)
                 page = Page(height: height, keys: inner[height - 1].keys, children: inner[height - 1].children)
@@ -41,7 +38,7 @@ extension SortedMap {
         }
 
         @inlinable package consuming func finish() -> SortedMap {
-            var page = Page(leaf: keys, values)
+            var page = Page(leaf: entries)
             for (index, open) in inner.enumerated() {
                 page = Page(height: index + 1, keys: open.keys, children: open.children + [page])
             }

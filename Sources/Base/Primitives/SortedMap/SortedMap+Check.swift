@@ -10,15 +10,15 @@ extension SortedMap {
 
     private func check(_ page: Page, low: Key?, leftmost: Bool, _ previous: inout Key?, _ seen: inout Int) {
         guard page.height > 0 else {
-            precondition(page.keys.count == page.values.count, "a leaf has as many values as keys")
-            precondition(leftmost || !page.keys.isEmpty, "only the leftmost leaf may be empty")
-            for (index, key) in page.keys.enumerated() {
+            let keys = (0..<page.entries.count).map(page.key(at:))
+            precondition(leftmost || !keys.isEmpty, "only the leftmost leaf may be empty")
+            for (index, key) in keys.enumerated() {
                 precondition(previous.map { $0 < key } ?? true, "keys ascend")
                 precondition(level(of: key) == 0 || (index == 0 && !leftmost), "a boundary begins a leaf")
                 previous = key
             }
-            precondition(low == nil || page.keys.first.map { !($0 < low!) && !(low! < $0) } ?? false, "a leaf begins at its separator")
-            seen += page.keys.count
+            precondition(low == nil || keys.first.map { !($0 < low!) && !(low! < $0) } ?? false, "a leaf begins at its separator")
+            seen += keys.count
             return
         }
         precondition(page.children.count == page.keys.count + 1, "a child between each two separators")
@@ -35,10 +35,16 @@ extension SortedMap {
         var largest = 0
         func walk(_ page: Page) {
             pages[page.height] += 1
-            if page.height == 0 { largest = Swift.max(largest, page.keys.count) }
+            if page.height == 0 { largest = Swift.max(largest, page.entries.count) }
             for child in page.children { walk(child) }
         }
         walk(root)
         return (pages, largest)
+    }
+
+    /// The bytes allocated for the entries of all leaves, without attachments, for measurements.
+    package var leafBytes: Int {
+        func sum(_ page: Page) -> Int { page.children.reduce(page.entries.allocatedBytes) { $0 + sum($1) } }
+        return sum(root)
     }
 }

@@ -32,27 +32,49 @@ extension SortedMap {
                 switch (old.head, new.head) {
                 case (.end, .end): return nil
                 case (.page(let a, let lowA), .page(let b, let lowB)): compare(a, lowA, b, lowB)
-                case (.page(_, let low), .entry(let key)):
-                    if Self.isBefore(key, low) { return takeNew(key) }
+                case (.page(_, let low), .entry):
+                    if Self.isBefore(new.key, low) { return takeNew() }
                     openOld()
-                case (.entry(let key), .page(_, let low)):
-                    if Self.isBefore(key, low) { return takeOld(key) }
+                case (.entry, .page(_, let low)):
+                    if Self.isBefore(old.key, low) { return takeOld() }
                     openNew()
                 case (.page, .end): openOld()
                 case (.end, .page): openNew()
-                case (.entry(let key), .end): return takeOld(key)
-                case (.end, .entry(let key)): return takeNew(key)
-                case (.entry(let a), .entry(let b)):
-                    if a < b { return takeOld(a) }
-                    if b < a { return takeNew(b) }
+                case (.entry, .end): return takeOld()
+                case (.end, .entry): return takeNew()
+                case (.entry, .entry):
+                    if skipEqualEntries() { continue }
+                    let order = new.compare(old.key)
+                    if order < 0 { return takeOld() }
+                    if order > 0 { return takeNew() }
                     let (before, after) = (old.take(), new.take())
-                    if before != after { return Difference(key: a, old: before, new: after) }
+                    if before.value != after.value { return Difference(key: before.key, old: before.value, new: after.value) }
                 }
             }
         }
 
-        @inlinable mutating func takeOld(_ key: Key) -> Difference { Difference(key: key, old: old.take(), new: nil) }
-        @inlinable mutating func takeNew(_ key: Key) -> Difference { Difference(key: key, old: nil, new: new.take()) }
+        /// Skips the run of entries that have the same bytes in both leaves. Returns whether there were any.
+        @inlinable mutating func skipEqualEntries() -> Bool {
+            let (a, b) = (old.path[old.path.count - 1], new.path[new.path.count - 1])
+            let (left, right) = (a.page.entries, b.page.entries)
+            let limit = Swift.min(left.count - a.index, right.count - b.index)
+            var run = 0
+            while run < limit, left.hasSameBytes(at: a.index + run, as: right, at: b.index + run) { run += 1 }
+            guard run > 0 else { return false }
+            old.advance(by: run)
+            new.advance(by: run)
+            return true
+        }
+
+        @inlinable mutating func takeOld() -> Difference {
+            let (key, value) = old.take()
+            return Difference(key: key, old: value, new: nil)
+        }
+
+        @inlinable mutating func takeNew() -> Difference {
+            let (key, value) = new.take()
+            return Difference(key: key, old: nil, new: value)
+        }
 
         @inlinable mutating func openOld() {
             opened += 1
@@ -84,8 +106,7 @@ extension SortedMap {
         }
 
         @inlinable static func haveEqualHashes(_ a: Page, _ b: Page) -> Bool {
-            guard a.height == b.height, let hashA = a.hash, let hashB = b.hash else { return false }
-            return hashA == hashB
+            a.height == b.height && a.hash.matches(b.hash)
         }
 
         /// Whether `key` is before everything in a page that begins at `low` (nil: at the very start).
@@ -101,7 +122,7 @@ extension SortedMap {
     @usableFromInline struct Cursor: Sendable {
         @usableFromInline enum Head: Sendable {
             case page(Page, low: Key?)
-            case entry(Key)
+            case entry
             case end
         }
         @usableFromInline var path: [(page: Page, index: Int, low: Key?)] = []
@@ -118,28 +139,38 @@ extension SortedMap {
 
         /// Leaves the page at the head behind, unopened.
         @inlinable mutating func skip() {
-            if path.isEmpty {
-                head = .end
-            } else {
-                path[path.count - 1].index += 1
-                settle()
-            }
+            if path.isEmpty { head = .end } else { advance(by: 1) }
         }
 
-        /// The value at the head; goes to the next.
-        @inlinable mutating func take() -> Value {
-            let top = path[path.count - 1]
-            let value = top.page.values[top.index]
-            path[path.count - 1].index += 1
+        @inlinable mutating func advance(by count: Int) {
+            path[path.count - 1].index += count
             settle()
-            return value
+        }
+
+        /// The key of the entry at the head.
+        @inlinable var key: Key {
+            let top = path[path.count - 1]
+            return top.page.key(at: top.index)
+        }
+
+        /// Negative, zero or positive as `key` is before, at or after the entry at the head.
+        @inlinable func compare(_ key: Key) -> Int {
+            let top = path[path.count - 1]
+            return top.page.entries.read(at: top.index) { key.compare(toPacked: &$0) }
+        }
+
+        /// The entry at the head; goes to the next.
+        @inlinable mutating func take() -> (key: Key, value: Value) {
+            let top = path[path.count - 1]
+            advance(by: 1)
+            return top.page.entry(at: top.index)
         }
 
         @inlinable mutating func settle() {
             while let top = path.last {
                 if top.page.height == 0 {
-                    if top.index < top.page.keys.count {
-                        head = .entry(top.page.keys[top.index])
+                    if top.index < top.page.entries.count {
+                        head = .entry
                         return
                     }
                 } else if top.index < top.page.children.count {

@@ -2,30 +2,39 @@ extension SortedMap where Key: XDRCodable, Value: SortedMapValue {
     /// The Merkle root. Computed when asked for and kept in the pages, so a later call hashes only
     /// what changed since. A page hashes as: height, number of keys, then for a leaf each key and
     /// value, for an inner page each separator and each child's digest.
-    package var digest: SortedMapDigest { Self.digest(of: root, salt: salt) }
+    package var digest: SortedMapDigest {
+        if let known = root.hash.digest { return known }
+        var writer = XDRWriter(reserving: 4_096)
+        return hash(root, &writer)
+    }
 
-    private static func digest(of page: Page, salt: UInt64) -> SortedMapDigest {
-        if let hash = page.hash { return SortedMapDigest(hash) }
-        var writer = XDRWriter(reserving: 64 + page.keys.count * 96)
+    /// `writer` is scratch space that all pages share.
+    private func hash(_ page: Page, _ writer: inout XDRWriter) -> SortedMapDigest {
+        if let known = page.hash.digest { return known }
+        let children = page.children.map { hash($0, &writer) }
+        writer.removeAll()
         writer.write(UInt32(page.height))
-        writer.write(UInt32(page.keys.count))
         var volatile: UInt64 = 0
         if page.height == 0 {
-            for index in page.keys.indices {
-                page.keys[index].encode(to: &writer)
-                page.values[index].encodeForDigest(to: &writer)
-                volatile = fold(volatile, page.values[index].volatileHash(salt: salt))
+            writer.write(UInt32(page.entries.count))
+            for index in 0..<page.entries.count {
+                page.entries.read(at: index) { unpacker in
+                    Key(unpacking: &unpacker).encode(to: &writer)
+                    let value = Value(unpacking: &unpacker)
+                    value.encodeForDigest(to: &writer)
+                    volatile = Self.fold(volatile, value.volatileHash(salt: salt))
+                }
             }
         } else {
+            writer.write(UInt32(page.keys.count))
             for key in page.keys { key.encode(to: &writer) }
-            for child in page.children {
-                let below = digest(of: child, salt: salt)
-                below.content.encode(to: &writer)
-                volatile = fold(volatile, below.volatile)
+            for child in children {
+                child.content.encode(to: &writer)
+                volatile = Self.fold(volatile, child.volatile)
             }
         }
         let digest = SortedMapDigest(content: SHA256.hash(writer.bytes), volatile: volatile)
-        page.hash = digest.parts
+        page.hash.fill(digest)
         return digest
     }
 
@@ -43,13 +52,5 @@ package struct SortedMapDigest: Hashable, Sendable {
     package init(content: Digest, volatile: UInt64) {
         self.content = content
         self.volatile = volatile
-    }
-
-    init(_ parts: (UInt64, UInt64, UInt64, UInt64, UInt64)) {
-        self.init(content: Digest(words: (parts.0, parts.1, parts.2, parts.3)), volatile: parts.4)
-    }
-
-    var parts: (UInt64, UInt64, UInt64, UInt64, UInt64) {
-        (content.words.0, content.words.1, content.words.2, content.words.3, volatile)
     }
 }

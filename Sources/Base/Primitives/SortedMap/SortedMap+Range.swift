@@ -26,10 +26,7 @@ extension SortedMap {
     @inlinable static func cut(_ page: Page, at key: Key) -> (left: Page, right: Page) {
         let index = page.lowerBound(key)
         if page.height == 0 {
-            return (
-                Page(leaf: Array(page.keys[..<index]), Array(page.values[..<index])),
-                Page(leaf: Array(page.keys[index...]), Array(page.values[index...]))
-            )
+            return (Page(leaf: page.entries.slice(0..<index)), Page(leaf: page.entries.slice(index..<page.entries.count)))
         }
         if index < page.keys.count, !(key < page.keys[index]) {
             return (
@@ -49,8 +46,7 @@ extension SortedMap {
         own(&left)
         if left.height == 0 {
             precondition(level == 0, "a boundary begins a page")
-            left.keys.append(contentsOf: right.keys)
-            left.values.append(contentsOf: right.values)
+            left.entries.append(contentsOf: right.entries)
         } else if left.height <= level {
             // The children on both sides stay apart, with the boundary between them.
             precondition(left.height == level, "a boundary begins a page")
@@ -65,6 +61,6 @@ extension SortedMap {
     }
 
     @inlinable static func count(in page: Page) -> Int {
-        page.height == 0 ? page.keys.count : page.children.reduce(0) { $0 + count(in: $1) }
+        page.height == 0 ? page.entries.count : page.children.reduce(0) { $0 + count(in: $1) }
     }
 }

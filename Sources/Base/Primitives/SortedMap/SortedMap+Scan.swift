@@ -2,60 +2,57 @@ extension SortedMap: Sequence {
     /// Walks entries in order of their keys, opening pages as it comes to them. It holds the pages
     /// of the map as it was when it was made.
     @usableFromInline package struct Iterator: IteratorProtocol, Sendable {
-        /// From the root down: an inner page with the index of the next child, or a leaf with the
-        /// index of the next entry.
-        @usableFromInline var path: [(page: Page, index: Int)] = []
-        @usableFromInline var leaf: Page?
+        @usableFromInline let root: Page
+        @usableFromInline var leaf: Page
         @usableFromInline var index = 0
+        /// The page above `leaf`, and the index of its next child.
+        @usableFromInline var parent: Page?
+        @usableFromInline var nextChild = 0
+        /// Where the page after `parent` begins. Searching for it from the root is rare, and saves every scan from allocating a path.
+        @usableFromInline var nextParent: Key?
 
-        @inlinable init(root: Page) { descend(root) }
+        /// Starts at the first entry if `key` is nil.
+        @inlinable init(root: Page, from key: Key?) {
+            self.root = root
+            leaf = root
+            seek(key)
+        }
 
-        @inlinable init(root: Page, from key: Key) {
+        @inlinable mutating func seek(_ key: Key?) {
             var page = root
+            nextParent = nil
             while page.height > 0 {
-                let child = page.upperBound(key)
-                path.append((page, child + 1))
+                let child = key.map(page.upperBound) ?? 0
+                if page.height == 1 {
+                    parent = page
+                    nextChild = child + 1
+                } else if child < page.keys.count {
+                    nextParent = page.keys[child]
+                }
                 page = page.children[child]
             }
             leaf = page
-            index = page.lowerBound(key)
-        }
-
-        @inlinable mutating func descend(_ top: Page) {
-            var page = top
-            while page.height > 0 {
-                path.append((page, 1))
-                page = page.children[0]
-            }
-            leaf = page
-            index = 0
+            index = key.map(page.lowerBound) ?? 0
         }
 
         @inlinable package mutating func next() -> (key: Key, value: Value)? {
-            while let page = leaf {
-                if index < page.keys.count {
-                    defer { index &+= 1 }
-                    return (page.keys[index], page.values[index])
+            while index == leaf.entries.count {
+                if let parent, nextChild < parent.children.count {
+                    leaf = parent.children[nextChild]
+                    nextChild += 1
+                    index = 0
+                } else if let key = nextParent {
+                    seek(key)
+                } else {
+                    return nil
                 }
-                advanceLeaf()
             }
-            return nil
-        }
-
-        @inlinable mutating func advanceLeaf() {
-            leaf = nil
-            while let top = path.last {
-                if top.index < top.page.children.count {
-                    path[path.count - 1].index += 1
-                    descend(top.page.children[top.index])
-                    return
-                }
-                path.removeLast()
-            }
+            defer { index &+= 1 }
+            return leaf.entry(at: index)
         }
     }
 
-    @inlinable package func makeIterator() -> Iterator { Iterator(root: root) }
+    @inlinable package func makeIterator() -> Iterator { Iterator(root: root, from: nil) }
 
     @inlinable package var underestimatedCount: Int { count }
 

@@ -31,27 +31,19 @@ extension SortedMap {
 
     /// Makes the page the caller's own and forgets its digest.
     @inlinable static func own(_ page: inout Page) {
-        if isKnownUniquelyReferenced(&page) { page.hash = nil } else { page = page.copy() }
+        if isKnownUniquelyReferenced(&page) { page.hash.clear() } else { page = page.copy() }
     }
 
     /// Returns the new right neighbour of `page` where the key is a boundary that cut it.
     @inlinable static func insert(_ key: Key, _ value: Value, _ level: Int, into page: inout Page, replaced: inout Value?) -> Page? {
         own(&page)
         guard page.height > 0 else {
-            let index = page.lowerBound(key)
-            if index < page.keys.count, !(key < page.keys[index]) {
-                replaced = page.values[index]
-                page.values[index] = value
-                return nil
-            }
-            guard level > 0 else {
-                page.keys.insert(key, at: index)
-                page.values.insert(value, at: index)
-                return nil
-            }
-            let right = Page(leaf: [key] + page.keys[index...], [value] + page.values[index...])
-            page.keys.removeSubrange(index...)
-            page.values.removeSubrange(index...)
+            let (index, isFound) = page.entries.search(key)
+            if isFound { replaced = page.value(at: index, of: key) }
+            page.entries.replace(index..<(isFound ? index + 1 : index), key: key, value: value)
+            guard !isFound, level > 0 else { return nil }
+            let right = Page(leaf: page.entries.slice(index..<page.entries.count))
+            page.entries = page.entries.slice(0..<index)
             return right
         }
         let index = page.upperBound(key)
@@ -72,8 +64,8 @@ extension SortedMap {
         own(&page)
         if page.height == 0 {
             let index = page.lowerBound(key)
-            page.keys.remove(at: index)
-            return page.values.remove(at: index)
+            defer { page.entries.remove(at: index) }
+            return page.value(at: index, of: key)
         }
         let index = page.upperBound(key)
         guard page.height == level else { return remove(key, level, from: &page.children[index]) }
@@ -90,18 +82,15 @@ extension SortedMap {
     @inlinable static func removeFirst(from page: inout Page) -> Value {
         own(&page)
         if page.height > 0 { return removeFirst(from: &page.children[0]) }
-        page.keys.removeFirst()
-        return page.values.removeFirst()
+        defer { page.entries.remove(at: 0) }
+        return page.entry(at: 0).value
     }
 
     /// Appends `right` to `left`, which the caller owns: the last page of the one and the first of
     /// the other become one page at every height.
     @inlinable static func join(_ left: Page, with right: Page) {
+        guard left.height > 0 else { return left.entries.append(contentsOf: right.entries) }
         left.keys.append(contentsOf: right.keys)
-        guard left.height > 0 else {
-            left.values.append(contentsOf: right.values)
-            return
-        }
         let last = left.children.count - 1
         own(&left.children[last])
         join(left.children[last], with: right.children[0])

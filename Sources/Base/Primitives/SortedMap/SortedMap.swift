@@ -14,16 +14,18 @@
 /// height begins at an imagined first key that is a boundary at every height; it alone may be empty.
 ///
 /// *Sharing.* Assignment is a snapshot. An update copies the pages on one path where they are shared
-/// and changes them in place where they are not. A map and its snapshots may be read from several
-/// threads, but `digest` fills caches in shared pages: ask for it from one thread at a time.
+/// and changes them in place where they are not. A map and its snapshots may be read, compared
+/// and digested from several threads at once.
+///
+/// *Memory.* Leaves hold their entries as bytes (`PackedEntries`), and each read unpacks what it returns.
 ///
 /// *Bounds.* With a salt that whoever chooses the keys does not know, a page has more than 32·k
 /// entries with probability e^-k, so no page of a map of a million entries is expected to pass 450.
 /// An update costs the search and the shifting of one page per height, at most `maximumLevel + 1`.
 /// Whoever knows the salt can choose keys of level 0 only and make one page of all of them; then an
-/// update shifts that page, 88 bytes an entry in the namespace: 1 ms at 100,000 such keys. So the
+/// update shifts that whole page. So the
 /// salt of a map with keys from outside is drawn at random, replicated as data and never shown.
-@usableFromInline package struct SortedMap<Key: SortedMapKey, Value: Equatable & Sendable>: Sendable {
+@usableFromInline package struct SortedMap<Key: SortedMapKey, Value: Packable & Equatable & Sendable>: Sendable {
     @usableFromInline package typealias Page = SortedMapPage<Key, Value>
 
     @usableFromInline package var root: Page
@@ -35,7 +37,7 @@
     @inlinable package static var maximumLevel: Int { 7 }
 
     @inlinable package init(salt: UInt64 = 0) {
-        root = Page(leaf: [], [])
+        root = Page(leaf: PackedEntries())
         count = 0
         self.salt = salt
     }
@@ -52,7 +54,9 @@
     @inlinable package func isIdentical(to other: SortedMap) -> Bool { root === other.root }
 
     /// The height below which `key` begins pages.
-    @inlinable package func level(of key: Key) -> Int {
+    @inlinable package func level(of key: Key) -> Int { Self.level(of: key, salt: salt) }
+
+    @inlinable static func level(of key: Key, salt: UInt64) -> Int {
         var hasher = KeyHasher(salt: salt)
         key.feed(&hasher)
         return Swift.min(hasher.finish().trailingZeroBitCount / 5, Self.maximumLevel)
@@ -60,18 +64,12 @@
 
     @inlinable package subscript(key: Key) -> Value? {
         withLeaf(of: key) { leaf in
-            let index = leaf.lowerBound(key)
-            guard index < leaf.keys.count, !(key < leaf.keys[index]) else { return nil }
-            return leaf.values[index]
+            let (index, isFound) = leaf.entries.search(key)
+            return isFound ? leaf.value(at: index, of: key) : nil
         }
     }
 
-    @inlinable package func contains(_ key: Key) -> Bool {
-        withLeaf(of: key) { leaf in
-            let index = leaf.lowerBound(key)
-            return index < leaf.keys.count && !(key < leaf.keys[index])
-        }
-    }
+    @inlinable package func contains(_ key: Key) -> Bool { withLeaf(of: key) { $0.entries.search(key).isFound } }
 
     /// Goes down without counting references: the root keeps every page alive meanwhile.
     @inlinable @inline(__always) func withLeaf<Result>(of key: Key, _ body: (Page) -> Result) -> Result {
@@ -104,7 +102,7 @@
     @inlinable package func last(before key: Key) -> (key: Key, value: Value)? { Self.last(before: key, in: root) }
 
     @inlinable static func last(in page: Page) -> (key: Key, value: Value)? {
-        if page.height == 0 { return page.keys.last.map { ($0, page.values[page.values.count - 1]) } }
+        if page.height == 0 { return page.entries.count > 0 ? page.entry(at: page.entries.count - 1) : nil }
         for child in page.children.reversed() {
             // Only a leftmost page may be empty.
             if let found = last(in: child) { return found }
@@ -114,7 +112,7 @@
 
     @inlinable static func last(before key: Key, in page: Page) -> (key: Key, value: Value)? {
         let index = page.lowerBound(key)
-        if page.height == 0 { return index > 0 ? (page.keys[index - 1], page.values[index - 1]) : nil }
+        if page.height == 0 { return index > 0 ? page.entry(at: index - 1) : nil }
         // The child that begins at or after `key` holds nothing before it.
         if let found = last(before: key, in: page.children[index]) { return found }
         return index > 0 ? last(in: page.children[index - 1]) : nil

@@ -4,13 +4,23 @@
 /// The attributes `@usableFromInline` and `@inlinable` here and in the files of `SortedMap` let the
 /// compiler specialise the map for the keys of another module: without them lookups cost three times
 /// as much (measured with Swift 6.3.1 in release).
-@usableFromInline package protocol SortedMapKey: Comparable, Sendable {
+@usableFromInline package protocol SortedMapKey: Packable, Comparable, Sendable {
     /// Feeds what tells this key from every other one. Equal keys must feed equal words.
     func feed(_ hasher: inout KeyHasher)
+    /// Negative, zero or positive as this key is before, equal to or after the packed one. If they are equal, it must have read
+    /// the whole packed key. A key that allocates when unpacked should replace the default.
+    func compare(toPacked unpacker: inout Unpacker) -> Int
+}
+
+extension SortedMapKey {
+    @inlinable package func compare(toPacked unpacker: inout Unpacker) -> Int {
+        let other = Self(unpacking: &unpacker)
+        return self < other ? -1 : other < self ? 1 : 0
+    }
 }
 
 /// A value whose map has a digest.
-package protocol SortedMapValue: Equatable, Sendable, XDRCodable {
+package protocol SortedMapValue: Packable, Equatable, Sendable, XDRCodable {
     /// Writes what the digest of the map covers: by default the whole wire form. A value that holds
     /// something of its history only (a change counter, a time of last change) leaves it out here
     /// and folds it into `volatileHash`.

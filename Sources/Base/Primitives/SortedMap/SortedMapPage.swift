@@ -1,44 +1,59 @@
 /// One node of a `SortedMap`. Pages may be shared by many maps: a page is changed only by a map
 /// that holds the only reference to it.
 ///
-/// A leaf (height 0) has keys and values side by side. An inner page has children of the height
+/// A leaf (height 0) has packed entries. An inner page has children of the height
 /// below, and `keys[i]` is where `children[i + 1]` begins; nothing says where `children[0]` begins,
 /// for it begins where the page does.
 ///
-/// Sendable by rule, not by the compiler: what is shared is not written, but for the cache of the
-/// digest, which is why digests of maps that share pages are asked for from one thread at a time.
-@usableFromInline package final class SortedMapPage<Key: SortedMapKey, Value: Equatable & Sendable>: @unchecked Sendable {
+/// Sendable by rule, not by the compiler: a shared page is never written, except for its digest cache, which is atomic.
+@usableFromInline package final class SortedMapPage<Key: SortedMapKey, Value: Packable & Equatable & Sendable>: @unchecked Sendable {
     @usableFromInline package let height: Int
     // Changed through the only reference alone, so that accesses exclude each other without being counted.
     @usableFromInline @exclusivity(unchecked) package var keys: [Key]
-    @usableFromInline @exclusivity(unchecked) package var values: [Value]
+    @usableFromInline @exclusivity(unchecked) package var entries: PackedEntries
     @usableFromInline @exclusivity(unchecked) package var children: [SortedMapPage]
-    /// Of the whole subtree, in words so that this code can be inlined (see `SortedMapDigest`); nil
-    /// where it is to be computed again.
-    @usableFromInline @exclusivity(unchecked) package var hash: (UInt64, UInt64, UInt64, UInt64, UInt64)?
+    /// Covers the whole subtree.
+    @usableFromInline let hash: DigestCache
 
-    @inlinable init(leaf keys: [Key], _ values: [Value]) {
+    @inlinable init(leaf entries: PackedEntries) {
         height = 0
-        self.keys = keys
-        self.values = values
+        keys = []
+        self.entries = entries
         children = []
+        hash = DigestCache()
     }
 
     @inlinable init(height: Int, keys: [Key], children: [SortedMapPage]) {
         self.height = height
         self.keys = keys
-        values = []
+        entries = PackedEntries()
         self.children = children
+        hash = DigestCache()
     }
 
     /// A copy that its holder may change. It has no digest, because it is about to change.
     @inlinable func copy() -> SortedMapPage {
-        height == 0 ? SortedMapPage(leaf: keys, values) : SortedMapPage(height: height, keys: keys, children: children)
+        height == 0 ? SortedMapPage(leaf: entries) : SortedMapPage(height: height, keys: keys, children: children)
+    }
+
+    @inlinable package func key(at index: Int) -> Key { entries.read(at: index) { Key(unpacking: &$0) } }
+
+    @inlinable func entry(at index: Int) -> (key: Key, value: Value) {
+        entries.read(at: index) { (Key(unpacking: &$0), Value(unpacking: &$0)) }
+    }
+
+    /// The value of the entry at `index`, whose key is `key`. Unlike `entry(at:)`, it does not build the key again.
+    @inlinable func value(at index: Int, of key: Key) -> Value {
+        entries.read(at: index) { unpacker in
+            _ = key.compare(toPacked: &unpacker)
+            return Value(unpacking: &unpacker)
+        }
     }
 
     /// How many keys are before `key`: in a leaf the index of the key, or where it would be.
     @inlinable func lowerBound(_ key: Key) -> Int {
-        keys.withUnsafeBufferPointer { keys in
+        if height == 0 { return entries.search(key).index }
+        return keys.withUnsafeBufferPointer { keys in
             var low = 0
             var high = keys.count
             while low < high {
@@ -49,7 +64,7 @@
         }
     }
 
-    /// How many keys are not after `key`: in an inner page the index of the child that would hold it.
+    /// The index of the child of this inner page that would hold `key`.
     @inlinable func upperBound(_ key: Key) -> Int {
         keys.withUnsafeBufferPointer { keys in
             var low = 0

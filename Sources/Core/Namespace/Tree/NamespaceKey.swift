@@ -34,6 +34,13 @@ package struct NamespaceKey: SortedMapKey, Hashable {
         self.name = name
     }
 
+    init(inode: UInt64, kind: UInt8, offset: UInt64, name: [UInt8]) {
+        self.inode = inode
+        self.kind = kind
+        self.offset = offset
+        self.name = name
+    }
+
     package var inodeID: InodeID { InodeID(inode) }
 
     package static func < (a: NamespaceKey, b: NamespaceKey) -> Bool {

@@ -2,8 +2,7 @@ package import Primitives
 
 /// The value of a record in the map of a file system.
 package enum NamespaceRecord: Hashable, Sendable {
-    /// Boxed: most records are smaller, and pages move their records about.
-    indirect case attributes(Inode)
+    case attributes(Inode)
     case entry(InodeID, InodeType)
     case extent(length: UInt64, chunk: ChunkReference, chunkOffset: UInt32)
     /// Inline content, the target of a symlink, the value of an extended attribute.
