@@ -114,7 +114,7 @@ import Transport
         try desk.log.append([LogRecord(group, .groupRemoved)])
         desk.exchange.save(group, metadata(10), GroupMachine())
         desk.exchange.delete(group)
-        guard case .snapshotSaved(_, _, let ok)? = desk.next() else {
+        guard case .snapshotSaved(_, _, let ok, _)? = desk.next() else {
             Issue.record("nothing was told")
             return
         }

@@ -36,7 +36,8 @@ package enum Event: Sendable {
     case timer(TimerKey, generation: UInt64)
     case logDurable(token: UInt64)
     case logFailed(token: UInt64, reason: String)
-    indirect case snapshotSaved(GroupID, SnapshotMetadata, ok: Bool)
+    /// `bytes` is the size of its content; 0 if unknown.
+    indirect case snapshotSaved(GroupID, SnapshotMetadata, ok: Bool, bytes: UInt64 = 0)
     /// A snapshot that the leader streamed is complete, durable and decoded.
     indirect case snapshotReceived(GroupID, SnapshotMetadata, GroupMachine)
     case snapshotSent(GroupID, to: NodeID, ok: Bool)

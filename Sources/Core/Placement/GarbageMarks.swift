@@ -34,8 +34,7 @@ package struct GarbageMarks: Sendable {
         let started: Instant
         /// Whether each group has been marked to the end.
         var groups: OrderedTable<GroupID, Bool>
-        var marks: [UInt64] = []
-        var isSorted = true
+        var marks = MarkSet()
     }
 
     package enum PassError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -72,10 +71,7 @@ package struct GarbageMarks: Sendable {
     /// Marks names that are in use; in any number of calls.
     package mutating func mark(_ chunks: [ChunkReference]) throws(PassError) {
         guard let ranges = pass?.ranges else { throw .noPass }
-        for chunk in chunks where ranges.contains(ChunkRange(of: chunk.id)) { pass?.marks.append(chunk.id.words.0) }
-        pass?.isSorted = false
-        guard pass?.marks.count ?? 0 > settings.maximumMarks else { return }
-        compact()
+        for chunk in chunks where ranges.contains(ChunkRange(of: chunk.id)) { pass?.marks.insert(chunk.id.words.0) }
         guard pass?.marks.count ?? 0 <= settings.maximumMarks else {
             pass = nil
             throw .tooManyMarks(settings.maximumMarks)
@@ -98,36 +94,42 @@ package struct GarbageMarks: Sendable {
     }
 
     /// Which of these may be deleted, provided that nobody has touched them within `idle`.
-    package mutating func sweepable(_ candidates: [ChunkID]) throws(PassError) -> [ChunkID] {
-        guard let groups = pass?.groups else { throw .noPass }
-        let unfinished = groups.filter { !$0.value }.map(\.key)
-        guard unfinished.isEmpty else { throw .unfinished(unfinished) }
-        compact()
+    package func sweepable(_ candidates: [ChunkID]) throws(PassError) -> [ChunkID] {
         guard let pass else { throw .noPass }
-        return candidates.filter { pass.ranges.contains(ChunkRange(of: $0)) && !Self.contains(pass.marks, $0.words.0) }
+        let unfinished = pass.groups.filter { !$0.value }.map(\.key)
+        guard unfinished.isEmpty else { throw .unfinished(unfinished) }
+        return candidates.filter { pass.ranges.contains(ChunkRange(of: $0)) && !pass.marks.contains($0.words.0) }
+    }
+}
+
+/// A set of evenly distributed words, in sorted buckets by their top bits. An insertion moves part of one bucket; nothing ever sorts
+/// or rehashes the whole set, which would stall the event loop.
+struct MarkSet: Sendable {
+    private static let bucketBits = 10
+
+    /// Empty until the first insertion.
+    private var buckets: [[UInt64]] = []
+    private(set) var count = 0
+
+    mutating func insert(_ word: UInt64) {
+        if buckets.isEmpty { buckets = Array(repeating: [], count: 1 << Self.bucketBits) }
+        let place = find(word)
+        guard !place.isPresent else { return }
+        buckets[place.bucket].insert(word, at: place.slot)
+        count += 1
     }
 
-    private mutating func compact() {
-        guard var marks = pass?.marks, pass?.isSorted == false else { return }
-        pass?.marks = []
-        marks.sort()
-        var kept = 0
-        for slot in marks.indices where kept == 0 || marks[kept - 1] != marks[slot] {
-            marks[kept] = marks[slot]
-            kept += 1
-        }
-        marks.removeSubrange(kept...)
-        pass?.marks = marks
-        pass?.isSorted = true
-    }
+    func contains(_ word: UInt64) -> Bool { !buckets.isEmpty && find(word).isPresent }
 
-    private static func contains(_ sorted: [UInt64], _ value: UInt64) -> Bool {
+    private func find(_ word: UInt64) -> (bucket: Int, slot: Int, isPresent: Bool) {
+        let bucket = Int(word >> (64 - Self.bucketBits))
+        let sorted = buckets[bucket]
         var low = 0
         var high = sorted.count
         while low < high {
             let middle = (low + high) / 2
-            if sorted[middle] < value { low = middle + 1 } else { high = middle }
+            if sorted[middle] < word { low = middle + 1 } else { high = middle }
         }
-        return low < sorted.count && sorted[low] == value
+        return (bucket, low, low < sorted.count && sorted[low] == word)
     }
 }

@@ -9,6 +9,9 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     /// Whether new chunks that stay in the node's cache and do not compress are written past the kernel's. Default yes. Advice: no on disks
     /// that take milliseconds for each request, where short writes would wait behind long ones.
     package var directWrites = true
+    /// Files and directories in the node's replicas and sessions, beyond which creating one fails with ENOSPC. Default (nil) one for
+    /// each KiB of the machine's or the cgroup's memory; 0 for no limit; at most 2^40.
+    package var files: UInt64?
     /// Sessions open at once. Default 4,096, range 16 to 1,000,000.
     package var sessions = 4_096
     /// Share of chunks and replicas that the node gets, next to the others of its region. Default 100,
@@ -35,7 +38,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     package init() {}
 
     package enum CodingKeys: String, CodingKey, CaseIterable {
-        case sessions, weight
+        case files, sessions, weight
         case replicaGraceSeconds = "replica_grace_s"
         case cacheBytes = "cache_bytes"
         case diskReserveBytes = "disk_reserve_bytes"
@@ -51,6 +54,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
         cacheBytes = try values.decodeIfPresent(UInt64.self, forKey: .cacheBytes) ?? cacheBytes
         diskReserveBytes = try values.decodeIfPresent(UInt64.self, forKey: .diskReserveBytes) ?? diskReserveBytes
         directWrites = try values.decodeIfPresent(Bool.self, forKey: .directWrites) ?? directWrites
+        files = try values.decodeIfPresent(UInt64.self, forKey: .files)
         sessions = try values.decodeIfPresent(Int.self, forKey: .sessions) ?? sessions
         weight = try values.decodeIfPresent(UInt32.self, forKey: .weight) ?? weight
         replicaGraceSeconds = try values.decodeIfPresent(Int.self, forKey: .replicaGraceSeconds) ?? replicaGraceSeconds

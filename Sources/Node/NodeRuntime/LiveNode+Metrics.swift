@@ -27,6 +27,9 @@ extension LiveNode {
         out.append(gauge("groups_halted", "Replicas that have halted at a log entry which this node cannot decode.", halted))
         out.append(gauge("feature_level", "The cluster's feature level.", view.featureLevel.rawValue))
         out.append(gauge("storage_metrics_stale", "1 if the log and chunk metrics are old because the disk does not respond.", stale))
+        let (files, fileLimit) = await loop.read { ($0.fileCount, $0.settings.fileLimit) }
+        out.append(gauge("files", "Files and directories in this node's replicas and sessions.", files))
+        out.append(gauge("files_limit", "The value of atoll_files at which the node refuses to create more; 0 for no limit.", fileLimit))
         if let value = sample.value { out += storage(value) }
         out += process()
         out += await loop.read { $0.health }.metrics

@@ -101,6 +101,7 @@ struct NodeParts {
     static func coreSettings(_ config: NodeConfig) -> NodeSettings {
         var settings = NodeSettings(id: NodeID(config.node.id), region: RegionID(config.node.region))
         settings.sessionLimit = config.limits.sessions
+        settings.fileLimit = config.limits.files ?? MemoryLimit.defaultFileLimit()
         settings.garbage.grace = .seconds(config.limits.garbageGraceSeconds)
         settings.upkeep.interval = .seconds(config.limits.upkeepIntervalSeconds)
         settings.upkeep.repairBytesPerSecond = config.limits.repairBytesPerSecond

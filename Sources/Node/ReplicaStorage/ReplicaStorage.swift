@@ -34,15 +34,36 @@ package enum ReplicaStorage {
         _ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine, in snapshots: SnapshotStore,
         record: () throws(StorageError) -> Bool
     ) throws(StorageError) -> Bool {
+        try saveMeasuring(group, metadata, machine, in: snapshots, record: record) != nil
+    }
+
+    /// As `save`. Returns the bytes of the content, or nil if the group has left this node.
+    package static func saveMeasuring(
+        _ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine, in snapshots: SnapshotStore,
+        record: () throws(StorageError) -> Bool
+    ) throws(StorageError) -> UInt64? {
         let writer = try snapshots.begin(group, index: metadata.index, term: metadata.term, meta: metadata.xdrBytes)
         try machine.encodeSnapshot { (piece) throws(StorageError) in try writer.write(piece) }
         _ = try writer.finish()
-        guard try record() else { return false }
+        guard try record() else { return nil }
         try snapshots.deleteOlder(group, than: metadata.index)
-        return true
+        return writer.written
     }
 
     // MARK: Read back
+
+    /// Decodes a snapshot while reading it, so that the file is never in memory as a whole. Throws if the file is unreadable or
+    /// corrupt; returns a failure if it is intact and cannot be decoded.
+    package static func load(_ info: SnapshotInfo, from snapshots: SnapshotStore) throws(StorageError)
+        -> Result<GroupMachine, MachineSnapshotError>
+    {
+        let reader = SnapshotReader(info, in: snapshots)
+        let decoded = Result { () throws(MachineSnapshotError) in
+            try GroupMachine(snapshotLength: Int(clamping: info.length), group: info.group, read: reader.read)
+        }
+        try reader.finish()
+        return decoded
+    }
 
     /// The snapshot that a group's log begins with. Throws `ReplicaDamage` where it is destroyed or gone.
     package static func snapshot(_ group: RecoveredGroup, _ snapshots: SnapshotStore) throws -> (SnapshotMetadata, GroupMachine) {
@@ -58,7 +79,7 @@ package enum ReplicaStorage {
             throw damage(snapshots.folder(of: group.group), 0, "the snapshot before the log's entries is missing")
         }
         do {
-            return (try SnapshotMetadata(xdr: info.meta), try GroupMachine(snapshot: try snapshots.load(info), group: group.group))
+            return (try SnapshotMetadata(xdr: info.meta), try load(info, from: snapshots).get())
         } catch StorageError.corrupt(let path, let offset, let what) {
             throw damage(path, offset, what)
         } catch let error as MachineSnapshotError {

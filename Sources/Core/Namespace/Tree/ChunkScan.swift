@@ -38,8 +38,15 @@ package struct ChunkScan: Sendable {
     /// Looks at up to `limit` records and gives the chunks among them; nil once there are no more.
     package mutating func next(limit: Int) -> [ChunkReference]? {
         precondition(limit > 0, "a scan needs a positive limit")
+        var budget = limit
+        return next(budget: &budget)
+    }
+
+    /// As `next(limit:)`; subtracts the records that it has visited from `budget`.
+    package mutating func next(budget: inout Int) -> [ChunkReference]? {
         var found: [ChunkReference] = []
-        for _ in 0..<limit {
+        while budget > 0 {
+            budget -= 1
             if var iterator = live.take() {
                 if let (_, record) = iterator.next() {
                     live = iterator
@@ -69,17 +76,39 @@ extension NamespaceState {
     }
 }
 
-extension NamespaceTree {
-    /// Files of which some content lies in one of these chunks. Looks at every record.
-    package func countFiles(naming chunks: Set<ChunkID>) -> Int {
-        var count = 0
-        var last: UInt64?
-        var records = records.makeIterator()
-        while let (key, record) = records.next() {
+extension [ChunkReference] {
+    /// Keeps the first reference to each chunk. Small files that were stored together share a chunk, and are adjacent in a tree.
+    package mutating func removeRepeatedChunks() {
+        guard count > 1 else { return }
+        var seen: Set<ChunkID> = []
+        var last: ChunkID?
+        self = filter { chunk in
+            defer { last = chunk.id }
+            return chunk.id != last && seen.insert(chunk.id).inserted
+        }
+    }
+}
+
+/// Counts, in portions, the files that have content in any of some chunks.
+package struct AffectedFiles: Sendable {
+    private let chunks: Set<ChunkID>
+    private var records: NamespaceTree.Records.Iterator
+    private var last: UInt64?
+    private var count = 0
+
+    package init(_ tree: NamespaceTree, chunks: Set<ChunkID>) {
+        self.chunks = chunks
+        records = tree.records.makeIterator()
+    }
+
+    /// Visits up to `limit` records. Returns the count once all are visited.
+    package mutating func advance(limit: Int) -> Int? {
+        for _ in 0..<limit {
+            guard let (key, record) = records.next() else { return count }
             guard case .extent(_, let chunk, _) = record, key.inode != last, chunks.contains(chunk.id) else { continue }
             last = key.inode
             count += 1
         }
-        return count
+        return nil
     }
 }

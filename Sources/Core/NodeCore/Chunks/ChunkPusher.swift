@@ -11,8 +11,7 @@ struct ChunkPusher {
     private(set) var outboxes = OrderedTable<NodeID, PushOutbox>()
     private var retries: [(at: Instant, push: ChunkPush)] = []
     private var nextPlacement: UInt64 = 1
-    /// When the chunks that sessions here use are next pinned on their holders.
-    private var nextPinning = Instant.zero
+    var pins = SessionPins()
 
     init(node: NodeID, region: RegionID) {
         localNode = node
@@ -40,13 +39,6 @@ struct ChunkPusher {
             let isComplete = placements.with(id) { $0.isSatisfied && $0.pushesLeft == 0 } ?? true
             if isComplete || !wanted.contains(id) { _ = placements.remove(id) }
         }
-    }
-
-    /// Returns true once in each `interval`.
-    mutating func beginPinning(every interval: Duration, now: Instant) -> Bool {
-        guard now >= nextPinning else { return false }
-        nextPinning = now + interval
-        return true
     }
 
     // MARK: Pushes
@@ -176,7 +168,10 @@ struct ChunkPusher {
 
     /// Resends the pushes whose retry is due. With `usingSpares`, spare nodes first take the copies that commits still wait for.
     mutating func retry(usingSpares: Bool, now: Instant, _ requests: inout RequestScheduler, into effects: inout [Effect]) {
-        if usingSpares { for (id, _) in placements { pushToSpares(id, now: now, &requests, into: &effects) } }
+        if usingSpares {
+            let wanting = placements.keys(where: { !$0.hasUsedSpares && !$0.isSatisfied })
+            for id in wanting { pushToSpares(id, now: now, &requests, into: &effects) }
+        }
         let due = retries.filter { $0.at <= now }
         retries.removeAll { $0.at <= now }
         for retry in due { push(retry.push, now: now, &requests, into: &effects) }

@@ -50,7 +50,7 @@ struct ChunkUpkeep {
 
         enum Names {
             case scan(ChunkScan)
-            case list([ChunkReference])
+            case list(ArraySlice<ChunkReference>)
         }
     }
 
@@ -232,7 +232,9 @@ struct ChunkUpkeep {
         guard var current = scans.popLast() else { return nil }
         var names: [ChunkReference] = []
         switch current.names {
-        case .list(let chunks): names = chunks
+        case .list(let chunks):
+            names = Array(chunks.prefix(limit))
+            if chunks.count > limit { markOnly(.list(chunks.dropFirst(limit))) }
         case .scan(var scan):
             if let portion = scan.next(limit: limit) {
                 names = portion
@@ -242,6 +244,7 @@ struct ChunkUpkeep {
                 try? marks.finish(group)
             }
         }
+        names.removeRepeatedChunks()
         if marks.isMarking {
             do { try marks.mark(names) } catch {
                 maySweep = false

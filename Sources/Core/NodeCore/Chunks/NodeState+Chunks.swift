@@ -82,26 +82,31 @@ extension NodeState {
     /// Tells the holders what the sessions here see or have staged and the file system's present state
     /// may not name: nobody else can know.
     mutating func vouchForSessions(into effects: inout [Effect]) {
-        guard pusher.beginPinning(every: vouchInterval, now: now) else { return }
+        guard pusher.pins.isDue(now: now) else { return }
+        var trees: [(group: GroupID, tree: NamespaceTree, present: NamespaceTree?)] = []
         for (_, session) in sessions where !session.isDeleted {
-            if let volume = session.volume { pinOnHolders(volume.trees, of: session.group, into: &effects) }
+            for tree in session.volume?.trees ?? [] { trees.append((session.group, tree, liveTree(of: session.group))) }
         }
-        for (group, tree) in server.openFiles.trees { pinOnHolders([tree], of: group, into: &effects) }
+        for (group, tree) in server.openFiles.trees { trees.append((group, tree, liveTree(of: group))) }
+        pusher.pins.begin(trees, interval: vouchInterval, now: now)
+        continuePinning(into: &effects)
     }
 
-    private func pinOnHolders(_ trees: [NamespaceTree], of group: GroupID, into effects: inout [Effect]) {
+    func liveTree(of group: GroupID) -> NamespaceTree? { groups.with(group) { $0.machine.files?.namespace.tree } ?? nil }
+
+    mutating func continuePinning(into effects: inout [Effect]) {
+        guard pusher.pins.isWalking else { return }
+        let found = pusher.pins.nextTurn(now: now)
+        for (group, chunks) in found { pinOnHolders(chunks, of: group, into: &effects) }
+        if pusher.pins.isWalking { upkeep.armTimer(now: now, into: &effects) }
+    }
+
+    private func pinOnHolders(_ pinned: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
         guard let wanted = placement(of: group) else { return }
-        let present = groups[group]?.machine.files?.namespace.tree
-        var seen: Set<ChunkID> = []
         var byNode = OrderedTable<NodeID, [ChunkReference]>()
-        for tree in trees {
-            var scan = ChunkScan(tree, besides: tree.salt == present?.salt ? present : nil)
-            while let chunks = scan.next(limit: 4_096) {
-                for chunk in chunks where seen.insert(chunk.id).inserted {
-                    for destination in wanted.destinations(of: chunk.id) where destination.node != settings.id {
-                        if byNode.update(destination.node, { $0.append(chunk) }) == nil { byNode[destination.node] = [chunk] }
-                    }
-                }
+        for chunk in pinned {
+            for destination in wanted.destinations(of: chunk.id) where destination.node != settings.id {
+                if byNode.update(destination.node, { $0.append(chunk) }) == nil { byNode[destination.node] = [chunk] }
             }
         }
         for (node, chunks) in byNode {

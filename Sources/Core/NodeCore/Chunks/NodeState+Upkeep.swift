@@ -11,6 +11,7 @@ extension NodeState {
     /// Every second: whether a round is due.
     mutating func upkeepDue(into effects: inout [Effect]) {
         upkeep.noteAbsences(swim, now: now)
+        refreshFileCount()
         vouchForSessions(into: &effects)
         purgeDeleted(into: &effects)
         beginAdoptions(into: &effects)
@@ -102,7 +103,7 @@ extension NodeState {
             for tree in volume.trees { upkeep.markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
         }
         for (group, tree) in server.openFiles.trees where groups.contains(group) { upkeep.markOnly(.scan(ChunkScan(tree, besides: nil))) }
-        for (_, placement) in pusher.placements where placement.pushesLeft > 0 { upkeep.markOnly(.list(placement.chunks)) }
+        for (_, placement) in pusher.placements where placement.pushesLeft > 0 { upkeep.markOnly(.list(placement.chunks[...])) }
         upkeep.armTimer(now: now, into: &effects)
     }
 
@@ -130,6 +131,8 @@ extension NodeState {
         case .sweeping: sweepTurn(into: &effects)
         }
         repair(into: &effects)
+        continuePinning(into: &effects)
+        continueFills(into: &effects)
         let isBusy = upkeep.phase == .scanning || upkeep.phase == .sweeping || upkeep.repairs.hasWaiting
         if isBusy { upkeep.armTimer(now: now, into: &effects) }
     }

@@ -24,12 +24,15 @@ package struct ClusterConfig: Hashable, Sendable {
 package struct NodeSettings: Sendable {
     package var id: NodeID
     package var region: RegionID
-    /// Entries applied after which a group saves a snapshot and drops its log; default 8,192.
+    /// Entries applied after which a group saves a snapshot and drops its log; default 8,192. A large state waits longer
+    /// (`SnapshotSchedule`).
     package var snapshotEntries: UInt64 = 8_192
     /// Bytes of entries after which it does so too; default 64 MiB.
     package var snapshotBytes = 64 << 20
     /// Files up to this many bytes are kept in the namespace itself; default 4,096, at most 4,096.
     package var inlineLimit: UInt32 = 4_096
+    /// Files and directories in this node's replicas and sessions, beyond which it creates no more; default 0, no limit.
+    package var fileLimit: UInt64 = 0
     /// Sessions at one node; default 16,384.
     package var sessionLimit = 16_384
     /// Open files of one session; default 65,536.

@@ -4,6 +4,8 @@ import Primitives
 /// One round of copying a group's chunks to the nodes that its plan assigns them to.
 struct GroupFill {
     private static let scanSize = 2_048
+    /// Portions of the scan in one event.
+    static let portionsPerTurn = 4
     private static let requestSize = 64
     private static let requestLimit = 4
     private static let lackingLimit = 65_536
@@ -22,6 +24,8 @@ struct GroupFill {
     private var failedRounds = 0
     /// The number of lacking chunks at the last report of a loss.
     private var reportedLosses = 0
+    /// The count of files for the next report of a loss, while it runs.
+    private var loss: AffectedFiles?
     /// When the catalog was last notified of the group's state.
     private var reportedAt: Instant?
 
@@ -39,11 +43,15 @@ struct GroupFill {
     var isDone: Bool { isOver && !hasFailed }
     var hasQueued: Bool { !queued.isEmpty }
     var mayRequest: Bool { requestsInFlight < Self.requestLimit }
-    func isRetryDue(now: Instant) -> Bool { hasFailed && isOver && retryAt.map { $0 <= now } ?? true }
+    var isScanning: Bool { scan != nil }
+    /// Whether it has work that waits for no request.
+    var needsTurn: Bool { isScanning && mayRequest || loss != nil }
+    func isRetryDue(now: Instant) -> Bool { hasFailed && isOver && loss == nil && retryAt.map { $0 <= now } ?? true }
 
     /// The next chunks that the file system references; nil at the end.
     mutating func scanNext() -> [ChunkReference]? {
-        let chunks = scan?.next(limit: Self.scanSize)
+        var chunks = scan?.next(limit: Self.scanSize)
+        chunks?.removeRepeatedChunks()
         if chunks == nil { scan = nil }
         return chunks
     }
@@ -90,11 +98,18 @@ struct GroupFill {
         failedRounds = 0
     }
 
-    /// Returns true if more chunks are lacking than at the last report.
-    mutating func shouldReportLoss() -> Bool {
-        guard lacking.count > reportedLosses else { return false }
+    /// Begins to count the affected files if more chunks are lacking than at the last report.
+    mutating func beginCountingLoss(in tree: NamespaceTree) {
+        guard lacking.count > reportedLosses else { return }
         reportedLosses = lacking.count
-        return true
+        loss = AffectedFiles(tree, chunks: lacking)
+    }
+
+    /// Counts for one turn. Returns the number of files, once, when the count is complete.
+    mutating func continueCountingLoss() -> Int? {
+        guard let files = loss?.advance(limit: Self.scanSize * Self.portionsPerTurn) else { return nil }
+        loss = nil
+        return files
     }
 
     /// Returns true at most once in 3 s.

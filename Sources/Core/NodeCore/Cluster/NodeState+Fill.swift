@@ -24,11 +24,14 @@ extension NodeState {
     private mutating func advanceFill(_ id: GroupID, into effects: inout [Effect]) {
         guard var state = rebalancer.fills[id] else { return }
         let isAlone = directory.count < 2
+        var portions = 0
         while state.mayRequest {
             if let (node, chunks) = state.beginRequest() {
                 begin(.background(.bring(id, node, chunks)), deadline: now + .seconds(55), into: &effects)
                 continue
             }
+            guard portions < GroupFill.portionsPerTurn || !state.isScanning else { break }
+            portions += 1
             guard let chunks = state.scanNext() else {
                 if !state.hasQueued { break }
                 continue
@@ -39,19 +42,22 @@ extension NodeState {
                 state.queue(chunk, for: living.map(\.node))
             }
         }
-        if state.scheduleRetry(now: now) { tellOfLost(id, &state, into: &effects) }
+        if state.scheduleRetry(now: now), let tree = liveTree(of: id) { state.beginCountingLoss(in: tree) }
+        if let files = state.continueCountingLoss() { tellOfLost(id, chunks: state.lacking.count, files: files, into: &effects) }
+        if state.needsTurn { upkeep.armTimer(now: now, into: &effects) }
         rebalancer.store(state, of: id)
     }
 
+    /// Gives one turn to each round that has stopped only to let other events run.
+    mutating func continueFills(into effects: inout [Effect]) {
+        for id in rebalancer.fills.keys(where: { $0.needsTurn }) { advanceFill(id, into: &effects) }
+    }
+
     /// Content that is nowhere is told of once, and again where it has become more.
-    private func tellOfLost(_ id: GroupID, _ state: inout GroupFill, into effects: inout [Effect]) {
-        guard let files = groups[id]?.machine.files, state.shouldReportLoss() else { return }
-        let record = catalog.filesystem(of: id)
-        effects.append(
-            .publish(
-                .contentLost(
-                    files.filesystem, name: record?.label ?? "group \(id)", chunks: state.lacking.count,
-                    files: files.namespace.tree.countFiles(naming: state.lacking))))
+    private func tellOfLost(_ id: GroupID, chunks: Int, files: Int, into effects: inout [Effect]) {
+        guard let filesystem = groups[id]?.machine.filesystem else { return }
+        let name = catalog.filesystem(of: id)?.label ?? "group \(id)"
+        effects.append(.publish(.contentLost(filesystem, name: name, chunks: chunks, files: files)))
     }
 
     /// A node that is gone brings nothing: the round goes on without waiting for it.

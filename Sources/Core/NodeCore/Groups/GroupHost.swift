@@ -15,6 +15,8 @@ struct GroupHost {
     /// The catalog has been current here at some time since the start.
     private(set) var catalogWasKnown = false
     private(set) var isHandingOver = false
+    /// `NodeState.fileCount` at the last housekeeping; nil before the first, and without a file limit.
+    var recentFileCount: UInt64?
 
     mutating func restore(_ id: GroupID, _ log: RaftRestored) {
         restored[id] = log

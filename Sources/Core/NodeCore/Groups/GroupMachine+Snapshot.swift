@@ -50,16 +50,26 @@ extension GroupMachine {
     }
 
     package init(snapshot bytes: [UInt8], group: GroupID) throws(MachineSnapshotError) {
-        do {
-            try self.init(decoding: bytes)
-        } catch {
-            throw MachineSnapshotError(group: group, cause: "\(error)")
+        var rest = bytes[...]
+        try self.init(snapshotLength: bytes.count, group: group) { count in
+            defer { rest = rest.dropFirst(count) }
+            return Array(rest.prefix(count))
         }
     }
 
-    private init(decoding bytes: [UInt8]) throws {
-        var reader = XDRReader(bytes)
-        var head = XDRReader(try reader.opaque(limit: Self.pieceLimit))
+    /// Decodes one piece at a time. `read` returns that many of the next bytes, or fewer if it cannot.
+    package init(snapshotLength: Int, group: GroupID, read: @escaping (Int) -> [UInt8]) throws(MachineSnapshotError) {
+        do {
+            try self.init(decoding: SnapshotPieces(remaining: snapshotLength, read: read))
+        } catch {
+            throw MachineSnapshotError(group: group, cause: "\(error)")
+        }
+        loadedBytes = UInt64(snapshotLength)
+    }
+
+    private init(decoding pieces: SnapshotPieces) throws {
+        var reader = pieces
+        var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
         let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
         guard format == Self.format || format == Self.sharingFormat else { throw unknown }
@@ -68,7 +78,7 @@ extension GroupMachine {
             guard format == Self.format else { throw unknown }
             catalog = try head.value()
             try head.finish()
-            try reader.finish()
+            guard reader.remaining == 0 else { throw XDRError.trailing(reader.remaining) }
             return
         }
         let filesystem: FilesystemID = try head.value()
@@ -80,11 +90,31 @@ extension GroupMachine {
         guard shares.isEmpty == (format == Self.format) else { throw unknown }
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
-        try uploads.restore { () throws(XDRError) in Array(try reader.opaque(limit: CommitUploads.partBytes)) }
+        try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }
         var decoder = SnapshotDecoder()
-        while reader.remaining > 0 { try decoder.consume(Array(try reader.opaque(limit: Self.pieceLimit))) }
+        while reader.remaining > 0 { try decoder.consume(try reader.next(limit: Self.pieceLimit)) }
         files = FilesMachine(
             filesystem: filesystem, namespace: try decoder.finish(), locks: locks, nfsClients: nfsClients, delegations: delegations,
             shares: shares, clients: clients, uploads: uploads)
+    }
+}
+
+/// Splits a stream into XDR opaques.
+private struct SnapshotPieces {
+    var remaining: Int
+    let read: (Int) -> [UInt8]
+
+    mutating func next(limit: Int) throws(XDRError) -> [UInt8] {
+        var header = try take(4)
+        let length = Int(try header.uint32())
+        guard length <= limit else { throw .tooLong(length: length, limit: limit) }
+        var body = try take((length + 3) / 4 * 4)
+        return Array(try body.fixed(length))
+    }
+
+    private mutating func take(_ count: Int) throws(XDRError) -> XDRReader {
+        guard count <= remaining else { throw .truncated(needed: count, remaining: remaining) }
+        remaining -= count
+        return XDRReader(read(count))
     }
 }

@@ -6,6 +6,8 @@ package import Primitives
 package struct GroupMachine: Sendable {
     package internal(set) var catalog = CatalogState()
     package internal(set) var files: FilesMachine?
+    /// The size of the snapshot from which this machine was decoded; 0 if there was none. Not part of the replicated state.
+    var loadedBytes: UInt64 = 0
 
     /// The catalog's.
     package init() {}

@@ -58,7 +58,7 @@ struct HostedGroup {
         boxedMachine = Boxed(machine)
         self.applied = applied
         self.configuration = configuration
-        snapshots = SnapshotSchedule(index: snapshotIndex)
+        snapshots = SnapshotSchedule(index: snapshotIndex, size: machine.loadedBytes)
         noteMachine()
     }
 
@@ -75,7 +75,8 @@ struct HostedGroup {
             } catch {
                 return .failure(error)
             }
-            snapshots.noteApplied(bytes: entry.payload.count)
+            noteApplied(bytes: entry.payload.count)
+            adopting.removeRepeatedChunks()
             if proposals.isAwaited(entry.index), let directories = machine.files?.lastChanges {
                 proposals.keepChanges(directories, of: entry.index)
             }
@@ -83,6 +84,15 @@ struct HostedGroup {
         applied = entry.index
         return .success(result)
     }
+
+    /// Counts a command towards the next snapshot, and keeps the hashing that its digest will need small.
+    mutating func noteApplied(bytes: Int) {
+        snapshots.noteApplied(bytes: bytes)
+        if snapshots.takeHashingTurn(inodes: inodes) { _ = machine.files?.namespace.tree.digest }
+    }
+
+    /// The inodes of the live tree, with its root; 0 for the catalog.
+    var inodes: UInt64 { boxedMachine.value.files?.namespace.tree.statistics.inodes ?? 0 }
 
     var machine: GroupMachine {
         _read { yield boxedMachine.value }
@@ -102,35 +112,6 @@ struct HostedGroup {
     private mutating func noteProgress() {
         progress = filesystem?.kind == .volume ? version.map { lag.progress(of: id, applied: $0) } : nil
         hasNews = tellsProgress && progress != lag.told
-    }
-}
-
-/// Decides when a replica saves a snapshot.
-struct SnapshotSchedule {
-    /// The index of the last snapshot.
-    private var index: UInt64
-    private var isSaving = false
-    /// The payload of the entries applied since the last snapshot was begun.
-    private var bytes = 0
-
-    init(index: UInt64) { self.index = index }
-
-    /// Size does not count while `hasUploads`, so that the parts of a large commit are not written again and again.
-    func isDue(applied: UInt64, hasUploads: Bool, entryLimit: UInt64, byteLimit: Int) -> Bool {
-        !isSaving && (bytes >= byteLimit && !hasUploads || applied >= index + entryLimit)
-    }
-
-    mutating func noteApplied(bytes count: Int) { bytes += count }
-    mutating func noteReceived(index: UInt64) { self.index = index }
-
-    mutating func beginSaving() {
-        isSaving = true
-        bytes = 0
-    }
-
-    mutating func endSaving(index: UInt64, ok: Bool) {
-        isSaving = false
-        if ok { self.index = index }
     }
 }
 

@@ -339,8 +339,8 @@ extension NodeState {
         case .logFailed(_, let reason):
             // Nothing was acknowledged that is not durable; a node whose log fails must not go on.
             effects.append(.publish(.fault("the log cannot be written: \(reason)")))
-        case .snapshotSaved(let id, let metadata, let ok):
-            _ = groups.update(id) { $0.snapshots.endSaving(index: metadata.index, ok: ok) }
+        case .snapshotSaved(let id, let metadata, let ok, let bytes):
+            _ = groups.update(id) { $0.snapshots.endSaving(index: metadata.index, size: bytes, ok: ok) }
             if ok {
                 counters.snapshotsSaved += 1
                 driveRaft(.group(id, .compact(metadata)), into: &effects)
@@ -350,7 +350,7 @@ extension NodeState {
             _ = groups.update(id) {
                 $0.machine = machine
                 $0.applied = metadata.index
-                $0.snapshots.noteReceived(index: metadata.index)
+                $0.snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes)
                 $0.configuration = metadata.configuration
                 $0.lag.incoming = OrderedTable()
                 $0.lag.awaited = OrderedTable()

@@ -261,6 +261,7 @@ extension NodeState {
     )
         throws(Interrupt) -> FileResult
     {
+        if !progress.hasBegun(Step(.propose, number, attempt: attempt)) { try checkFileLimit(for: operation, session.context) }
         var context = commandContext(session.context, as: owner)
         if let groups = session.groups {
             let caller = context.credentials

@@ -229,6 +229,7 @@ extension NodeState {
                         .notSupported, operation: operation.name, object: session.filesystem.description,
                         cause: "a network file system has no commits or versions; every change is visible at once"))
             }
+            try checkFileLimit(for: operation, session.context)
         }
         let context = session.context
         if case .clone(let target, let version) = operation {

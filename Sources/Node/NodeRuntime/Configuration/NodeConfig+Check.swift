@@ -70,6 +70,7 @@ extension NodeConfig {
         try range("http.windows_in_flight", http.windowsInFlight, 1...64)
         try range("limits.cache_bytes", limits.cacheBytes, 16 << 20...1 << 40)
         try range("limits.disk_reserve_bytes", limits.diskReserveBytes, 64 << 20...1 << 50)
+        if let files = limits.files { try range("limits.files", files, 0...1 << 40) }
         try range("limits.sessions", limits.sessions, 16...1_000_000)
         try range("limits.weight", limits.weight, 1...1_048_576)
         try range("limits.replica_grace_s", limits.replicaGraceSeconds, 5...86_400)

@@ -56,10 +56,10 @@ final class SnapshotExchange: Sendable {
     func save(_ group: GroupID, _ metadata: SnapshotMetadata, _ machine: GroupMachine) {
         worker.run { [self] in
             do throws(StorageError) {
-                let isSaved = try ReplicaStorage.save(group, metadata, machine, in: snapshots) { () throws(StorageError) in
+                let size = try ReplicaStorage.saveMeasuring(group, metadata, machine, in: snapshots) { () throws(StorageError) in
                     try record(group, metadata)
                 }
-                post(.snapshotSaved(group, metadata, ok: isSaved))
+                post(.snapshotSaved(group, metadata, ok: size != nil, bytes: size ?? 0))
             } catch {
                 logger.warning("a snapshot cannot be saved", metadata: ["group": "\(group)", "error": "\(error)"])
                 post(.snapshotSaved(group, metadata, ok: false))
@@ -182,7 +182,9 @@ final class SnapshotExchange: Sendable {
             state.withLock { $0.arriving[group] = nil }
             let info = try arriving.writer.finish(expecting: digest)
             let machine: GroupMachine
-            do { machine = try GroupMachine(snapshot: try snapshots.load(info), group: group) } catch {
+            switch try ReplicaStorage.load(info, from: snapshots) {
+            case .success(let loaded): machine = loaded
+            case .failure(let error):
                 logger.error("a received snapshot cannot be read", metadata: ["group": "\(group)", "error": "\(error)"])
                 return nil
             }

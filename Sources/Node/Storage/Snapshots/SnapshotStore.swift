@@ -124,19 +124,9 @@ package final class SnapshotStore: Sendable {
     }
 
     /// Reads the whole content piece by piece; throws `.corrupt` where it is not what was written.
-    package func verify(_ info: SnapshotInfo) throws(StorageError) {
-        let hash = RunningSHA256()
-        var offset: UInt64 = 0
-        while offset < info.length {
-            let piece = try read(info, at: offset, count: 1 << 20)
-            if piece.isEmpty { break }
-            piece.withUnsafeBytes { hash.update($0) }
-            offset += UInt64(piece.count)
-        }
-        guard offset == info.length, hash.finish() == info.digest else { throw destroyed(info) }
-    }
+    package func verify(_ info: SnapshotInfo) throws(StorageError) { try SnapshotReader(info, in: self).finish() }
 
-    private func destroyed(_ info: SnapshotInfo) -> StorageError {
+    func destroyed(_ info: SnapshotInfo) -> StorageError {
         .corrupt(
             path: path(info.group, index: info.index, term: info.term), offset: UInt64(SnapshotFormat.headerSize + info.meta.count),
             what: "the snapshot's content does not match its digest")

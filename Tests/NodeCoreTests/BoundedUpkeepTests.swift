@@ -1,0 +1,86 @@
+import Catalog
+import Namespace
+import Placement
+import Primitives
+import Testing
+
+@testable import NodeCore
+
+/// Periodic walks over large trees go in turns, and handle a shared chunk once.
+@Suite struct BoundedUpkeepTests {
+    private let group = GroupID(16)
+    private let time = WallTime(nanoseconds: 1)
+
+    private func chunk(_ number: Int) -> ChunkReference {
+        ChunkReference(id: Digest(words: (UInt64(number) &* 0x9E37_79B9_7F4A_7C15, 0, 0, 0)), length: 100)
+    }
+
+    /// File number n has 1,000 extents, all of chunk n.
+    private func state(files: Int) throws -> NamespaceState {
+        var state = NamespaceState(settings: NamespaceSettings(salt: 1), time: time)
+        for number in 0..<files {
+            let extents = (0..<1_000).map { Extent(offset: UInt64($0) * 100, length: 50, chunk: chunk(number), chunkOffset: 0) }
+            let put = PutFile(path: Array("f\(number)".utf8), content: FileContent(extents: extents, size: 100_000))
+            _ = try state.apply(.putFile(put), context: CommandContext(time: time)).get()
+        }
+        return state
+    }
+
+    @Test func pinsTakeTurnsAndCatchUpWhenOverdue() throws {
+        let tree = try state(files: 10).tree
+        let start = Instant.zero
+        var pins = SessionPins()
+        pins.begin([(group, tree, nil), (group, tree, nil)], interval: .seconds(10), now: start)
+        var late = pins
+        let first = pins.nextTurn(now: start)[group]
+        #expect(first == (0..<9).map { chunk($0) })
+        #expect(!pins.isDue(now: start + .seconds(10)))
+        let second = pins.nextTurn(now: start)[group]
+        #expect(second == [chunk(8), chunk(9)])
+        #expect(!pins.isWalking, "two sessions with one tree share a walk")
+        #expect(!pins.isDue(now: start + .seconds(9)) && pins.isDue(now: start + .seconds(10)))
+
+        let all = late.nextTurn(now: start + .seconds(11))[group]
+        #expect(all == (0..<10).map { chunk($0) })
+    }
+
+    @Test func aFillScansSharedChunksOnceAndCountsALossInTurns() throws {
+        let state = try state(files: 10)
+        var fill = GroupFill(plan: 1, nodes: 1, state, replacing: nil)
+        let portion = fill.scanNext()
+        #expect(portion == [chunk(0), chunk(1), chunk(2)])
+        while fill.scanNext() != nil {}
+        #expect(!fill.needsTurn)
+
+        fill.endRequest(hasFailed: true, lacking: [chunk(0).id, chunk(9).id])
+        fill.beginCountingLoss(in: state.tree)
+        let first = fill.continueCountingLoss()
+        #expect(first == nil && fill.needsTurn && !fill.isRetryDue(now: .zero))
+        let second = fill.continueCountingLoss()
+        #expect(second == 2 && !fill.needsTurn && fill.isRetryDue(now: .zero))
+    }
+
+    @Test func aLongListIsMarkedInTurnsAndWhole() {
+        var upkeep = ChunkUpkeep(GarbageSettings())
+        upkeep.scheduleFirstRound(at: .zero)
+        _ = upkeep.beginRoundIfDue(now: .zero)
+        upkeep.confirmCatalog(groups: [], now: .zero)
+        upkeep.beginScanning(stale: [], startedAt: .zero, now: .zero)
+        upkeep.markOnly(.list((0..<5_000).map { chunk($0) }[...]))
+        var turns = 0
+        while !upkeep.isScanned {
+            _ = upkeep.scanNext(limit: 1_024, for: NodeID(1))
+            turns += 1
+        }
+        #expect(turns == 5)
+
+        _ = upkeep.endScan(interval: .seconds(1), now: .zero)
+        _ = upkeep.nextSweepRequest(token: WaitToken(1), now: .zero)
+        upkeep.listed((0..<5_010).map { chunk($0).id }, next: nil, token: WaitToken(1))
+        guard case .sweep(let ids, _, _) = upkeep.nextSweepRequest(token: WaitToken(2), now: .zero) else {
+            Issue.record("nothing is swept")
+            return
+        }
+        #expect(ids == (5_000..<5_010).map { chunk($0).id })
+    }
+}

@@ -1,0 +1,23 @@
+import Testing
+
+@testable import NodeRuntime
+
+@Suite struct MemoryLimitTests {
+    @Test func theLowestAncestorCounts() {
+        let files = [
+            "/proc/self/cgroup": "0::/a/b/c\n", "/sys/fs/cgroup/a/memory.max": "2000\n", "/sys/fs/cgroup/a/b/memory.max": "3000\n",
+            "/sys/fs/cgroup/a/b/c/memory.max": "max\n",
+        ]
+        #expect(MemoryLimit.ofCgroups { files[$0] } == 2_000)
+    }
+
+    @Test func aContainerOnVersion1SeesItsLimitAtTheRoot() {
+        let files = ["/proc/self/cgroup": "5:cpu,cpuacct:/x\n4:memory:/x\n", "/sys/fs/cgroup/memory/memory.limit_in_bytes": "4096\n"]
+        #expect(MemoryLimit.ofCgroups { files[$0] } == 4_096)
+    }
+
+    @Test func withoutCgroupsTheMachineDecides() {
+        #expect(MemoryLimit.ofCgroups { _ in nil } == nil)
+        #expect(MemoryLimit.defaultFileLimit() > 0)
+    }
+}
