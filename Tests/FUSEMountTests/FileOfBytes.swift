@@ -51,6 +51,9 @@ final class FileOfBytes: MountableSession {
         var stats = 0
         /// Their answers stay on the way.
         var holdsStats = false
+        /// What `readFiles` returns; nil for a node that does not accept it.
+        var wholeContent: [UInt8]?
+        var wholeReads = 0
     }
     let state: Mutex<State>
 
@@ -150,6 +153,16 @@ final class FileOfBytes: MountableSession {
             state.names.removeAll { Array($0.utf8) == from.components.last }
             state.names.append(String(decoding: to.components.last!, as: UTF8.self))
             return (.done, nil)
+        case .sessionStatus:
+            var status = SessionStatus(
+                session: SessionID(1), filesystem: FilesystemID(kind: .nfs, high: 1, low: 2), version: VersionID(0), latest: VersionID(0),
+                staged: 0, openFiles: 0,
+                readOnly: false)
+            status.acceptsBatches = state.wholeContent != nil
+            return (.session(status), nil)
+        case .readFiles:
+            state.wholeReads += 1
+            return state.wholeContent.map { (.slices([FileSlice(offset: 0, length: UInt32($0.count))]), ByteBuffer(bytes: $0)) }
         case .open:
             state.handles += 1
             return (.opened(HandleID(state.handles), attributes(state)), nil)

@@ -15,6 +15,9 @@ package enum NFSWindows {
     package static let writesInFlight = 2
     /// Written bytes that may wait for a place in the window before `write` itself waits.
     package static let dirtyLimit = 4
+    /// Where the client gathers writes itself (`SessionOptions.asksOnce`), the small ones that remain are scattered over the file. They
+    /// have a window of their own, because two a round trip would move almost nothing.
+    package static let (smallWrite, smallWritesInFlight): (UInt32, Int) = (16 << 10, 32)
 }
 
 package struct WriteUnderWay: Sendable {

@@ -51,6 +51,8 @@ package final class MountedFiles: Sendable {
         var neighbours = Neighbours()
         var walk = TreeWalk()
         var lettingGo = LettingGo()
+        /// Whether the session accepts `readFiles`; nil until the node has said.
+        var readsWholeFiles: Bool?
     }
 
     struct Closing {

@@ -17,7 +17,8 @@ extension NodeState {
         }
         if let failure = handle.failure { throw .failure(failure.about(operation)) }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
-        guard !handle.isFlushing, handle.writesInFlight < NFSWindows.dirtyLimit else { try requests.wait(for: .handle(id)) }
+        let hasRoom = handle.hasRoom(for: payload, session.options, smallWindow: remoteFiles.smallWriteWindow)
+        guard !handle.isFlushing, hasRoom else { try requests.wait(for: .handle(id)) }
         let position = offset == .max ? handle.size : offset
         let overwrites = position < handle.size
         dropReads(session.id, handle.inode)
@@ -56,7 +57,9 @@ extension NodeState {
         let place = Step(.write)
         if !progress.hasBegun(place) {
             let mayGo = sessions[session]?.nfs?.handles[handle]?.maySend(payload.buffer) ?? true
-            guard mayGo, remoteFiles.beginWrite(handle) else { try requests.wait(for: .handle(handle)) }
+            guard mayGo, client.options.isSmallWrite(UInt64(payload.length)) || remoteFiles.beginWrite(handle) else {
+                try requests.wait(for: .handle(handle))
+            }
         }
         let key = StageKey(session: session, handle: handle)
         let write = FileRequest.write(key, offset: offset, length: payload.length, overwrites: overwrites)
@@ -68,7 +71,8 @@ extension NodeState {
         _ session: SessionID, _ handle: HandleID, _ payload: Payload, _ failure: FileFailure?, _ progress: RequestProgress,
         into effects: inout [Effect]
     ) {
-        remoteFiles.endWrite(handle, payload.buffer, into: &effects)
+        let isSmall = sessions[session]?.context.options.isSmallWrite(UInt64(payload.length)) ?? false
+        remoteFiles.endWrite(handle, payload.buffer, hadSlot: !isSmall, into: &effects)
         updateHandle(session, handle) {
             $0.underWay.removeAll { $0.payload == payload.buffer }
             $0.behind = $0.behind + progress.cost
@@ -216,6 +220,20 @@ extension NodeState {
         }
         self.requests.signal(.handle(handle.id), after: progress.account, now: now)
         return attributes
+    }
+}
+
+extension SessionOptions {
+    /// Whether a write of this length goes through the window for small writes.
+    fileprivate func isSmallWrite(_ length: UInt64) -> Bool { asksOnce && length <= UInt64(NFSWindows.smallWrite) }
+}
+
+extension NFSHandle {
+    /// Small and large writes are counted apart, so that neither kind can keep the other waiting.
+    fileprivate func hasRoom(for payload: Payload, _ options: SessionOptions, smallWindow: Int) -> Bool {
+        let isSmall = options.isSmallWrite(UInt64(payload.length))
+        let count = underWay.count { options.isSmallWrite($0.range.upperBound - $0.range.lowerBound) == isSmall }
+        return count < (isSmall ? smallWindow : NFSWindows.dirtyLimit)
     }
 }
 

@@ -10,6 +10,9 @@ struct RemoteFileState {
     /// The number of unanswered writes of each open file.
     private var writesSent: [HandleID: Int] = [:]
 
+    /// Each write in flight takes a place among the node's requests, so the wide windows for small writes may use only a share of them.
+    var smallWriteWindow: Int { keptBuffers.count < RequestScheduler.capacity / 8 ? NFSWindows.smallWritesInFlight : NFSWindows.dirtyLimit }
+
     func isKept(_ buffer: BufferID) -> Bool { keptBuffers.contains(buffer) }
     mutating func keep(_ buffer: BufferID) { keptBuffers.insert(buffer) }
 
@@ -21,11 +24,11 @@ struct RemoteFileState {
         return true
     }
 
-    /// Frees a slot in the file's write window, and drops the write's buffer.
-    mutating func endWrite(_ handle: HandleID, _ buffer: BufferID, into effects: inout [Effect]) {
+    /// Frees a slot in the file's write window if the write had one, and drops the write's buffer.
+    mutating func endWrite(_ handle: HandleID, _ buffer: BufferID, hadSlot: Bool, into effects: inout [Effect]) {
         keptBuffers.remove(buffer)
         effects.append(.dropBuffer(buffer))
-        if let count = writesSent[handle] { writesSent[handle] = count > 1 ? count - 1 : nil }
+        if hadSlot, let count = writesSent[handle] { writesSent[handle] = count > 1 ? count - 1 : nil }
     }
 
     mutating func close(_ handle: HandleID) { writesSent[handle] = nil }

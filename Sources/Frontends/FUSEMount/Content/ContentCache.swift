@@ -76,7 +76,8 @@ final class ContentCache: Sendable {
         return pieces
     }
 
-    func find(_ content: Content, _ range: Range<Int>) -> Found {
+    /// With `extendsSequentialReads`, a missing block that follows a cached one is requested with a whole run.
+    func find(_ content: Content, _ range: Range<Int>, extendsSequentialReads: Bool = false) -> Found {
         state.withLock { state in
             var pieces: [ByteBuffer] = []
             var index = range.lowerBound / Self.block
@@ -91,7 +92,10 @@ final class ContentCache: Sendable {
                     // The file ends here.
                     guard bytes.readableBytes == Self.block else { return .here(pieces) }
                 case .coming(let flight)?: return .coming(flight)
-                case nil: return .missing(state.ask(content, index..<(range.upperBound + Self.block - 1) / Self.block))
+                case nil:
+                    let extends = extendsSequentialReads && state.blocks[Place(content: content, index: index - 1)] != nil
+                    let end = extends ? index + Self.run : (range.upperBound + Self.block - 1) / Self.block
+                    return .missing(state.ask(content, index..<end))
                 }
                 index += 1
             }

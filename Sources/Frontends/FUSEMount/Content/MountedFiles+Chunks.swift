@@ -9,7 +9,7 @@ extension MountedFiles {
     /// Chunks of files up to this size (bytes) are not looked for. Files up to 1 MiB are read with one request, and to know their
     /// chunks takes one as well: that pays where the first would cross regions after the open, and the other goes beside it. Up to 4 KiB
     /// there are none.
-    private var unchunked: UInt64 { isFar ? 4 << 10 : 1 << 20 }
+    var unchunked: UInt64 { isFar ? 4 << 10 : 1 << 20 }
 
     /// What is asked of the file system waits for another region.
     var isFar: Bool { options.kind == .nfs && options.home != nil && options.home != options.region }

@@ -24,8 +24,9 @@ extension MountedFiles {
         expectChunks(number, writes: writes)
         do throws(FileFailure) {
             try await shareMemory(number, writes: writes)
+            let early = writes ? nil : beginEarlyRead(number)
             let handle = try await handle(of: number, writes: writes, thread)
-            return await keep(handle.id, handle.attributes, asked: handle.asked, number, writes: writes)
+            return await keep(handle.id, handle.attributes, asked: handle.asked, number, writes: writes, early: early)
         } catch {
             await end(number)
             throw error
@@ -79,7 +80,9 @@ extension MountedFiles {
     }
 
     /// Writers share the handle of the first of them.
-    private func keep(_ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool) async -> Opened {
+    private func keep(
+        _ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool, early: EarlyRead? = nil
+    ) async -> Opened {
         let (opened, surplus, own, pending) = state.withLock { state -> (Opened, HandleID?, Flight?, Flight?) in
             state.nodes.learn(number, attributes, asked: asked)
             state.spreadLoss(number)
@@ -93,6 +96,8 @@ extension MountedFiles {
                 let change = node.newest?.change
                 keeps = node.cachedChange == change && node.pending == nil || hasMemory && node.opens > 1
                 if node.pending == nil { node.cachedChange = change }
+                if let early { node.keep(early) }
+                node.use.checked = (asked, .now)
                 isKernelBehind = exchange(&node.isKernelBehind, with: false)
                 size = node.newest?.size ?? size
                 guard writes else { return }

@@ -22,6 +22,7 @@ extension MountedFiles {
 
     /// Of a short read, where all that it takes is kept: nobody has to wait, and no task is needed.
     func readKept(_ open: UInt64, offset: UInt64, length: UInt32) -> [ByteBuffer]? {
+        if let bytes = takeEarlyBytes(open, offset: offset, length: length) { return [bytes] }
         guard length <= ContentCache.block, offset < 1 << 60 else { return nil }
         let content = state.withLock { state -> ContentCache.Content? in
             guard let file = state.files[open], let node = state.nodes[file.node], node.pending == nil else { return nil }
@@ -34,7 +35,7 @@ extension MountedFiles {
         return pieces
     }
 
-    /// In pieces, as far as the file has them. What was written is flushed by it: where that is refused, whoever syncs or closes is told, and
+    /// In pieces, as far as the file has them. It may flush what was written: where that is refused, whoever syncs or closes is told, and
     /// the file is read as it is without.
     func read(_ open: UInt64, offset: UInt64, length: UInt32) async throws(FileFailure) -> [ByteBuffer] {
         do throws(FileFailure) { return try await readOnce(open, offset: offset, length: length) } catch {
@@ -50,6 +51,11 @@ extension MountedFiles {
     }
 
     private func readOnce(_ open: UInt64, offset: UInt64, length: UInt32) async throws(FileFailure) -> [ByteBuffer] {
+        if let early = earlyRead(of: open) {
+            await early.isOver.wait()
+            if let bytes = takeEarlyBytes(open, offset: offset, length: length) { return [bytes] }
+        }
+        if let bytes = try await readOverlaid(open, offset: offset, length: length) { return [bytes] }
         var begun = begin(open, offset, length)
         if begun == nil, let number = state.withLock({ $0.files[open]?.node }) {
             await awaitWritten(number)

@@ -27,7 +27,7 @@ extension MountedFiles {
                     let start = appends ? node.size : offset
                     let range = start..<start + UInt64(bytes.readableBytes)
                     let next = node.use.behind.take(start, bytes)
-                    if case .done = next { node.hasWritten(until: range.upperBound) }
+                    if case .done = next { node.hasWritten(bytes, at: start) }
                     return (next, node.use.behind.full(), file.node, isLocked, range)
                 }!
             }

@@ -128,7 +128,8 @@ enum FUSEOperations {
     private static func addAttributes(_ table: inout fuse_lowlevel_ops) {
         table.getattr = { request, number, _ in
             FUSESession.of(request!).carryOut(request!, .init(.getattr, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.status(UInt64(number)), of: UInt64(number))
+                let (attributes, seconds) = try await asked.session.files.recentStatus(UInt64(number))
+                asked.reply(attributes, for: seconds)
             }
         }
         table.setattr = { request, number, status, valid, _ in
@@ -138,7 +139,8 @@ enum FUSEOperations {
                 if files.dropsPrivileges(changes, of: UInt64(number)) {
                     try await files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
                 }
-                asked.reply(try await files.change(UInt64(number), changes), of: UInt64(number))
+                let changed = try await files.change(UInt64(number), changes)
+                asked.reply(changed, for: files.lifetime(ofAttributes: UInt64(number)))
             }
         }
         table.statfs = { request, number in

@@ -59,9 +59,9 @@ struct FUSERequest: @unchecked Sendable {
         if atoll_fuse_reply_open(request, handle, 0) != 0 { files.releaseDirectory(handle) }
     }
 
-    func reply(_ attributes: FileAttributes, of number: UInt64) {
+    func reply(_ attributes: FileAttributes, for seconds: Double) {
         var status = attributes.status
-        fuse_reply_attr(request, &status, files.lifetime(ofAttributes: number))
+        fuse_reply_attr(request, &status, seconds)
     }
 
     /// Content that was read.

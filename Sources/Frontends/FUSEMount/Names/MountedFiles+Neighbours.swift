@@ -9,12 +9,13 @@ extension MountedFiles {
         let isBelieved = state.withLock { state in
             state.nodes.number(at: place).flatMap { state.nodes[$0]?.lists?.until }.map { .now < $0 } ?? false
         }
-        guard keepsListings, !isBelieved else { return nil }
+        guard options.kind == .nfs, options.attributeSeconds > 0, !isBelieved, isFar || isScanning(place) else { return nil }
         if let entry = await entryAhead(place) { return entry }
         let age = Duration.seconds(options.attributeSeconds)
         var (item, next) = state.withLock { state in
             let asked = state.nodes.tick()
-            return state.neighbours.look(place, lost: state.nodes[place.parent]?.lostName ?? 0, asked: asked, now: .now, age: age)
+            return state.neighbours.look(
+                place, lost: state.nodes[place.parent]?.lostName ?? 0, asked: asked, now: .now, age: age, isNear: !isFar)
         }
         if item == nil, next.count == 1, next[0].begin == 0 {
             // It is here as soon as an answer for the name alone, and most likely has it.
@@ -24,6 +25,14 @@ extension MountedFiles {
             for page in next { fetchAhead(page) }
         }
         return item.flatMap { give($0, in: place.parent) }
+    }
+
+    private func isScanning(_ place: Place) -> Bool {
+        state.withLock { state in
+            var run = state.neighbours.run
+            defer { state.neighbours.run = run }
+            return run.note(place, &state.nodes)
+        }
     }
 
     private func fetch(_ page: Neighbours.Page) async {

@@ -56,18 +56,20 @@ struct Neighbours {
     }
 
     private var directories: [UInt64: Directory] = [:]
+    var run = LookupRun()
 
     /// Pages that were asked for and have not come.
     var underWay: Int { directories.values.reduce(0) { $0 + $1.underWay } }
 
     /// A name is looked up. What is older than `age` is not believed, nor what was asked for before the directory lost a name here (`lost`).
-    /// Returns what is known of it, and the pages that are to be asked for now.
-    mutating func look(_ place: Place, lost: UInt64, asked: UInt64, now: ContinuousClock.Instant, age: Duration) -> (
+    /// Returns what is known of it, and the pages that are to be asked for now. In the primary region (`isNear`) a page costs many
+    /// lookups, so only a directory of one page is kept whole.
+    mutating func look(_ place: Place, lost: UInt64, asked: UInt64, now: ContinuousClock.Instant, age: Duration, isNear: Bool = false) -> (
         item: DirectoryItem?, next: [Page]
     ) {
         begin(place.parent, asked, now, age)
         let room = max(0, Self.underWayLimit - underWay)
-        return directories[place.parent]!.look(place, lost, asked, now, age, room)
+        return directories[place.parent]!.look(place, lost, asked, now, age, room, isNear)
     }
 
     /// Once more, after a page has come.
@@ -149,7 +151,7 @@ struct Neighbours {
         }
 
         mutating func look(
-            _ place: Place, _ lost: UInt64, _ asked: UInt64, _ now: ContinuousClock.Instant, _ age: Duration, _ room: Int
+            _ place: Place, _ lost: UInt64, _ asked: UInt64, _ now: ContinuousClock.Instant, _ age: Duration, _ room: Int, _ isNear: Bool
         ) -> (item: DirectoryItem?, next: [Page]) {
             lookups += 1
             for page in pages where page.entries == nil {
@@ -163,7 +165,7 @@ struct Neighbours {
             guard lookups > Neighbours.few, !hasFailed, begun < Neighbours.most + found, lost < began else { return (item, []) }
             // A few at first, and then as many more as have come: a slow link is not to be filled with what nobody will need.
             let more = Neighbours.ahead + pages.count - 2 * underWay
-            let next = missing(now, age).prefix(max(0, min(room, more))).map { range, limit in
+            let next = missing(now, age, isNear).prefix(max(0, min(room, more))).map { range, limit in
                 Page(directory: place.parent, begin: range.lowerBound, end: range.upperBound, limit: limit, asked: asked, since: now)
             }
             pages += next
@@ -188,11 +190,11 @@ struct Neighbours {
 
         /// Cookies of which nothing is kept or on its way, and how many entries to ask for from there. What will soon be too old counts as
         /// missing: the next pages come before a program has to wait for them.
-        private func missing(_ now: ContinuousClock.Instant, _ age: Duration) -> [(Range<UInt64>, UInt32)] {
+        private func missing(_ now: ContinuousClock.Instant, _ age: Duration, _ isNear: Bool) -> [(Range<UInt64>, UInt32)] {
             let last = Neighbours.lastCookie
             guard let total else { return pages.isEmpty ? [(0..<last, MountedFiles.firstEntries)] : [] }
             let isSlow = slow.map { now - $0 < age * 10 } ?? false
-            let isWhole = total <= Neighbours.share * (isSlow ? 1 : Double(Neighbours.most))
+            let isWhole = total <= Neighbours.share * (isSlow || isNear ? 1 : Double(Neighbours.most))
             // A page takes a link about as long as a look-up.
             guard isWhole ? min(Int(total / Neighbours.share) * price, Neighbours.many) < lookups : order > 1 else { return [] }
             /// Cookies of so many pages.

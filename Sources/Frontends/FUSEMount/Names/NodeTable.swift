@@ -1,4 +1,5 @@
 import FileAPI
+import NIOCore
 import Primitives
 
 /// An entry of a directory, by the kernel's number of the directory.
@@ -23,7 +24,11 @@ struct Node {
     private var uses: [Use] = []
     /// What the kernel's pages hold is the file as of this change; nil where that is not known.
     var cachedChange: Change? {
-        didSet { if cachedChange == nil || cachedChange != oldValue { content += 1 } }
+        didSet {
+            guard cachedChange == nil || cachedChange != oldValue else { return }
+            content += 1
+            if earlyRead != nil { use.earlyRead = nil }
+        }
     }
     /// Counts the states of its content that may differ: what was kept of one is not found in the next (`ContentCache`).
     private(set) var content: UInt64 = 0
@@ -84,6 +89,12 @@ struct Node {
         var pending: PendingWrites?
         /// Written, and not yet told to the node.
         var behind = WriteBehind()
+        /// Set by the first read that meets pending writes; dropped when the file changes in any other way than by `hasWritten`.
+        var overlay: WriteOverlay?
+        /// Dropped when `cachedChange` changes.
+        var earlyRead: EarlyRead?
+        /// When the attributes were last requested from the leader, by `NodeTable.tick` and by the clock.
+        var checked: (asked: UInt64, at: ContinuousClock.Instant)?
         /// The directory and the name under which a file that was removed while it is open lives on.
         var hidden: (directory: InodeID, name: [UInt8])?
 
@@ -104,6 +115,13 @@ struct Node {
     var isSizeOld: Bool { !uses.isEmpty && uses[0].isSizeOld }
     var pending: PendingWrites? { uses.isEmpty ? nil : uses[0].pending }
     var hidden: (directory: InodeID, name: [UInt8])? { uses.isEmpty ? nil : uses[0].hidden }
+    var overlay: WriteOverlay? { uses.isEmpty ? nil : uses[0].overlay }
+    var earlyRead: EarlyRead? { uses.isEmpty ? nil : uses[0].earlyRead }
+    /// When the attributes of an open file were last checked. Nil if this mount has changed it since, other than by pending writes.
+    var lastCheck: ContinuousClock.Instant? {
+        guard opens > 0, let checked = uses[0].checked, checked.asked > max(changedHere, touched) else { return nil }
+        return checked.at
+    }
     /// Why what was written is of no more use.
     var refusal: FileFailure? { uses.isEmpty ? nil : uses[0].behind.refusal }
     /// Somebody is still to be told that a write failed.
@@ -117,8 +135,26 @@ struct Node {
 
     fileprivate mutating func endUse() { if !uses.isEmpty, uses[0].isOver { uses = [] } }
 
-    /// A program has written up to `end`.
-    mutating func hasWritten(until end: UInt64) {
+    /// Keeps an early read if the file has not changed since before it was requested.
+    mutating func keep(_ early: EarlyRead) {
+        if cachedChange == early.change, pending == nil, changedHere < early.asked { use.earlyRead = early }
+    }
+
+    /// Begins an overlay unless there is one, and returns its `state`.
+    mutating func beginOverlay() -> UInt64 {
+        if let state = overlay?.state { return state }
+        use.overlay = WriteOverlay(state: content + 1)
+        // Reads without the overlay must never use that state.
+        content += 2
+        return content - 1
+    }
+
+    private mutating func dropOverlay() { if overlay != nil { use.overlay = nil } }
+
+    /// A program has written.
+    mutating func hasWritten(_ bytes: ByteBuffer, at offset: UInt64) {
+        let end = offset + UInt64(bytes.readableBytes)
+        if use.overlay?.add(bytes, at: offset) == false { dropOverlay() }
         use.pending = PendingWrites(
             end: max(pending?.end ?? 0, end), time: .civil, since: pending?.since ?? .now, count: (pending?.count ?? 0) + 1)
         size = max(size, end)
@@ -134,6 +170,8 @@ struct Node {
     /// All that was pending is lost, and those who write go on through another handle.
     mutating func wasRefused(writing fresh: HandleID) {
         use.writer = fresh
+        use.checked = nil
+        dropOverlay()
         use.pending = nil
         cachedChange = nil
         use.behind.beginAnew()
@@ -141,6 +179,7 @@ struct Node {
 
     /// A program was told that its append failed: where it tries again, that goes to the same place.
     mutating func hasNotAppended(_ range: Range<UInt64>) {
+        dropOverlay()
         if size == range.upperBound { size = range.lowerBound }
         if pending?.end == range.upperBound { use.pending?.end = range.lowerBound }
     }
@@ -149,6 +188,7 @@ struct Node {
     mutating func hasChanged(until end: UInt64, at now: UInt64) {
         (size, known, changedHere) = (max(size, end), now, now)
         cachedChange = nil
+        dropOverlay()
     }
 
     /// Takes a reply to a request that was sent at `asked`. Replies arrive in any order.
@@ -157,6 +197,7 @@ struct Node {
         if let newest, newest.isNewer(than: latest, order) { latest = newest }
         if let newest, newest.change != latest.change {
             isKernelBehind = true
+            dropOverlay()
             cachedChange = nil
         }
         newest = latest
