@@ -44,7 +44,7 @@ package enum FileValue: Hashable, Sendable {
     indirect case checked(FileValue, [FileAttributes])
     case batch(BatchResult)
     /// Of `readFiles`, one for each path. Nil where the file has to be read by itself: it is missing, not a regular file, sparse, larger
-    /// than `ChangeBatch.fileLimit`, or beyond `ChangeBatch.contentLimit`.
+    /// than `ChangeBatch.fileLimit`, beyond `ChangeBatch.contentLimit`, or has extended attributes. `get` and backups rely on the last.
     case slices([FileSlice?])
 }
 
