@@ -22,6 +22,7 @@ extension TestCluster {
             case .send(let to, _, let message, let attachment):
                 let target = index(of: to)
                 guard !cut(node, target), hosts[target].isUp else { continue }
+                if case .answer(_, .applied(_, let result)) = message, result.count > resultLimit { continue }
                 // The bytes are encoded and decoded, as on the wire.
                 guard let decoded = try? Message(xdr: message.xdrBytes) else {
                     faults.append("node \(node + 1) sends what cannot be read: \(message)")
@@ -80,6 +81,10 @@ extension TestCluster {
             case .publish(.handedOver): host.hasHandedOver = true
             case .removeGroup(let group): host.disk.remove(group)
             case .peer, .publish: break
+            case .compute(let job):
+                guard let result = job.run() else { continue }
+                host.jobsBegun += 1
+                post(.computed(result), to: node, after: jobTime(node))
             case .startTimer(let key, let generation, let at):
                 timerSerial += 1
                 let serial = timerSerial << 32 | UInt64(node)

@@ -38,6 +38,8 @@ final class TestCluster {
         var faults: [String] = []
         var halts: [GroupHalt] = []
         var hasHandedOver = false
+        /// Jobs that have a result.
+        var jobsBegun = 0
         /// How it presents itself, and what it said was lost.
         var introduction: NodeIntroduction?
         var contentLost: [(chunks: Int, files: Int)] = []
@@ -96,6 +98,9 @@ final class TestCluster {
     /// Time that a node's disk takes to sync its log, and to store what was written.
     var syncTime: (Int) -> Duration = { _ in .milliseconds(1) }
     var storeTime: (Int) -> Duration = { _ in .milliseconds(1) }
+    var jobTime: (Int) -> Duration = { _ in .milliseconds(1) }
+    /// Answers with a longer result are lost, like those that exceed a frame.
+    var resultLimit = Int.max
     /// Chunks that were swept: when, where.
     var swept: [(at: Instant, node: Int, id: ChunkID)] = []
     /// Pushes that nodes have sent, and nodes whose acknowledgements get lost.

@@ -52,6 +52,9 @@ package enum Effect: Sendable {
     indirect case chunks(ChunkWork)
     case dropBuffer(BufferID)
 
+    /// Runs a job on another thread; its result, if it has one, comes back as `computed`.
+    case compute(Job)
+
     indirect case reply(RequestID, Reply)
     indirect case publish(NodeNotice)
 }

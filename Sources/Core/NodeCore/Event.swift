@@ -49,6 +49,7 @@ package enum Event: Sendable {
     case chunksPushed(WaitToken, ok: Bool)
     case chunksFetched(WaitToken, missing: [ChunkID])
     indirect case chunks(ChunkReport)
+    indirect case computed(JobResult)
 
     // Joining.
     /// A node that wants to join, or to know whether it still belongs, asks; its certificate names `from`.

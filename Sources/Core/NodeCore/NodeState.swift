@@ -143,6 +143,7 @@ package struct NodeState {
         case .chunksPushed(let token, let ok): pusher.pushed(token, ok: ok, now: now, &requests, into: &effects)
         case .chunksFetched(let token, let missing): fetchEnded(token, missing: missing)
         case .chunks(let report): chunkReport(report, into: &effects)
+        case .computed(let result): jobEnded(result, into: &effects)
         }
         runPending(into: &effects)
         fetcher.armTimer(into: &effects)

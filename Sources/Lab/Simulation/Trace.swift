@@ -72,6 +72,7 @@ extension Event {
         case .joinReply: 37
         case .handOver: 38
         case .disk: 39
+        case .computed: 40
         }
     }
 

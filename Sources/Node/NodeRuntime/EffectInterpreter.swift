@@ -60,7 +60,7 @@ final class EffectInterpreter: Sendable {
         case .join(let endpoint, let request): syncs.join(endpoint, request)
         case .answerJoin(let token, let reply): syncs.answer(token, reply)
         case .peer(let record): connect(record)
-        case .startTimer, .cancelTimer: preconditionFailure("timers are the loop's")
+        case .startTimer, .cancelTimer, .compute: preconditionFailure("timers and jobs are the loop's")
         case .persist(let token, let writes): persist(token, writes)
         case .saveSnapshot(let group, let metadata, let machine): snapshots.save(group, metadata, machine)
         case .sendSnapshot(let group, let to, let metadata): snapshots.send(group, to: to, metadata)

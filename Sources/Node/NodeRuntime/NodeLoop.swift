@@ -13,6 +13,7 @@ final class NodeLoop: @unchecked Sendable {
     private var effects: [Effect] = []
     let loop: any EventLoop
     private let clock: NodeClock
+    private let jobs = JobRunner()
     private var interpret: ((Effect) -> Void)?
     private var isStopped = false
 
@@ -22,7 +23,7 @@ final class NodeLoop: @unchecked Sendable {
         self.clock = clock
     }
 
-    /// Begins; `interpret` is called on the loop for every effect, those of time excepted.
+    /// Begins; `interpret` is called on the loop for every effect, except timers and jobs.
     func start(interpret: @escaping @Sendable (Effect) -> Void) {
         loop.execute {
             self.interpret = interpret
@@ -77,6 +78,7 @@ final class NodeLoop: @unchecked Sendable {
             switch effect {
             case .startTimer(let key, let generation, let at): startTimer(key, generation, at)
             case .cancelTimer(let key): timers.removeValue(forKey: key)?.scheduled.cancel()
+            case .compute(let job): jobs.run(job, after: loop) { self.post($0) }
             default: interpret?(effect)
             }
         }

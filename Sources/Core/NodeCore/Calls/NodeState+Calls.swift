@@ -282,7 +282,10 @@ extension NodeState {
             answer = .compound(results.map(\.withoutBirth))
         }
         let message: Message = told.flatMap { tellsTimes(node) ? .tellingAnswer(id, answer, $0) : nil } ?? .answer(id, answer)
-        effects.append(.send(to: node, attachment == nil ? .control : .bulk, message, attachment: attachment?.buffer))
+        var lane: Lane = attachment == nil ? .control : .bulk
+        // The result of a large commit must not delay heartbeats.
+        if case .applied(_, let result) = answer, isLarge(result: result) { lane = .bulk }
+        effects.append(.send(to: node, lane, message, attachment: attachment?.buffer))
         if let attachment { effects.append(.dropBuffer(attachment.buffer)) }
     }
 }

@@ -12,7 +12,9 @@ struct Placement {
     /// Set once the chunks have been offered to spare nodes, so that no node is counted twice.
     var hasUsedSpares = false
     /// For each chunk, the region of every durable copy.
-    var copies: [[RegionID]]
+    private(set) var copies: [[RegionID]]
+    /// For each region, the number of chunks of which it has enough copies.
+    private var held = OrderedTable<RegionID, Int>()
     var unsatisfied: Int
     var pushesLeft: Int
     /// Steps that wait for the rule, and for all copies.
@@ -28,12 +30,19 @@ struct Placement {
         pushesLeft = 0
         started = now
         if rule.isSatisfied(copiesIn: [home]) { unsatisfied = 0 }
+        for region in rule.holding(copiesIn: [home]) { held[region] = chunks.count }
     }
 
     var isSatisfied: Bool { unsatisfied == 0 }
 
     mutating func hold(_ indices: [Int], in region: RegionID) {
+        // The number of copies at which the region holds a chunk; nil if none of these chunks can reach it yet.
+        let most = (indices.map { copies[$0].count }.max() ?? 0) + 1
+        let needed = (1...most).first { !rule.holding(copiesIn: Array(repeating: region, count: $0)).isEmpty }
+        var gained = 0
+        defer { held[region] = (held[region] ?? 0) + gained }
         for index in indices {
+            if copies[index].count(where: { $0 == region }) + 1 == needed { gained += 1 }
             let before = rule.isSatisfied(copiesIn: copies[index])
             copies[index].append(region)
             if !before, rule.isSatisfied(copiesIn: copies[index]) { unsatisfied -= 1 }
@@ -72,7 +81,7 @@ struct Placement {
 
     /// Regions that hold every chunk.
     func completeRegions(of regions: [RegionID]) -> [RegionID] {
-        regions.filter { region in copies.allSatisfy { rule.holding(copiesIn: $0).contains(region) } }
+        regions.filter { (held[$0] ?? 0) == chunks.count }
     }
 }
 

@@ -33,6 +33,8 @@ package struct NodeSettings: Sendable {
     package var inlineLimit: UInt32 = 4_096
     /// Files and directories in this node's replicas and sessions, beyond which it creates no more; default 0, no limit.
     package var fileLimit: UInt64 = 0
+    /// A change of this many records or more is computed and applied off the event loop; default 8,192.
+    package var largeChangeRecords = 8_192
     /// Sessions at one node; default 16,384.
     package var sessionLimit = 16_384
     /// Open files of one session; default 65,536.

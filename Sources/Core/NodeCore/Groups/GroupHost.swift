@@ -17,6 +17,9 @@ struct GroupHost {
     private(set) var isHandingOver = false
     /// `NodeState.fileCount` at the last housekeeping; nil before the first, and without a file limit.
     var recentFileCount: UInt64?
+    /// The large entries and proposals that jobs are working on.
+    var applying = OrderedTable<GroupID, PendingEntry>()
+    var inspections = OrderedTable<WaitToken, PendingInspection>()
 
     mutating func restore(_ id: GroupID, _ log: RaftRestored) {
         restored[id] = log

@@ -68,11 +68,13 @@ extension NodeState {
 
     mutating func leaveRaft(_ id: GroupID, into effects: inout [Effect]) {
         var out: [MultiRaftEffect] = []
+        _ = groupHost.applying.remove(id)
         raft.removeGroup(id, into: &out)
         interpret(&out, into: &effects)
     }
 
     mutating func removeGroup(_ id: GroupID, into effects: inout [Effect]) {
+        discardMachine(of: id)
         guard let group = groups.remove(id) else { return }
         leaveRaft(id, into: &effects)
         let isDeleted = group.filesystem.flatMap { catalogRecord($0) }?.isActive != true
@@ -133,7 +135,14 @@ extension NodeState {
             answerProposer(who, .notLeader(groups.with(group) { $0.leader } ?? nil), into: &effects)
             return
         }
+        if isLarge(envelope, for: group) { return beginInspection(of: envelope, for: group, by: who, into: &effects) }
         if let refusal = screen(envelope, for: group) { return answerProposer(who, refusal, into: &effects) }
+        appendProposal(envelope, to: group, answering: who, into: &effects)
+    }
+
+    mutating func appendProposal(
+        _ envelope: [UInt8], to group: GroupID, answering who: ProposalTable.Proposer, into effects: inout [Effect]
+    ) {
         counters.proposals += 1
         if case .call(let node, _, _) = who { noteWriter(node, of: group) }
         let id = identifiers.makeProposal()
@@ -171,7 +180,7 @@ extension NodeState {
         answerProposer(who, .notLeader(leader), into: &effects)
     }
 
-    private mutating func answerProposer(
+    mutating func answerProposer(
         _ who: ProposalTable.Proposer, _ reply: Answer, telling told: [TimePart]? = nil, into effects: inout [Effect]
     ) {
         switch who {
@@ -230,39 +239,57 @@ extension NodeState {
 
     // MARK: Applying
 
-    private mutating func apply(_ id: GroupID, _ entries: [RaftEntry], into effects: inout [Effect]) {
+    mutating func apply(_ id: GroupID, _ entries: [RaftEntry], into effects: inout [Effect]) {
         guard groups.with(id, { $0.halt == nil }) == true else { return }
-        for entry in entries {
+        for (position, entry) in entries.enumerated() {
+            if entry.kind == .command, isLarge(entry.payload, for: id) {
+                beginApplying(entry, to: id, following: Array(entries[(position + 1)...]), into: &effects)
+                break
+            }
             // The first entry of its own term: only now a leader has all that was granted before it. Who came with the entries since it
             // was elected would have no lease, and hold its locks for ever, or count as silent.
             if entry.kind == .noop, groups.with(id, { $0.isLeader && $0.term == entry.term }) == true { leaseHolders(of: id) }
             var adopted: [ChunkReference] = []
             let census = server.openFiles.hasAny(in: id) ? groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
+            let history = volumeHistory(of: id)
             guard let outcome = groups.update(id, { $0.apply(entry, adopting: &adopted) }) else { return }
-            var reply: Answer?
-            switch outcome {
-            case .success(let result): if let result { reply = .applied(index: entry.index, result: result) }
-            case .failure(let undecodable):
-                haltReplica(GroupHalt(group: id, index: entry.index, entry: undecodable), into: &effects)
-                return afterApplying(id, into: &effects)
-            }
-            counters.entriesApplied += 1
-            if let census, let state = groups.with(id, { $0.machine.files?.namespace }) ?? nil {
+            if let history { discardDroppedVersions(of: id, before: history) }
+            if let census, case .success = outcome, let state = groups.with(id, { $0.machine.files?.namespace }) ?? nil {
                 server.openFiles.keepRemoved(in: id, before: census, after: state)
             }
-            if let waiting = groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
-                if waiting.term == entry.term, let reply {
-                    answerProposer(waiting.who, reply, telling: told(waiting, entry.index, of: id), into: &effects)
-                } else {
-                    answerProposer(waiting.who, .notLeader(groups.with(id) { $0.leader } ?? nil), into: &effects)
-                }
-            }
+            guard conclude(entry, of: id, outcome, into: &effects) else { return }
             if !adopted.isEmpty, let wanted = targets(of: id) {
                 adopt(adopted, of: id, by: wanted)
                 expectChunks(adopted, of: id, by: wanted, into: &effects)
             }
         }
         afterApplying(id, into: &effects)
+    }
+
+    /// Answers the proposer of an applied entry. Halts the replica and returns false if the entry could not be decoded.
+    mutating func conclude(_ entry: RaftEntry, of id: GroupID, _ outcome: Result<[UInt8]?, UndecodableEntry>, into effects: inout [Effect])
+        -> Bool
+    {
+        var reply: Answer?
+        switch outcome {
+        case .success(let result): if let result { reply = .applied(index: entry.index, result: result) }
+        case .failure(let undecodable):
+            haltReplica(GroupHalt(group: id, index: entry.index, entry: undecodable), into: &effects)
+            afterApplying(id, into: &effects)
+            return false
+        }
+        counters.entriesApplied += 1
+        if let waiting = groups.update(id, { $0.proposals.takeApplied(entry.index) }) ?? nil {
+            if waiting.term == entry.term, let reply {
+                answerProposer(waiting.who, reply, telling: told(waiting, entry.index, of: id), into: &effects)
+            } else {
+                answerProposer(waiting.who, .notLeader(groups.with(id) { $0.leader } ?? nil), into: &effects)
+            }
+        }
+        if let reply, case .applied(_, let result) = reply, isLarge(result: result) {
+            answerOwnCalls(for: entry, of: id, reply, into: &effects)
+        }
+        return true
     }
 
     /// `isReplaced` where a snapshot took the place of the state, so that nobody knows what is new in it.
@@ -273,7 +300,7 @@ extension NodeState {
         server.recalls.wakeWaiters(of: id, &requests)
         answerHolding(into: &effects)
         if id == .catalog { catalogApplied(whole: isReplaced, into: &effects) } else { tellProgress(id, into: &effects) }
-        saveSnapshotIfDue(id, into: &effects)
+        if !groupHost.applying.contains(id) { saveSnapshotIfDue(id, into: &effects) }
     }
 
     /// Whether this replica has applied `index`, and its own log is synced through it: Raft applies what a majority has
@@ -347,6 +374,13 @@ extension NodeState {
             }
         case .snapshotReceived(let id, let metadata, let machine):
             guard let applied = groups.with(id, { $0.applied }), metadata.index > applied, halt(of: id) == nil else { return }
+            if let pending = groupHost.applying[id], metadata.index <= pending.lastIndex {
+                // Raft has handed these entries over already, so it only acknowledges the snapshot.
+                discard(machine)
+                return driveRaft(.group(id, .snapshotReceived(metadata)), into: &effects)
+            }
+            _ = groupHost.applying.remove(id)
+            discardMachine(of: id)
             _ = groups.update(id) {
                 $0.machine = machine
                 $0.applied = metadata.index

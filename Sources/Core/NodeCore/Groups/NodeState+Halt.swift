@@ -48,11 +48,7 @@ extension NodeState {
         do throws(UndecodableEntry) {
             kind = try machine.value.inspect(envelope)
         } catch {
-            return .failed(
-                FileFailure(
-                    .notSupported, operation: "change", object: "group \(id)",
-                    cause: "the leader \(settings.id) cannot decode the request (\(error))",
-                    hint: "nothing was changed; run the same version of atoll on every node"))
+            return refusal(of: error, for: id)
         }
         switch kind {
         case .other: break
@@ -65,5 +61,13 @@ extension NodeState {
             if groups.with(id, { $0.applied < $0.uploadPartsThrough }) == true { return .notLeader(nil) }
         }
         return nil
+    }
+
+    func refusal(of undecodable: UndecodableEntry, for id: GroupID) -> Answer {
+        .failed(
+            FileFailure(
+                .notSupported, operation: "change", object: "group \(id)",
+                cause: "the leader \(settings.id) cannot decode the request (\(undecodable))",
+                hint: "nothing was changed; run the same version of atoll on every node"))
     }
 }

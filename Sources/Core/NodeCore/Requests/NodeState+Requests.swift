@@ -119,6 +119,7 @@ extension NodeState {
         _ kind: RequestKind, progress: RequestProgress, with outcome: Result<RequestOutcome, FileFailure>, into effects: inout [Effect]
     ) {
         releaseInlineCopy(progress, into: &effects)
+        if progress.commit.hasJobs { discard(progress) }
         switch kind {
         case .open(let request, _, _):
             switch outcome {

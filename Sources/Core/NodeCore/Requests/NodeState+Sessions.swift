@@ -93,7 +93,8 @@ extension NodeState {
             try waitApplied(group, index, Step(.applied, 1), &progress)
             return true
         } catch {
-            if case .waiting = error, !progress.hasEnded(limit) { throw .waiting }
+            // A replica that is applying a large commit is busy, not cut off.
+            if case .waiting = error, !progress.hasEnded(limit) || groupHost.applying.contains(group) { throw .waiting }
             return false
         }
     }
@@ -176,6 +177,7 @@ extension NodeState {
             }
         }
         if let volume = session.volume {
+            discardTrees(of: volume)
             if volume.hasUpload { dropUploads(of: session.id, session.group, into: &effects) }
             if let pending = volume.pending { proposers.end(pending.stamp, of: session.group, wasApplied: false) }
             for (_, handle) in volume.handles { if let stage = handle.stage { effects.append(.dropStage(stage)) } }

@@ -103,7 +103,7 @@ extension NodeState {
             let asked: [String] = tokens.compactMap { token in fixedDestination(token).map { placed($0) } }
             if !asked.isEmpty { return "\(place.words): \(Self.list(asked)) \(asked.count == 1 ? "is" : "are") behind" }
             return "this node's replica to catch up: \(leaderWords(record.kind))"
-        case .store, .read, .buffer: return place.words
+        case .store, .read, .buffer, .compute: return place.words
         }
     }
 

@@ -22,7 +22,7 @@ struct RequestRecord {
     /// The cause to which a step's time is attributed when nothing more specific is known.
     private func cause(of step: Step) -> TimePart.Cause {
         switch step.place {
-        case .write, .store, .read, .buffer: return .store
+        case .write, .store, .read, .buffer, .compute: return .store
         case .place: return .copies
         case .fetch: return .chunks
         case .applied: return .replica

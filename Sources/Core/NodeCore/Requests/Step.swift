@@ -6,7 +6,7 @@ import Primitives
 struct Step: Hashable, Comparable {
     /// The kind of event that the step waits for.
     enum Place: UInt8 {
-        case lookup, call, write, readIndex, propose, store, place, read, fetch, applied, window, wait, buffer
+        case lookup, call, write, readIndex, propose, store, place, read, fetch, applied, window, wait, buffer, compute
 
         var words: String {
             switch self {
@@ -20,6 +20,7 @@ struct Step: Hashable, Comparable {
             case .applied: "replicas to apply the log"
             case .window: "earlier writes of the same file"
             case .wait: "the next attempt"
+            case .compute: "this node to process a large change"
             }
         }
     }
@@ -102,6 +103,7 @@ enum StepValue {
     case stored(StoredContent)
     case bytes(Payload)
     case missing([ChunkID])
+    case computed(any Sendable)
     case failed(FileFailure)
 
     /// Whether a change came out of the log. One that failed in a compound may not have been in it.

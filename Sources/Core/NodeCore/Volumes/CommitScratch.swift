@@ -11,6 +11,9 @@ struct CommitScratch {
     private(set) var earlier: SettledCommit?
     /// The placements that this commit waits for.
     private(set) var placements: [UInt64]?
+    /// The request has begun a job, so it may hold large values.
+    var hasJobs = false
+    var offer = ChunkOffer()
     /// The change set. It is computed once and then updated in place.
     var publication: Publication?
     /// The log entry that publishes the change set.
@@ -36,14 +39,6 @@ struct CommitScratch {
 
     mutating func beginPublishing(_ commit: PendingCommit) { pending = commit }
 
-    /// Records the version of a commit that had nothing of its own to publish.
     mutating func notePublished(_ version: VersionID) { published = version }
-
-    /// Returns true on the first call, when the session must take over the result. Later calls ignore `conflicts`.
-    mutating func notePublished(_ version: VersionID, conflicts: [ConflictRecord]) -> Bool {
-        published = version
-        guard earlierConflicts == nil else { return false }
-        earlierConflicts = conflicts
-        return true
-    }
+    mutating func noteTakenOver(conflicts: [ConflictRecord]) { earlierConflicts = conflicts }
 }

@@ -86,11 +86,17 @@ package struct CommitUploads: Sendable, Equatable {
         return nil
     }
 
+    /// The bytes of an upload; nil unless exactly `parts` parts are here.
+    func size(of id: UploadID, parts: UInt32) -> Int? {
+        guard let upload = uploads[id], upload.parts.count == Int(parts), upload.isWhole else { return nil }
+        return upload.parts.reduce(0) { $0 + $1.count }
+    }
+
     /// The parts of an upload joined together; nil unless exactly `parts` parts are here.
     func assembled(_ id: UploadID, parts: UInt32) -> [UInt8]? {
-        guard let upload = uploads[id], upload.parts.count == Int(parts), upload.isWhole else { return nil }
+        guard let size = size(of: id, parts: parts), let upload = uploads[id] else { return nil }
         var whole: [UInt8] = []
-        whole.reserveCapacity(upload.parts.reduce(0) { $0 + $1.count })
+        whole.reserveCapacity(size)
         for part in upload.parts { whole += part }
         return whole
     }

@@ -1,4 +1,5 @@
 import FileAPI
+import Namespace
 import Primitives
 
 // Commits that the node makes for a session, every so many seconds: what a mount of a volume does.
@@ -20,7 +21,9 @@ extension NodeState {
                 $0.isChangingVersion = true
                 $0.lastCommit = time
             }
-            begin(.background(.commitSession(id)), deadline: now + .seconds(60), into: &effects)
+            // A commit that always missed its deadline would never be published.
+            let isLarge = sessions[id]?.volume.map { isLargeChange(from: $0.base, to: $0.staged.tree) } ?? false
+            begin(.background(.commitSession(id)), deadline: now + .seconds(isLarge ? 900 : 60), into: &effects)
         }
     }
 

@@ -88,7 +88,7 @@ extension NodeState {
         if progress.clone == nil {
             let index = try readIndex(source.group, Step(.readIndex), &progress, into: &effects)
             try waitApplied(source.group, index, Step(.applied), &progress)
-            progress.clone = try cloneWork(order, source, target)
+            progress.clone = try cloneWork(order, source, target, &progress)
         }
         guard var work = progress.clone else { return }
         let session = SessionContext(id: SessionID(0), filesystem: order.target, group: target.group, options: SessionOptions())
@@ -111,15 +111,25 @@ extension NodeState {
         if case .failed(let failure) = result { throw .failure(failure) }
     }
 
-    private func cloneWork(_ order: CloneOrder, _ source: FilesystemRecord, _ target: FilesystemRecord) throws(Interrupt) -> CloneWork {
+    private mutating func cloneWork(
+        _ order: CloneOrder, _ source: FilesystemRecord, _ target: FilesystemRecord, _ progress: inout RequestProgress
+    ) throws(Interrupt) -> CloneWork {
         guard let files = groups[source.group]?.machine.files else {
             throw .failure(cloneFailure(order, .unavailable, "it is no longer on this node", "try again"))
         }
         let info = CommitInfo(author: order.author, message: "clone of \(source.label)\(order.version.map { " at \($0)" } ?? "")")
-        let state: NamespaceState
-        do throws(NamespaceError) {
-            state = try files.namespace.clone(at: order.version, info: info, time: civil)
-        } catch { throw .failure(FileFailure(error, operation: "clone")) }
+        let wanted = ChunkPlacement(plan: target.plan, policy: target.policy, table: regionTable())
+        let (namespace, time) = (files.namespace, civil)
+        let tree = order.version.flatMap { try? namespace.tree(at: $0) } ?? namespace.tree
+        let work = try compute(.cloneTree, isLarge: isLarge(tree), &progress) { () -> Result<CloneWork, NamespaceError> in
+            do throws(NamespaceError) {
+                return .success(Self.cloneWork(try namespace.clone(at: order.version, info: info, time: time), info, wanted))
+            } catch { return .failure(error) }
+        }
+        do throws(NamespaceError) { return try work.get() } catch { throw .failure(FileFailure(error, operation: "clone")) }
+    }
+
+    private static func cloneWork(_ state: NamespaceState, _ info: CommitInfo, _ wanted: ChunkPlacement) -> CloneWork {
         var writer = XDRWriter()
         var encoder = SnapshotEncoder(state)
         while let piece = encoder.next() { writer.write(opaque: piece) }
@@ -127,7 +137,6 @@ extension NodeState {
         var seen: Set<ChunkID> = []
         var chunks: [ChunkReference] = []
         state.forEachReferencedChunk { if seen.insert($0.id).inserted { chunks.append($0) } }
-        let wanted = ChunkPlacement(plan: target.plan, policy: target.policy, table: regionTable())
         let batches = Self.batches(of: chunks, to: wanted.destinations)
         // Where a region is enough by itself, both copies are required, so a failed target needs a replacement.
         let sufficient = wanted.regions.filter { wanted.rule.isSatisfied(copiesIn: [$0, $0]) }
@@ -145,9 +154,9 @@ extension NodeState {
         var shares = OrderedTable<NodeID, (region: RegionID, indices: [Int])>()
         for (index, chunk) in chunks.enumerated() {
             for destination in destinations(chunk.id) {
-                var share = shares[destination.node] ?? (destination.region, [])
-                share.indices.append(index)
-                shares[destination.node] = share
+                if shares.update(destination.node, { $0.indices.append(index) }) == nil {
+                    shares[destination.node] = (destination.region, [index])
+                }
             }
         }
         var batches: [(node: NodeID, region: RegionID, indices: [Int])] = []

@@ -63,17 +63,22 @@ extension NodeState {
     private static var quietPause: Duration { .seconds(60) }
     /// Chunks looked for at once.
     private static var checkedAtOnce: Int { 4_096 }
+    /// Chunks that one request waits for, from the end of a version's list. Each run of the request visits all of them.
+    private var awaitedAtOnce: Int { settings.largeChangeRecords }
 
     // MARK: What is here
 
     /// A version was applied that names these chunks.
     mutating func expectChunks(_ chunks: [ChunkReference], of group: GroupID, by wanted: ChunkTargets, into effects: inout [Effect]) {
-        guard groups.with(group, { $0.filesystem?.kind }) == .volume,
-            let version = groups.with(group, { $0.version }) ?? nil
-        else { return }
+        guard groups.with(group, { $0.filesystem?.kind }) == .volume else { return }
         var seen: Set<ChunkID> = []
-        let mine = chunks.filter { wanted.contains($0.id) && seen.insert($0.id).inserted }
-        guard !mine.isEmpty else { return }
+        expectOwnChunks(chunks.filter { wanted.contains($0.id) && seen.insert($0.id).inserted }, of: group, into: &effects)
+    }
+
+    /// As `expectChunks`, for distinct chunks that all belong on this node.
+    mutating func expectOwnChunks(_ mine: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
+        guard !mine.isEmpty, groups.with(group, { $0.filesystem?.kind }) == .volume, let version = groups.with(group, { $0.version }) ?? nil
+        else { return }
         let bytes = mine.reduce(0) { $0 + UInt64($1.length) }
         _ = groups.update(group) {
             $0.lag.incoming[version] = bytes
@@ -87,7 +92,9 @@ extension NodeState {
     mutating func awaitNext(_ group: GroupID, into effects: inout [Effect]) {
         guard let lag = groups.with(group, { $0.lag }), !lag.isLooking, !requests.isFull, let next = lag.awaited.first else { return }
         _ = groups.update(group) { $0.lag.isLooking = true }
-        begin(.background(.awaitChunks(group, next.key, next.value)), deadline: now + .seconds(3_600), into: &effects)
+        begin(
+            .background(.awaitChunks(group, next.key, Array(next.value.suffix(awaitedAtOnce)))), deadline: now + .seconds(3_600),
+            into: &effects)
     }
 
     /// Looks until all are here; they are brought by others (pushes, adoption).
@@ -123,7 +130,8 @@ extension NodeState {
             if wanted == nil, !missing.isEmpty { wanted = targets(of: group) }
             guard let wanted, missing.contains(where: { wanted.contains($0.id) }) else { return }
             left = missing
-            let bytes = left.reduce(0) { $0 + UInt64($1.length) }
+            let later = groups.with(group) { $0.lag.awaited[version]?.dropLast(chunks.count) } ?? nil
+            let bytes = left.reduce(0) { $0 + UInt64($1.length) } + (later ?? []).reduce(0) { $0 + UInt64($1.length) }
             _ = groups.update(group) { if $0.lag.incoming[version] != nil { $0.lag.incoming[version] = bytes } }
             guard !left.isEmpty else { return }
             let pause = Duration.milliseconds(min(5_000, 50 << min(round, 7)))
@@ -137,7 +145,12 @@ extension NodeState {
     ) {
         _ = groups.update(group) { $0.lag.isLooking = false }
         guard failure == nil else { return }
+        let limit = awaitedAtOnce
         _ = groups.update(group) {
+            if chunks.count == limit, ($0.lag.awaited[version]?.count ?? 0) > limit {
+                _ = $0.lag.awaited.update(version) { $0.removeLast(limit) }
+                return
+            }
             _ = $0.lag.incoming.remove(version)
             _ = $0.lag.awaited.remove(version)
         }

@@ -172,10 +172,7 @@ extension NodeState {
             throw .failure(
                 FileFailure(.readOnly, operation: operation.name, object: operation.object, cause: "the session is pinned to a version"))
         }
-        let dirty =
-            volume.handles.contains { $0.value.stage != nil }
-            || volume.changes > 0 && !VolumeChanges.between(base: volume.base, staged: volume.staged.tree, version: volume.version).isEmpty
-        if dirty, !discard {
+        if !discard, try isDirty(volume, &progress) {
             let lost =
                 volume.changes == 0 ? "writes to open files" : "\(volume.changes) staged change\(volume.changes == 1 ? "" : "s")"
             throw .failure(
@@ -214,8 +211,16 @@ extension NodeState {
         }
         let newest = try latest(session, operation)
         let tree = mode == .local ? wholeState(of: newest, session.group, atLeast: volume.version) : newest
-        _ = updateVolume(session.id) { $0.move(to: tree) }
+        try move(session.id, to: tree, &progress)
         return .session(try volumeStatus(session, operation))
+    }
+
+    private mutating func isDirty(_ volume: VolumeSession, _ progress: inout RequestProgress) throws(Interrupt) -> Bool {
+        if volume.handles.contains(where: { $0.value.stage != nil }) { return true }
+        guard volume.changes > 0 else { return false }
+        return try compute(.dirtyCheck, isLarge: isLargeChange(from: volume.base, to: volume.staged.tree), &progress) {
+            !VolumeChanges.between(base: volume.base, staged: volume.staged.tree, version: volume.version).isEmpty
+        }
     }
 
     /// Applies everything that was committed when this began, and notes when that was.
@@ -240,9 +245,29 @@ extension VolumeSession {
     /// Those open for writing go on in the newer tree, with what was written to them and not flushed:
     /// a commit in the midst of writing takes nothing from them. `renumbering` tells what became of
     /// the inodes that this session had made. `isCarried`: what was staged beyond comes behind this, and `keepReaders` then.
-    mutating func move(to state: NamespaceState, renumbering: [VolumeCommit.Renumbering] = [], isCarried: Bool = false) {
+    /// Returns the renumbering of all that the session has published since its last move.
+    @discardableResult
+    mutating func move(to state: NamespaceState, renumbering: [VolumeCommit.Renumbering] = [], isCarried: Bool = false)
+        -> [VolumeCommit.Renumbering]
+    {
         let before = staged.tree
         let renumbering = published.renumbering + renumbering
+        moveHandles(renumbering, before: before)
+        numbers?.rename(renumbering)
+        base = state.tree
+        staged = state.session(after: staged)
+        version = state.version
+        origin = SnapshotOrigin(version: version)
+        published = PublishedObjects()
+        changes = 0
+        placements = []
+        guard !isCarried else { return renumbering }
+        keepReaders(before: before)
+        journal?.begin(staged)
+        return renumbering
+    }
+
+    mutating func moveHandles(_ renumbering: [VolumeCommit.Renumbering], before: NamespaceTree) {
         for id in handles.keys {
             _ = handles.update(id) { handle in
                 guard handle.isWritable else {
@@ -254,16 +279,5 @@ extension VolumeSession {
                 }
             }
         }
-        numbers?.rename(renumbering)
-        base = state.tree
-        staged = state.session(after: staged)
-        version = state.version
-        origin = SnapshotOrigin(version: version)
-        published = PublishedObjects()
-        changes = 0
-        placements = []
-        guard !isCarried else { return }
-        keepReaders(before: before)
-        journal?.begin(staged)
     }
 }

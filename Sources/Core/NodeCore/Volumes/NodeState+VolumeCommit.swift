@@ -24,8 +24,11 @@ extension NodeState {
         }
         // Every chunk that the commit names is durable where the volume's rule wants it, before the
         // commit is proposed: whoever sees the version can read it.
-        let placed = progress.commit.placements ?? freshPlacements(session, volume, into: &effects)
-        progress.commit.beginPlacements(placed)
+        if progress.commit.placements == nil {
+            let fresh = try commitPlacements(session, volume, &progress, into: &effects)
+            progress.commit.beginPlacements(fresh)
+        }
+        let placed = progress.commit.placements ?? []
         if !progress.hasBegun(Step(.propose)), progress.commit.publication == nil, settings.mutant != .commitBeforeChunks {
             try requireRegions(options.wait, session)
             // An earlier commit that this one settled is published whatever becomes of this one.
@@ -50,24 +53,20 @@ extension NodeState {
                 return .receipt(try nothingToCommit(options, session, operation, &progress))
             }
             if options.leavesOutOpenFiles { progress.commit.leaveOutOpenFiles() }
-            let tree =
-                progress.commit.leavesOutOpenFiles
-                ? volume.staged.tree(leavingOut: volume.unfinished, base: volume.base, time: civil) : volume.staged.tree
-            let changes = volume.changeSet(to: tree, latest: latestTree(session))
-            if changes.isEmpty { return .receipt(try nothingToCommit(options, session, operation, &progress)) }
+            guard let work = try publication(options, volume, session, &progress) else {
+                return .receipt(try nothingToCommit(options, session, operation, &progress))
+            }
             try refuseOvertaken(options, volume, session, operation)
-            progress.commit.publication = publication(
-                changes, tree,
-                CommitInfo(
-                    ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: options.message))
+            progress.commit.publication = work
         }
         let pending = try publish(session, operation, placed, &progress)
         let (outcome, index) = try settle(pending, session, operation, Step(.propose), applied: Step(.applied), &progress)
         countMajority(session.group, &progress)
         // Published: whatever becomes of the waiting, it must not be published again.
-        if progress.commit.notePublished(outcome.version, conflicts: volume.overtaken) {
-            _ = updateVolume(session.id) { $0.overtaken = [] }
-            finishCommit(pending, session, outcome, inBackground: progress.commit.isBackground)
+        progress.commit.notePublished(outcome.version)
+        if progress.commit.earlierConflicts == nil {
+            try finishCommit(pending, session, outcome, in: .main, &progress)
+            progress.commit.noteTakenOver(conflicts: volume.overtaken)
         }
         try waitForRegions(options.wait, session, placed, index, &progress)
         let conflicts = (progress.commit.earlierConflicts ?? []) + outcome.conflicts
@@ -79,6 +78,25 @@ extension NodeState {
                 changes: max(1, outcome.filesChanged)))
     }
 
+    /// The session's change set, encoded; nil if it is empty.
+    private mutating func publication(
+        _ options: CommitOptions, _ volume: VolumeSession, _ session: SessionContext, _ progress: inout RequestProgress
+    ) throws(Interrupt) -> Publication? {
+        let info = CommitInfo(
+            ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: options.message)
+        let (latest, time, leavesOutOpenFiles) = (latestTree(session), civil, progress.commit.leavesOutOpenFiles)
+        let isLarge = isLargeChange(from: volume.base, to: volume.staged.tree)
+        let found = try compute(.changeSet, isLarge: isLarge, &progress) { () -> (work: Publication?, changes: UInt64) in
+            let tree =
+                leavesOutOpenFiles ? volume.staged.tree(leavingOut: volume.unfinished, base: volume.base, time: time) : volume.staged.tree
+            let changes = volume.changeSet(to: tree, latest: latest)
+            return (changes.isEmpty ? nil : Self.publication(changes, tree, info), volume.changes)
+        }
+        // What a flush has staged while the job ran stays staged.
+        if found.work == nil, volume.changes > found.changes { progress.commit.leaveOutOpenFiles() }
+        return found.work
+    }
+
     /// Before a commit is proposed again its content is offered to its holders again: if it is not in the log
     /// yet, nothing else has kept it there since.
     private mutating func offerAgain(
@@ -86,10 +104,14 @@ extension NodeState {
         _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) {
         if progress.commit.earlierPlacements == nil {
-            var seen: Set<ChunkID> = []
-            let changes = volume.changeSet(to: pending.tree, latest: latestTree(session))
-            let chunks = changes.chunks.filter { seen.insert($0.id).inserted }
-            progress.commit.beginEarlierPlacements(place(chunks, of: session.group, into: &effects).map { [$0] } ?? [])
+            let placed: [UInt64]
+            if isLargeChange(from: volume.base, to: pending.tree) {
+                placed = try placeInSlices(pending.tree, session, volume, &progress, into: &effects)
+            } else {
+                let chunks = volume.chunks(publishing: pending.tree, latest: latestTree(session))
+                placed = place(chunks, of: session.group, into: &effects).map { [$0] } ?? []
+            }
+            progress.commit.beginEarlierPlacements(placed)
         }
         let offered = progress.commit.earlierPlacements ?? []
         try waitForPlacement(offered, &progress) { $0.isSatisfied }
@@ -110,7 +132,7 @@ extension NodeState {
         do throws(Interrupt) {
             let place = Step(.propose, in: .earlierCommit)
             let earlier = try settle(pending, session, operation, place, applied: Step(.applied, in: .earlierCommit), &progress)
-            finishCommit(pending, session, earlier.commit, inBackground: progress.commit.isBackground)
+            try finishCommit(pending, session, earlier.commit, in: .earlierCommit, &progress)
             return SettledCommit(commit: earlier.commit, index: earlier.index, placed: pending.placed)
         } catch {
             guard case .failure(let failure) = error, failure.code != .stale, sessions[session.id]?.volume?.pending == nil else {
@@ -219,7 +241,7 @@ extension NodeState {
         try waitApplied(session.group, applied.index, Step(.applied), &progress)
         try waitForRegions(.policy, session, [], applied.index, &progress)
         let newest = try latest(session, operation)
-        _ = updateVolume(session.id) { $0.move(to: newest) }
+        try move(session.id, to: newest, &progress)
         return .receipt(
             CommitReceipt(
                 version: outcome.version, digest: outcome.digest, conflicts: [],

@@ -48,7 +48,7 @@ extension NodeState {
     /// Parts of one change under way at once; more would only wait in front of the same link.
     private static var partsInFlight: Int { 4 }
 
-    func publication(_ changes: VolumeChanges, _ tree: NamespaceTree, _ info: CommitInfo) -> Publication {
+    static func publication(_ changes: VolumeChanges, _ tree: NamespaceTree, _ info: CommitInfo) -> Publication {
         let bytes = changes.xdrBytes
         guard bytes.count > CommitUploads.wholeBytes else {
             return Publication(tree: tree, whole: .commitChanges(changes, info), info: info)
@@ -170,18 +170,28 @@ extension NodeState {
     /// A session that keeps its snapshot, and any session after a background commit, sees what it saw before. Others move to the
     /// committed version, with what they staged meanwhile, and no further: later versions are seen after a reload, or a later commit
     /// would count as having seen them. Files open for reading keep the tree that they read.
-    mutating func finishCommit(_ pending: PendingCommit, _ session: SessionContext, _ commit: VolumeCommit, inBackground: Bool) {
-        forget(pending, session, wasApplied: true)
-        guard let result = groups[session.group]?.machine.files?.namespace.asOf(commit.version) else { return }
-        let context = commandContext(session)
-        let stays = inBackground || session.options.keepsSnapshot
-        _ = updateVolume(session.id) { volume in
-            let hasLeftovers = !volume.staged.tree.records.isIdentical(to: pending.tree.records)
-            // Leftovers are carried over only from a tree that has the volume's numbers and fingerprints.
-            let hasStayed = !volume.published.isEmpty || !volume.origin.ownVersions.isEmpty
-            if stays || hasLeftovers && hasStayed, volume.stay(after: pending, commit, result: result.tree) { return }
-            if !hasLeftovers || !hasStayed { volume.move(past: pending, to: result, commit, context: context) }
+    ///
+    /// The commit stays pending until then, so the next one resumes it if this request ends first.
+    mutating func finishCommit(
+        _ pending: PendingCommit, _ session: SessionContext, _ commit: VolumeCommit, in scope: Step.Scope, _ progress: inout RequestProgress
+    ) throws(Interrupt) {
+        if let result = groups[session.group]?.machine.files?.namespace.asOf(commit.version), let volume = sessions[session.id]?.volume {
+            let context = commandContext(session)
+            let stays = progress.commit.isBackground || session.options.keepsSnapshot
+            let isLarge =
+                isLargeChange(from: volume.base, to: pending.tree) || isLargeChange(from: pending.tree, to: volume.staged.tree)
+                || !stays && mayRenumberMany(volume)
+            try advance(session.id, in: scope, isLarge: isLarge, &progress) { volume in
+                // The receipt reports these; those of an earlier commit wait for the next receipt.
+                if scope == .main { volume.overtaken = [] }
+                let hasLeftovers = !volume.staged.tree.records.isIdentical(to: pending.tree.records)
+                // Leftovers are carried over only from a tree that has the volume's numbers and fingerprints.
+                let hasStayed = !volume.published.isEmpty || !volume.origin.ownVersions.isEmpty
+                if stays || hasLeftovers && hasStayed, volume.stay(after: pending, commit, result: result.tree) { return nil }
+                return hasLeftovers && hasStayed ? nil : volume.move(past: pending, to: result, commit, context: context)
+            }
         }
+        forget(pending, session, wasApplied: true)
     }
 
     func latestTree(_ session: SessionContext) -> NamespaceTree? { groups.with(session.group) { $0.machine.files?.namespace.tree } ?? nil }
@@ -194,25 +204,29 @@ extension NodeState {
 
 extension VolumeSession {
     /// Takes the version that it has published. What was staged beyond it comes along; where that
-    /// cannot be (a fault), the session stays on its base, and its next commit meets its own.
-    mutating func move(past pending: PendingCommit, to latest: NamespaceState, _ commit: VolumeCommit, context: CommandContext) {
+    /// cannot be (a fault), the session stays on its base, and its next commit meets its own. Returns the renumbering if it has moved.
+    mutating func move(past pending: PendingCommit, to latest: NamespaceState, _ commit: VolumeCommit, context: CommandContext)
+        -> [VolumeCommit.Renumbering]?
+    {
         guard !staged.tree.records.isIdentical(to: pending.tree.records) else { return move(to: latest, renumbering: commit.renumbering) }
         guard
             let carried = try? latest.restaging(
                 staged, since: pending.tree, base: base, commit: commit.renumbering, context: context)
-        else { return }
-        let copies = placements.filter { !pending.placed.contains($0) }
+        else { return nil }
+        let published = Set(pending.placed)
+        let copies = placements.filter { !published.contains($0) }
         let before = staged.tree
-        move(to: latest, renumbering: carried.renumbering, isCarried: true)
+        let renumbering = move(to: latest, renumbering: carried.renumbering, isCarried: true)
         defer {
             keepReaders(before: before)
             journal?.begin(staged)
         }
-        guard !carried.session.tree.records.isIdentical(to: latest.tree.records) else { return }
+        guard !carried.session.tree.records.isIdentical(to: latest.tree.records) else { return renumbering }
         staged = carried.session
         placements = copies
         changes = 1
         overtaken += carried.conflicts.prefix(VolumeCommit.maximumConflicts - min(overtaken.count, VolumeCommit.maximumConflicts))
+        return renumbering
     }
 }
 

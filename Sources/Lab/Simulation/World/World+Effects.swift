@@ -37,6 +37,7 @@ extension World {
         case .fetchChunks(let chunks, let from, let token, _): fetchChunks(chunks, node, Self.index(of: from), token)
         case .chunks(let work): perform(work, node)
         case .dropBuffer(let buffer): hosts[node].buffers[buffer] = nil
+        case .compute(let job): if let result = job.run() { complete(.computed(result), node, after: 20_000_000) }
         case .reply(let request, let reply): replied(request, reply, node)
         case .publish(let notice): noticed(notice, node)
         }
