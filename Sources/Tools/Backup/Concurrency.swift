@@ -2,25 +2,6 @@ import Console
 import Foundation
 import Synchronization
 
-extension Array where Element: Sendable {
-    /// Like `map`, with up to `width` calls in flight. The first failure cancels the others.
-    @discardableResult
-    func concurrentMap<Result: Sendable>(width: Int = 8, _ body: @escaping @Sendable (Element) async throws -> Result) async throws
-        -> [Result]
-    {
-        try await withThrowingTaskGroup(of: (Int, Result).self) { group in
-            var results = [Result?](repeating: nil, count: count)
-            for (index, element) in enumerated() {
-                if index >= width, let (finished, result) = try await group.next() { results[finished] = result }
-                try Task.checkCancellation()
-                group.addTask { (index, try await body(element)) }
-            }
-            while let (finished, result) = try await group.next() { results[finished] = result }
-            return results.compactMap { $0 }
-        }
-    }
-}
-
 /// Runs `body`, and cancels it on SIGINT or SIGTERM so that it can clean up. The program then ends by that signal.
 /// A second signal ends it at once.
 func resumable(_ operation: String, _ body: @escaping @Sendable () async throws -> Void) async throws {

@@ -1,5 +1,7 @@
+import APIClient
 import Console
 import FileAPI
+import NIOCore
 import Primitives
 import Synchronization
 
@@ -28,6 +30,7 @@ struct TreeSaver: Sendable {
         var linked: Set<UInt64> = []
         var page: [[UInt8]] = []
         var pageBytes = 0
+        let usesBatches = try await session.client.acceptsBatches(session.id)
         let before = try await walk { listed in
             var batch = listed
             for index in batch.indices where !batch[index].entry.isDirectory {
@@ -36,6 +39,7 @@ struct TreeSaver: Sendable {
                 tree.files += 1
                 if attributes.type == .file, !batch[index].entry.isLink { tree.bytes += attributes.allocated }
             }
+            if usesBatches { try await readSmallFiles(&batch) }
             for entry in try await batch.concurrentMap({ try await describe($0) }) {
                 let bytes = entry.xdrBytes
                 page.append(bytes)
@@ -55,6 +59,8 @@ struct TreeSaver: Sendable {
     private struct Listed: Sendable {
         var entry: Entry
         var attributes: FileAttributes
+        /// The whole content of a small file without extended attributes, if it has been read.
+        var content: [UInt8]?
     }
 
     private struct Cursor: Sendable {
@@ -99,9 +105,32 @@ struct TreeSaver: Sendable {
         }
     }
 
+    /// Reads the files that fit into an entry's head, many in one request.
+    private func readSmallFiles(_ batch: inout [Listed]) async throws {
+        var requests: [[Int]] = [[]]
+        var budget = BatchBudget()
+        for (index, listed) in batch.enumerated() {
+            guard listed.attributes.type == .file, !listed.entry.isLink, listed.attributes.size <= Self.headBytes else { continue }
+            if budget.startsRequest(FilePath(listed.attributes.inode), size: listed.attributes.size) { requests.append([]) }
+            requests[requests.count - 1].append(index)
+        }
+        for request in requests where !request.isEmpty {
+            let paths = request.map { FilePath(batch[$0].attributes.inode) }
+            for (index, content) in zip(request, try await session.client.contents(of: paths, session: session.id)) {
+                guard let content, content.readableBytes == batch[index].attributes.size else { continue }
+                batch[index].content = Array(content.readableBytesView)
+            }
+        }
+    }
+
     private func describe(_ listed: Listed) async throws -> Entry {
         var (entry, attributes) = (listed.entry, listed.attributes)
         if entry.isLink { return entry }
+        if let content = listed.content {
+            entry.head = Self.withoutTrailingZeros(content)
+            progress.add(entry.head.count)
+            return entry
+        }
         entry.details = try await session.details(attributes)
         guard attributes.type == .file, attributes.size > 0 else { return entry }
         try await session.reading(attributes.inode) { handle in
@@ -131,8 +160,11 @@ struct TreeSaver: Sendable {
         var covered: UInt64 = 0
         for extent in extents where extent.offset == covered { covered = extent.end }
         if covered >= length { return [] }
-        let bytes = try await session.read(handle, at: 0, length: length)
-        return Array(bytes.prefix(bytes.lastIndex { $0 != 0 }.map { $0 + 1 } ?? 0))
+        return Self.withoutTrailingZeros(try await session.read(handle, at: 0, length: length))
+    }
+
+    private static func withoutTrailingZeros(_ bytes: [UInt8]) -> [UInt8] {
+        Array(bytes.prefix(bytes.lastIndex { $0 != 0 }.map { $0 + 1 } ?? 0))
     }
 
     /// Ensures that the store has an extent's bytes, and returns the extent that refers to them there.

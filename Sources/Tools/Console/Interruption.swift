@@ -23,8 +23,16 @@ package enum Interruption {
         if isFirst { Signals.watch([SIGINT, SIGTERM]) { end($0) } }
     }
 
-    /// A file that is no one's until it is whole.
-    package static func begin(part: String) { state.withLock { _ = $0.parts.insert(part) } }
+    /// Creates a temporary file that an interruption removes, under the lock so that no signal comes in between. Returns as open(2).
+    package static func create(part: String) -> Int32 {
+        let (file, problem): (Int32, Int32) = state.withLock { state in
+            state.parts.insert(part)
+            return (open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode_t(0o600)), errno)
+        }
+        errno = problem
+        return file
+    }
+
     package static func end(part: String) { state.withLock { _ = $0.parts.remove(part) } }
 
     /// Ends the program at once with a line of its own, exit code 1; nothing half-written is left.

@@ -75,10 +75,11 @@ package struct Files: FileSession {
         }
     }
 
-    /// Commits a volume's staged changes; a network file system has none.
-    func commit(_ kind: FilesystemKind, _ options: CommitOptions) async throws -> CommitReceipt? {
+    /// Commits a volume's staged changes; a network file system has none. The timeout grows with the number of `files`.
+    func commit(_ kind: FilesystemKind, _ options: CommitOptions, files: Int = 0) async throws -> CommitReceipt? {
         guard kind == .volume else { return nil }
-        guard case .receipt(let receipt) = try await within(.seconds(120)).perform(.commit(options)).value else { return nil }
+        let limit = Duration.milliseconds(min(120_000 + Int64(files), APILimits.timeoutMillisecondsMaximum))
+        guard case .receipt(let receipt) = try await within(limit).perform(.commit(options)).value else { return nil }
         return receipt
     }
 }

@@ -1,5 +1,6 @@
 import APIClient
 import APISchema
+import CLinux
 import Console
 import FileAPI
 import FileService
@@ -23,7 +24,7 @@ package struct GetVerb: Sendable {
         self.force = force
     }
 
-    private struct Item: Sendable {
+    struct Item: Sendable {
         var remote: FilePath
         var local: LocalPath
         var attributes: FileAttributes
@@ -57,22 +58,34 @@ package struct GetVerb: Sendable {
 
     private func toDisk(_ files: Files) async throws -> TransferTotals {
         Interruption.watch(operation, left: "completed downloads were kept; partial files were discarded")
-        let items = try await collect(files)
-        for item in items where !force && item.attributes.type != .directory && item.local.exists {
-            throw CommandFailure.usage(operation, item.local.shown, "it exists", hint: "add --force to replace it")
-        }
-        let progress = ProgressLine(operation, total: items.reduce(0) { $0 + ($1.attributes.type == .file ? $1.attributes.size : 0) })
-        defer { progress.end() }
         let notes = Notes(operation)
-        for item in items where item.attributes.type == .directory { try makeDirectory(item.local) }
-        try await PutVerb.concurrently(items.filter { $0.attributes.type != .directory }) { item in
-            try await files.names.run(item.remote) { try await fetch(item, files, progress, notes) }
+        if try await isPattern(files) { return try await fetch(try await glob(files, findsTaken: !force), files, notes) }
+        let root = try await self.root(files)
+        if root.attributes.type == .directory {
+            return try await fetch(try await RemoteTree(root, files, findsTaken: !force), files, notes)
         }
+        if !force, root.local.exists { throw exists(root.local) }
+        let progress = ProgressLine(operation, total: root.attributes.type == .file ? root.attributes.size : 0)
+        defer { progress.end() }
+        try await fetch(root, files, progress, notes)
+        return TransferTotals(bytes: progress.done, files: 1)
+    }
+
+    private func fetch(_ tree: RemoteTree, _ files: Files, _ notes: Notes) async throws -> TransferTotals {
+        if let taken = tree.taken { throw exists(taken) }
+        let progress = ProgressLine(operation, total: tree.bytes)
+        defer { progress.end() }
+        for directory in tree.directories { try makeDirectory(directory.item.local) }
+        try await fetchFiles(of: tree, files, progress, notes)
         // What is put into a directory changes its time, and its mode may forbid that: deepest first.
-        for item in items.reversed() where item.attributes.type == .directory && !item.isOnTheWay {
-            try await finishDirectory(item, files, notes)
+        for directory in tree.directories.reversed() where !directory.item.isOnTheWay {
+            try await finishDirectory(directory.item, directory.attributeNames, files, notes)
         }
-        return TransferTotals(bytes: progress.done, files: items.count { $0.attributes.type != .directory })
+        return TransferTotals(bytes: progress.done, files: tree.count)
+    }
+
+    private func exists(_ path: LocalPath) -> CommandFailure {
+        CommandFailure.usage(operation, path.shown, "it exists", hint: "add --force to replace it")
     }
 
     private func makeDirectory(_ path: LocalPath) throws {
@@ -98,8 +111,8 @@ package struct GetVerb: Sendable {
         }
     }
 
-    private func collect(_ files: Files) async throws -> [Item] {
-        if try await isPattern(files) { return try await glob(files) }
+    /// The object that `remote` names, and its local place.
+    private func root(_ files: Files) async throws -> Item {
         let path = try remotePath()
         let attributes: FileAttributes
         if let followed = try await files.stat(path) {
@@ -113,56 +126,26 @@ package struct GetVerb: Sendable {
         if attributes.type == .directory {
             // The directory itself goes below an existing one; the root's content goes right into it.
             if isDirectory, let name = path.name { target = target.appending(try Self.localName(name)) }
-            return try await tree(Item(remote: path, local: target, attributes: attributes, isOnTheWay: target.isDirectory), files)
+            return Item(remote: path, local: target, attributes: attributes, isOnTheWay: target.isDirectory)
         }
         if isDirectory || target.bytes.last == LocalPath.separator { target = target.appending(try Self.localName(path.name ?? [])) }
-        return [Item(remote: path, local: target, attributes: attributes)]
-    }
-
-    private func tree(_ root: Item, _ files: Files) async throws -> [Item] {
-        var items: [Item] = []
-        var waiting = [root]
-        while let item = waiting.popLast() {
-            items.append(item)
-            guard item.attributes.type == .directory else { continue }
-            for entry in try await files.list(item.address) {
-                let name = try Self.localName(entry.name)
-                var child = Item(remote: item.remote.appending(name), local: item.local.appending(name), attributes: entry.attributes)
-                // A mount can create a tree of any depth.
-                if FilePath(child.remote.bytes) == nil { child.relative = FilePath(base: item.attributes.inode, components: [name]) }
-                waiting.append(child)
-            }
-        }
-        return items
+        return Item(remote: path, local: target, attributes: attributes)
     }
 
     /// `**` takes everything below, `*` within a name; a directory that matches comes with all that is in it.
-    private func glob(_ files: Files) async throws -> [Item] {
+    private func glob(_ files: Files, findsTaken: Bool) async throws -> RemoteTree {
         let parts: [[UInt8]] = remoteBytes.split(separator: LocalPath.separator).map { Array($0) }
         let pattern: [String] = parts.map { String(decoding: $0, as: UTF8.self) }
         let fixed = pattern.prefix { !$0.contains(where: Glob.isWild) }
         let base = FilePath(components: Array(parts.prefix(fixed.count)))
-        let all = try await tree(Item(remote: base, local: localPath, attributes: try await files.existing(base)), files)
-        var wanted: Set<FilePath> = []
-        var ways: Set<FilePath> = []
-        for item in all where item.remote.components.count > base.components.count {
-            let names = item.remote.components.dropFirst(fixed.count).map { String(decoding: $0, as: UTF8.self) }
-            // Directories come before what is in them.
-            guard wanted.contains(item.remote.parent) || Glob.matches(names, Array(pattern.dropFirst(fixed.count))) else { continue }
-            wanted.insert(item.remote)
-            var way = item.remote.parent
-            while way.components.count >= base.components.count, ways.insert(way).inserted, !way.isRoot { way = way.parent }
-        }
-        guard !wanted.isEmpty else { throw CommandFailure(operation, "\(files.label):\(remote)", "nothing matches") }
-        return all.compactMap { item in
-            var item = item
-            item.isOnTheWay = !wanted.contains(item.remote)
-            return item.isOnTheWay && !ways.contains(item.remote) ? nil : item
-        }
+        let root = Item(remote: base, local: localPath, attributes: try await files.existing(base), isOnTheWay: true)
+        let tree = try await RemoteTree(root, matching: Array(pattern.dropFirst(fixed.count)), files, findsTaken: findsTaken)
+        guard !tree.directories.isEmpty else { throw CommandFailure(operation, "\(files.label):\(remote)", "nothing matches") }
+        return tree
     }
 
     /// Local names come from the remote side: none of them may lead elsewhere.
-    private static func localName(_ name: [UInt8]) throws -> [UInt8] {
+    static func localName(_ name: [UInt8]) throws -> [UInt8] {
         let isSpecial = name.isEmpty || name.elementsEqual(".".utf8) || name.elementsEqual("..".utf8)
         guard !isSpecial, !name.contains(LocalPath.separator), !name.contains(0) else {
             throw CommandFailure("get", Terminal.escaped(name), "it is not a valid local file name")
@@ -172,8 +155,12 @@ package struct GetVerb: Sendable {
 
     // MARK: Getting
 
+    func fetch(_ item: Item, _ files: Files, _ progress: ProgressLine, _ notes: Notes) async throws {
+        try await files.names.run(item.remote) { try await fetchAlone(item, files, progress, notes) }
+    }
+
     /// Into a file beside the target, which then takes its place: a get that breaks off leaves nothing.
-    private func fetch(_ item: Item, _ files: Files, _ progress: ProgressLine, _ notes: Notes) async throws {
+    private func fetchAlone(_ item: Item, _ files: Files, _ progress: ProgressLine, _ notes: Notes) async throws {
         guard let directory = DirectoryAlias(item.local.parent) else { throw failure(item.local) }
         defer { directory.release() }
         let destination = directory.entry(item.local.name)
@@ -187,13 +174,10 @@ package struct GetVerb: Sendable {
             return Terminal.error("\(item.remote): skipped, it is not a file, directory or symlink")
         }
         // Asked at the same time: far away it is a round trip more.
-        async let names = files.perform(.listXattrs(path: item.address))
-        // The target's name may already have the greatest length allowed, so the temporary name does not include it.
-        let unique = String(UInt64.random(in: 0...UInt64.max), radix: 16)
-        let part = "\(directory.path)/.atoll-\(unique).part"
-        Interruption.begin(part: part)
+        async let names = files.userAttributeNames(item.address)
+        let part = "\(directory.path)/\(Self.partName())"
         defer { Interruption.end(part: part) }
-        let file = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode_t(0o600))
+        let file = Interruption.create(part: part)
         guard file >= 0 else { throw failure(item.local) }
         do {
             defer { close(file) }
@@ -204,18 +188,31 @@ package struct GetVerb: Sendable {
             }
             guard writer.finish() else { throw failure(item.local) }
             try await keep(try await names, of: item, in: part, files, notes)
-            let (bits, lost) = LocalAttributes.mode(of: item.attributes, at: part)
-            fchmod(file, bits)
-            if let lost { notes.dropped(lost, item.local.shown) }
-            if let modified { LocalAttributes.setModified(part, modified) }
+            setAttributes(of: item, file, at: part, modified: modified, notes)
         } catch {
             unlink(part)
             throw error
         }
-        // A link refuses an existing target, a rename would not.
-        let isPlaced = force ? rename(part, destination) == 0 : link(part, destination) == 0
-        let problem = isPlaced ? nil : failure(item.local)
-        if !force || !isPlaced { unlink(part) }
+        try place(part, at: destination, item)
+    }
+
+    /// The target's name may already have the greatest length allowed, so the temporary name does not include it.
+    static func partName() -> String { ".atoll-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).part" }
+
+    func setAttributes(of item: Item, _ file: Int32, at part: String, modified: WallTime?, _ notes: Notes) {
+        let (bits, lost) = LocalAttributes.mode(of: item.attributes, at: part)
+        fchmod(file, bits)
+        if let lost { notes.dropped(lost, item.local.shown) }
+        if let modified { LocalAttributes.setModified(part, modified) }
+    }
+
+    /// Gives a complete file its name. Without `force` it replaces nothing.
+    func place(_ part: String, at destination: [CChar], _ item: Item) throws {
+        let noReplace: UInt32 = 1
+        if (force ? rename(part, destination) : atoll_rename(part, destination, noReplace)) == 0 { return }
+        // Not every file system supports RENAME_NOREPLACE. A link also refuses an existing target.
+        let problem = !force && link(part, destination) == 0 ? nil : failure(item.local)
+        unlink(part)
         if let problem { throw problem }
     }
 
@@ -245,27 +242,26 @@ package struct GetVerb: Sendable {
     }
 
     /// Sets a directory's extended attributes, time and mode. The mode is last because it may forbid access.
-    private func finishDirectory(_ item: Item, _ files: Files, _ notes: Notes) async throws {
+    private func finishDirectory(_ item: Item, _ names: [[UInt8]], _ files: Files, _ notes: Notes) async throws {
         guard let directory = DirectoryAlias(item.local) else { throw failure(item.local) }
         defer { directory.release() }
         let path = "\(directory.path)/."
-        try await keep(try await files.perform(.listXattrs(path: item.address)), of: item, in: path, files, notes)
+        try await keep(names, of: item, in: path, files, notes)
         let (bits, lost) = LocalAttributes.mode(of: item.attributes, at: path)
         LocalAttributes.setModified(path, item.attributes.modified)
         chmod(path, bits)
         if let lost { notes.dropped(lost, item.local.shown) }
     }
 
-    private func keep(_ listed: FileOutcome, of item: Item, in local: String, _ files: Files, _ notes: Notes) async throws {
-        guard case .names(let names) = listed.value else { return }
-        for name in names where name.starts(with: "user.".utf8) {
+    private func keep(_ names: [[UInt8]], of item: Item, in local: String, _ files: Files, _ notes: Notes) async throws {
+        for name in names {
             guard case .bytes(let value) = try await files.perform(.getXattr(path: item.address, name: name)).value else { continue }
             if !LocalAttributes.setExtended(local, name, value) { notes.dropped("extended attributes", item.local.shown) }
         }
     }
 
     /// Of a local path, by what `errno` says.
-    private func failure(_ path: LocalPath) -> CommandFailure {
+    func failure(_ path: LocalPath) -> CommandFailure {
         let code = errno
         let shown = path.shown
         errno = code
@@ -275,9 +271,13 @@ package struct GetVerb: Sendable {
     }
 
     private func toOutput(_ files: Files) async throws {
-        var found: [Item]
+        var found: [Item] = []
         if try await isPattern(files) {
-            found = try await glob(files).filter { $0.attributes.type == .file }.sorted { $0.remote < $1.remote }
+            let tree = try await glob(files, findsTaken: false)
+            for directory in tree.directories {
+                found += try await tree.entries(of: directory).filter { $0.attributes.type == .file }.map(directory.item.child)
+            }
+            found.sort { $0.remote < $1.remote }
             guard !found.isEmpty else {
                 throw CommandFailure(
                     operation, "\(files.label):\(remote)", "it matches only directories that contain no files",
@@ -319,7 +319,7 @@ package struct GetVerb: Sendable {
 }
 
 /// What could not be kept, told once for each thing.
-private final class Notes: Sendable {
+final class Notes: Sendable {
     private let operation: String
     private let told = Mutex<Set<String>>([])
 

@@ -17,6 +17,7 @@ enum LocalAttributes {
     /// The mode bits that a local copy gets. Set-id bits lend the rights of an owner: they are kept where the copy
     /// has the owner that they were meant for, and told of where it has not.
     static func mode(of attributes: FileAttributes, at path: String) -> (bits: mode_t, lost: String?) {
+        guard attributes.mode & 0o6000 != 0 else { return (mode_t(attributes.mode & 0o1777), nil) }
         var status = stat()
         guard lstat(path, &status) == 0 else { return (mode_t(attributes.mode & 0o777), nil) }
         var bits = attributes.mode & 0o1777
@@ -32,15 +33,18 @@ enum LocalAttributes {
 
     // MARK: Extended attributes
 
+    typealias Extended = (name: [UInt8], value: [UInt8])
+
     private static let listLimit = 64 << 10
     private static let valueLimit = 64 << 10
 
     /// Those of users' own (`user.…`), by name; none where the file system has none.
-    static func extended(_ path: String) -> [(name: [UInt8], value: [UInt8])] {
+    static func extended(_ path: String) -> [Extended] {
+        guard listxattr(path, nil, 0) > 0 else { return [] }
         var names = [CChar](repeating: 0, count: listLimit)
         let count = listxattr(path, &names, names.count)
         guard count > 0 else { return [] }
-        var out: [(name: [UInt8], value: [UInt8])] = []
+        var out: [Extended] = []
         for name in names[..<count].split(separator: 0).map({ $0.map { UInt8(bitPattern: $0) } }) where name.starts(with: "user.".utf8) {
             var value = [UInt8](repeating: 0, count: valueLimit)
             let length = getxattr(path, terminated(name), &value, value.count)
@@ -61,6 +65,7 @@ enum LocalAttributes {
 struct SparseWriter {
     private let descriptor: Int32
     private var offset: UInt64 = 0
+    private var endsInHole = false
     private static let block = 4_096
 
     init(_ descriptor: Int32) { self.descriptor = descriptor }
@@ -72,7 +77,8 @@ struct SparseWriter {
         while place < bytes.count {
             // Up to the next multiple of a block in the file.
             let count = min(bytes.count - place, Self.block - Int((offset + UInt64(place)) % UInt64(Self.block)))
-            if Self.isZero(UnsafeRawBufferPointer(rebasing: bytes[place..<place + count])) {
+            endsInHole = Self.isZero(UnsafeRawBufferPointer(rebasing: bytes[place..<place + count]))
+            if endsInHole {
                 guard put(bytes, start, place) else { return false }
                 start = place + count
             }
@@ -84,7 +90,7 @@ struct SparseWriter {
     }
 
     /// Gives the file its size, which a hole at its end has not.
-    func finish() -> Bool { ftruncate(descriptor, off_t(offset)) == 0 }
+    func finish() -> Bool { !endsInHole || ftruncate(descriptor, off_t(offset)) == 0 }
 
     private func put(_ bytes: UnsafeRawBufferPointer, _ start: Int, _ end: Int) -> Bool {
         var start = start

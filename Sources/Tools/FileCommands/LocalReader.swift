@@ -125,19 +125,20 @@ struct LocalExtents: Sendable {
 
     /// A file in more pieces is stored as if it had no holes.
     private static let limit = 1 << 16
+    // From <unistd.h>; Glibc's module does not show them.
+    static let seekData: Int32 = 3
+    private static let seekHole: Int32 = 4
 
     /// Nil where there are no holes, or the file system does not tell.
     init?(_ descriptor: Int32, size: UInt64) {
         var found: [Range<UInt64>] = []
         var offset: off_t = 0
-        // From <unistd.h>; Glibc's module does not show them.
-        let (seekData, seekHole): (Int32, Int32) = (3, 4)
         while offset < off_t(size) {
-            let begin = lseek(descriptor, offset, seekData)
+            let begin = lseek(descriptor, offset, Self.seekData)
             // None follows: a hole to the end.
             if begin < 0, errno == ENXIO { break }
             guard begin >= 0 else { return nil }
-            let end = lseek(descriptor, begin, seekHole)
+            let end = lseek(descriptor, begin, Self.seekHole)
             guard end > begin, found.count < Self.limit else { return nil }
             found.append(UInt64(begin)..<min(UInt64(end), size))
             offset = end

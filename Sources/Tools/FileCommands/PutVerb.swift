@@ -30,7 +30,7 @@ package struct PutVerb: Sendable {
     }
 
     /// A local thing and the place for it.
-    private struct Item: Sendable {
+    struct Item: Sendable {
         var local: String
         var remote: FilePath
         var status: FileStatus
@@ -65,7 +65,7 @@ package struct PutVerb: Sendable {
         }
         return try await verb.session(filesystem, connection, readOnly: false) { files in
             let stored = try await store(files)
-            return (stored, try await files.commit(verb.kind, commit))
+            return (stored, try await files.commit(verb.kind, commit, files: stored.files + stored.unchanged))
         }
     }
 
@@ -83,7 +83,11 @@ package struct PutVerb: Sendable {
         if !status.isDirectory, remote.hasSuffix("/") || destination.isRoot || existing?.type == .directory {
             destination = destination.appending(Array((local as NSString).lastPathComponent.utf8))
         }
-        let items = try status.isDirectory ? tree(local, destination) : [Item(local: local, remote: destination, status: status)]
+        let root = Item(local: local, remote: destination, status: status)
+        if status.isDirectory, try await files.client.acceptsBatches(files.session) {
+            return try await TreeUpload(self, files, root: root, targetExists: existing != nil).run()
+        }
+        let items = try status.isDirectory ? tree(root) : [root]
         if !force { try await refuseExisting(items, files, isNew: existing == nil && status.isDirectory) }
         let progress = ProgressLine(operation, total: items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) })
         defer { progress.end() }
@@ -108,27 +112,12 @@ package struct PutVerb: Sendable {
         return TransferTotals(bytes: progress.done, files: items.count { !$0.status.isDirectory })
     }
 
-    /// Everything below a local directory, directories before what is in them.
-    private func tree(_ local: String, _ remote: FilePath) throws -> [Item] {
-        var items: [Item] = []
-        var waiting = [(local, remote)]
-        while let (folder, place) = waiting.popLast() {
-            guard let status = FileStatus(folder) else { continue }
-            if !place.isRoot { items.append(Item(local: folder, remote: place, status: status)) }
-            for name in try LocalFiles.names(folder, operation).sorted() {
-                let path = "\(folder)/\(name)"
-                let target = place.appending(Array(name.utf8))
-                guard let status = FileStatus(path, followLinks: false) else { continue }
-                if status.isDirectory {
-                    waiting.append((path, target))
-                } else if status.isFile || status.isLink {
-                    items.append(Item(local: path, remote: target, status: status))
-                } else {
-                    Terminal.error("\(operation) \(Terminal.escaped(path)): skipped, it is not a file, directory or symlink")
-                }
-            }
+    /// Everything below a local directory, directories before what is in them. For nodes that accept no batches.
+    private func tree(_ root: Item) throws -> [Item] {
+        try LocalTree(root, operation).directories.flatMap { directory -> [Item] in
+            let entries = try LocalTree.entries(of: directory, operation).filter { $0.status.isFile || $0.status.isLink }
+            return (directory.remote.isRoot ? [] : [directory]) + entries.map { directory.child($0.name, $0.status) }
         }
-        return items
     }
 
     private func refuseExisting(_ items: [Item], _ files: Files, isNew: Bool) async throws {
@@ -136,11 +125,15 @@ package struct PutVerb: Sendable {
         for item in items {
             guard let found = try await files.stat(item.remote, followLinks: false) else { continue }
             if item.status.isDirectory, found.type == .directory { continue }
-            throw CommandFailure(operation, files.shown(item.remote), "it exists", hint: "add --force to replace it", exitCode: 2)
+            throw exists(item.remote, files)
         }
     }
 
-    private func put(_ item: Item, _ files: Files, _ progress: ProgressLine) async throws {
+    func exists(_ path: FilePath, _ files: Files) -> CommandFailure {
+        CommandFailure(operation, files.shown(path), "it exists", hint: "add --force to replace it", exitCode: 2)
+    }
+
+    func put(_ item: Item, _ files: Files, _ progress: ProgressLine) async throws {
         if item.status.isLink {
             let target = try FileManager.default.destinationOfSymbolicLink(atPath: item.local)
             if force, try await files.stat(item.remote, followLinks: false) != nil {

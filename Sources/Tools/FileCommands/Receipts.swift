@@ -18,14 +18,19 @@ package enum Receipts {
         }
     }
 
-    /// The JSON includes the milliseconds since `start`.
-    package static func show(_ receipt: CommitReceipt, since start: ContinuousClock.Instant, json: Bool) {
-        guard json else { return show(receipt) }
+    /// The JSON includes the milliseconds since `start`. `upload` is what a `put` sent for this commit.
+    package static func show(_ receipt: CommitReceipt, since start: ContinuousClock.Instant, json: Bool, upload: TransferTotals? = nil) {
+        guard json else {
+            show(receipt)
+            if let upload, upload.unchanged > 0 { Terminal.line("Wrote \(upload.summary).") }
+            return
+        }
         let milliseconds = (ContinuousClock.now - start).inMilliseconds
         Show.json { writer in
             writer.object {
                 receipt.writeFields(to: &$0)
                 $0.field("ms", milliseconds)
+                if let upload { $0.field("unchanged_files", upload.unchanged) }
             }
         }
     }

@@ -78,12 +78,14 @@ struct NFSPut: AsyncParsableCommand {
     @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
+    @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.nfs, "put", distance)
         let put = PutVerb(verb, local: local, remote: remote, force: true)
         try put.check()
         try await verb.run { connection in
             let stored = try await put.run(try await verb.find(name, connection), connection)
+            if output.json { return stored.totals.showJSON() }
             Terminal.line("Wrote \(stored.totals.summary).")
         }
     }

@@ -158,7 +158,7 @@ struct VolumePut: AsyncParsableCommand {
             guard let receipt = stored.receipt else {
                 return Terminal.line("Staged \(stored.totals.summary). `atoll volume commit \(name)` publishes them.")
             }
-            Receipts.show(receipt, since: clock, json: output.json)
+            Receipts.show(receipt, since: clock, json: output.json, upload: stored.totals)
         }
     }
 }
