@@ -197,6 +197,8 @@ def test_a_load_balancer_gets_every_request(proxy, name):
     with volume.batch_upload() as batch:
         for number in range(6):
             batch.put_file(io.BytesIO(b"%d" % number), f"/d/{number}")
+            # Too large for a batch, so it has a request of its own.
+            batch.put_file(io.BytesIO(b"%d" % number * 70_000), f"/d/large-{number}")
     volume.copy_files(["/d/1"], "/copy")
     volume.remove_file("/d", recursive=True)
     assert ([entry.path for entry in volume.listdir("/")], read(volume, "/copy")) == (["copy"], b"1")

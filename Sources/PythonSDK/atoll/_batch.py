@@ -6,7 +6,7 @@ from typing import IO, TYPE_CHECKING
 from typing_extensions import Self
 
 from . import _names, _threads
-from ._api import source
+from ._api import batches, source
 from ._api.session import CommitOptions, Session
 from ._output import Progress, ProgressCallback
 from .exception import InvalidError, TimeoutError, VolumeUploadTimeoutError
@@ -19,10 +19,14 @@ _TRANSFERS = 16
 
 
 class BatchUpload:
-    """Collects files, and uploads them when the `with` block ends without an exception. Then `receipt` describes the commit."""
+    """Collects files, and uploads them when the `with` block ends without an exception. Then `receipt` describes the commit.
+
+    With `force`, local files whose content is already stored are not sent again. `unchanged_files` counts them.
+    """
 
     def __init__(self, volume: "Volume", force: bool, options: CommitOptions, progress_cb: ProgressCallback | None) -> None:
         self.receipt: Receipt | None = None
+        self.unchanged_files = 0
         self._volume = volume
         self._force = force
         self._options = options
@@ -67,16 +71,22 @@ class BatchUpload:
         sources = {path: item.measured_again() for path, item in sources.items()}
         files = self._volume._files()
         size = source.total_size(sources)
-        # A file object that was added twice cannot be read by two threads.
-        is_shared = len({id(item.content) for item in sources.values()}) < len(sources)
+        threads = 1 if batches.shares_content(sources) else _TRANSFERS
         with Progress(files.record.label, size, self._progress_cb) as progress:
 
             def stage(session: Session) -> None:
+                def send_alone(path: str, reach: batches.Reach) -> None:
+                    files.stage(session, path, sources[path], force=self._force, reach=reach)
+
                 def send(path: str) -> None:
                     with progress.file(path, sources[path].size) as reach:
-                        files.stage(session, path, sources[path], force=self._force, reach=reach)
+                        send_alone(path, reach)
 
-                _threads.run_parallel(send, sources, 1 if is_shared else min(_TRANSFERS, len(sources)))
+                batched = batches.BatchedUpload(files, sources, progress, send_alone, force=self._force)
+                batched.run(session)
+                remaining = batched.remaining
+                _threads.run_parallel(send, remaining, min(threads, len(remaining)))
+                self.unchanged_files = len(batched.unchanged)
 
             try:
                 self.receipt = files.upload(sources, stage, force=self._force, size=size, options=self._options)

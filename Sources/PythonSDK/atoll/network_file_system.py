@@ -9,7 +9,7 @@ from typing import IO, ClassVar
 
 from . import _glob, _names, _threads, _unsupported
 from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
-from ._api import decode, source
+from ._api import batches, decode, source
 from ._binding import Binding, creation_fields
 from ._handle import Handle
 from ._objects import Objects
@@ -132,7 +132,10 @@ class NetworkFileSystem(Handle):
     def add_local_dir(
         self, local_path: _names.PathLike, remote_path: _names.PathLike | None = None, progress_cb: ProgressCallback | None = None
     ) -> None:
-        """Upload the regular files below a local directory, by default to `/<its name>`. Each file appears whole, one after another."""
+        """Upload the regular files below a local directory, by default to `/<its name>`. Each file appears whole, one after another.
+
+        Files whose content is already stored are not sent again.
+        """
         remote = Path(os.path.abspath(local_path)).name if remote_path is None else remote_path
         self._upload(source.directory(local_path, remote), progress_cb)
 
@@ -143,15 +146,22 @@ class NetworkFileSystem(Handle):
 
     def _upload(self, sources: dict[str, source.Source], progress_cb: ProgressCallback | None) -> int:
         files = self._files()
-        sizes: list[int] = []
+        sizes = {path: item.size or 0 for path, item in sources.items()}
         with Progress(files.record.label, source.total_size(sources), progress_cb) as progress:
+
+            def send_alone(path: str, reach: batches.Reach) -> None:
+                sizes[path] = files.write(path, sources[path], force=True, reach=reach)
 
             def send(path: str) -> None:
                 with progress.file(path, sources[path].size) as reach:
-                    sizes.append(files.write(path, sources[path], force=True, reach=reach))
+                    send_alone(path, reach)
 
-            _threads.run_parallel(send, sources, min(_TRANSFERS, len(sources)))
-        return sum(sizes)
+            batched = batches.BatchedUpload(files, sources, progress, send_alone, force=True)
+            if batched.is_useful:
+                files.in_session(batched.run)
+            remaining = batched.remaining
+            _threads.run_parallel(send, remaining, min(_TRANSFERS, len(remaining)))
+        return sum(sizes.values())
 
 
 NetworkFileSystem.objects = Objects(NetworkFileSystem)
