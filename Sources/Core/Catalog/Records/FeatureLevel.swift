@@ -20,11 +20,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let shareReservations = FeatureLevel(4)
     /// Dropping versions without a commit: `volume prune`, and the age limit of an idle volume.
     package static let versionPruning = FeatureLevel(5)
+    /// Volume commits that log only the changed extents, and keep the session's inode numbers and change times.
+    package static let incrementalCommits = FeatureLevel(6)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(5)
+    package static let newest = FeatureLevel(6)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }
