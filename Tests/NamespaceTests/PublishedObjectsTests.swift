@@ -4,21 +4,26 @@ import Testing
 
 /// Sessions that commit repeatedly without leaving their snapshot.
 @Suite struct PublishedObjectsTests {
-    private struct Session {
+    struct Session {
         var staged: NamespaceState
         var base: NamespaceTree
         var version: VersionID
         var published = PublishedObjects()
         var own: [VersionID] = []
         var writer: NamespaceMergeTests.Writer
+        let form: VolumeChanges.Form
 
-        init(_ volume: NamespaceState, _ name: String, seed: UInt64, on tree: NamespaceTree? = nil) {
+        init(_ volume: NamespaceState, _ name: String, seed: UInt64, on tree: NamespaceTree? = nil, incremental: Bool = false) {
+            form = incremental ? .incremental : .original
             staged = volume.session(on: tree)
+            if incremental { staged.startStableNumbers(seed: seed) }
             (base, version) = (staged.tree, volume.version)
             writer = NamespaceMergeTests.Writer(generator: SeededGenerator(seed: seed), name: name)
         }
 
         mutating func change(_ times: Int, _ now: inout Int64) {
+            // Enough new objects for the first commit to be recorded without a row for each.
+            if form == .incremental, writer.count == 0 { for index in 0..<16 { put("\(writer.name)-\(index)", "", now) } }
             for _ in 0..<times {
                 now += 1
                 writer.change(&staged, now)
@@ -36,10 +41,16 @@ import Testing
             #expect(staged.apply(remove, context: CommandContext(time: WallTime(nanoseconds: now))).error == nil)
         }
 
+        func changes(for volume: NamespaceState) -> VolumeChanges {
+            var changes = published.changes(base: base, staged: staged.tree, version: version, latest: volume.tree, form: form)
+            changes.patchContent(against: volume.tree)
+            return changes
+        }
+
         /// Returns the conflicts, and whether the session could stay.
         @discardableResult
         mutating func commit(_ volume: inout NamespaceState, _ now: Int64) throws -> (conflicts: [ConflictRecord], stayed: Bool) {
-            let changes = published.changes(base: base, staged: staged.tree, version: version, latest: volume.tree)
+            let changes = try VolumeChanges(xdr: changes(for: volume).xdrBytes)
             if changes.isEmpty { return ([], true) }
             let reply = try volume.apply(.commitChanges(changes, CommitInfo()), context: CommandContext(time: WallTime(nanoseconds: now)))
                 .get()
@@ -57,9 +68,9 @@ import Testing
         NamespaceState(settings: NamespaceSettings(salt: seed), time: WallTime(nanoseconds: 0))
     }
 
-    @Test(arguments: 0..<60) func aloneEveryCommitIsExactAndWithoutConflicts(seed: UInt64) throws {
+    @Test(arguments: 0..<80) func aloneEveryCommitIsExactAndWithoutConflicts(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
-        var session = Session(volume, "x", seed: seed)
+        var session = Session(volume, "x", seed: seed, incremental: seed >= 60)
         for round in 0..<12 {
             session.change(8, &now)
             let (conflicts, stayed) = try session.commit(&volume, now)
@@ -70,9 +81,9 @@ import Testing
 
     /// Three sessions work on the same few names and never reload. What one has written since its last commit is in the volume after the
     /// next, and what it displaces of the others' newer work is in a conflict.
-    @Test(arguments: 0..<200) func nothingIsLostSilently(seed: UInt64) throws {
+    @Test(arguments: 0..<260) func nothingIsLostSilently(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
-        var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0)) }
+        var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0), incremental: seed >= 200) }
         for round in 0..<18 {
             let index = round % 3
             let seen = NamespaceMergeTests.tokens(sessions[index].base)
@@ -123,14 +134,14 @@ import Testing
     }
 
     /// Another node rebuilds the view from history, and the session goes on there without meeting its own commits.
-    @Test(arguments: 0..<60) func aViewIsRebuiltFromHistory(seed: UInt64) throws {
+    @Test(arguments: 0..<80) func aViewIsRebuiltFromHistory(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
         var first = Session(volume, "w", seed: seed &+ 1_000)
         first.change(20, &now)
         first.put("input/1", "input", now)
         try first.commit(&volume, now)
         let snapshot = volume.version
-        var job = Session(volume, "x", seed: seed)
+        var job = Session(volume, "x", seed: seed, incremental: seed >= 60)
         for round in 0..<5 {
             var other = Session(volume, "y", seed: 0)
             if round == 0 { try other.remove("input", now) }
@@ -141,7 +152,7 @@ import Testing
         }
         let view = try volume.tree(at: snapshot, adding: job.own)
         #expect(NamespaceMergeTests.listing(view) == NamespaceMergeTests.listing(job.staged.tree))
-        var successor = Session(volume, "z", seed: seed &+ 2_000, on: view)
+        var successor = Session(volume, "z", seed: seed &+ 2_000, on: view, incremental: seed >= 60)
         successor.change(12, &now)
         #expect(try successor.commit(&volume, now).conflicts.isEmpty)
         let expected = NamespaceMergeTests.tokens(successor.staged.tree).filter { $0 != "input" } + ["theirs"]

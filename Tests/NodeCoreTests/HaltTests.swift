@@ -15,7 +15,7 @@ import Testing
     private static let time = WallTime(nanoseconds: 1)
     private static let upload = UploadID(node: NodeID(2), session: SessionID(1), number: 1)
     /// Neither a change set nor a tree of a known version.
-    private static let unknownUpload: [UInt8] = [0, 0, 0, 2]
+    private static let unknownUpload: [UInt8] = [0, 0, 0, 3]
 
     private static func entry(_ body: FilesCommand.Body) -> [UInt8] { FilesCommand(stamp: nil, at: time, body: body).xdrBytes }
 

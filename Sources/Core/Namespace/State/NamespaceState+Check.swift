@@ -15,7 +15,7 @@ extension NamespaceState {
         for version in history.versions where version.digest != version.tree.digest {
             check.note("\(version.id) does not match its digest")
         }
-        if let highest = check.highest, (highest.isProvisional || !isSession) && highest.rawValue >= nextInode {
+        if let highest = check.highestCounted, (highest.isProvisional || !isSession) && highest.rawValue >= nextInode {
             check.note("\(highest) was never allocated")
         }
         if check.lastChange > lastChange { check.note("change \(check.lastChange) was never allocated") }
@@ -37,7 +37,9 @@ private struct TreeCheck {
     let tree: NamespaceTree
     let isHeld: (InodeID) -> Bool
     private(set) var faults: [String] = []
-    private(set) var highest: InodeID?
+    private var highest: InodeID?
+    /// The highest number that must come from `nextInode`: stable numbers do not, nor do their provisional forms.
+    private(set) var highestCounted: InodeID?
     private(set) var lastChange: UInt64 = 0
     /// Names and subdirectories found, by raw inode. For looking up only.
     private var names: [UInt64: UInt32] = [:]
@@ -76,6 +78,7 @@ private struct TreeCheck {
         case (.attributes, .attributes(let inode)):
             lastExtent = nil
             highest = key.inodeID
+            if !key.inodeID.isStable, key.inodeID.stableNumber == nil { highestCounted = key.inodeID }
             lastChange = max(lastChange, inode.changeID)
             statistics.add(inode)
         case (.inline, .bytes(let bytes)):

@@ -10,7 +10,7 @@ extension NamespaceState {
         for id in open {
             guard let inode = copy.inode(id), inode.type == .file else { continue }
             if let before = base.inode(id) {
-                if before.editID != inode.editID { copy.revert(id, inode, to: before, of: base) }
+                if before.editID != inode.editID { copy.revert(id, inode, to: before, of: base, time: time) }
                 continue
             }
             let names = copy.names(of: id)
@@ -30,7 +30,7 @@ extension NamespaceState {
 
 extension NamespaceTree {
     /// Content and attributes as in another tree; links and places stay.
-    fileprivate mutating func revert(_ id: InodeID, _ current: Inode, to before: Inode, of base: NamespaceTree) {
+    fileprivate mutating func revert(_ id: InodeID, _ current: Inode, to before: Inode, of base: NamespaceTree, time: WallTime) {
         var inode = current
         setContent(base.content(of: id, before), of: id, &inode)
         replaceXattrs(base.xattrs(of: id), of: id, &inode)
@@ -41,6 +41,8 @@ extension NamespaceTree {
         inode.modified = before.modified
         inode.verifier = before.verifier
         inode.editID = before.editID
+        // The session's change time belongs to the content that a later commit publishes.
+        inode.changed = names(of: id) == base.names(of: id) ? before.changed : time
         set(inode, for: id)
     }
 }

@@ -44,6 +44,8 @@ extension NamespaceState {
         // About seconds, and room for four billion objects in each.
         let now = (UInt64(bitPattern: time.nanoseconds) >> 30 & 0x3fff_ffff) << 32
         nextInode = max(nextInode + (1 << 32), InodeID.provisionalBit | now)
+        // Two nodes may get here in the same second, so these numbers must not become stable ones.
+        if InodeID(nextInode).stableNumber != nil { nextInode += InodeID.stableNumbers.upperBound }
     }
 }
 

@@ -3,8 +3,10 @@ package import Primitives
 /// Lets a volume session publish again and again without leaving its snapshot.
 ///
 /// The session's tree keeps its own inode numbers and edit counters after a commit, while the volume has assigned others. This table
-/// maps the former to the latter, so that the next change set refers to what the volume holds. It has one row for each object that
-/// the session has published and still has, and is dropped at the next reload.
+/// maps the former to the latter, so that the next change set refers to what the volume holds. It is dropped at the next reload.
+///
+/// Most objects that a mount creates need no row: they keep their stable number, and share one edit counter with the rest of their
+/// commit (`Generation`). Every other object that the session has published and still has takes one row.
 package struct PublishedObjects: Sendable {
     private struct Object: Sendable {
         var id: InodeID
@@ -12,35 +14,87 @@ package struct PublishedObjects: Sendable {
         var edit: UInt64
     }
 
+    /// One commit. It covers the session's edit counters above those of the previous generation, up to `lastSessionEdit`.
+    private struct Generation: Sendable {
+        var lastSessionEdit: UInt64
+        var volumeEdit: UInt64
+    }
+
+    /// What a commit made of one object of the session.
+    private struct Update {
+        let id: InodeID
+        let sessionEdit: UInt64
+        let object: Object
+    }
+
+    /// Generations are never dropped. Smaller commits, and all beyond the limit, use rows instead.
+    private static let generationObjectsMin = 16
+    private static let generationsMax = 1 << 20
+
     /// By the session's raw inode number.
     private var objects: [UInt64: Object] = [:]
-    /// Raw volume numbers of the directories in `objects`. For looking up only.
+    /// Raw volume numbers of the directories in `objects` that did not keep a stable number. For looking up only.
     private var directories: Set<UInt64> = []
+    /// Ascending.
+    private var generations: [Generation] = []
+    /// The session's tree as it was published last.
+    private var snapshot: NamespaceTree?
 
     package init() {}
 
-    package var isEmpty: Bool { objects.isEmpty }
+    package var isEmpty: Bool { objects.isEmpty && generations.isEmpty }
+    /// The size of the table.
+    package var rowCount: Int { objects.count + generations.count }
 
     /// The objects that the volume knows by another number.
     package var renumbering: [VolumeCommit.Renumbering] {
-        objects.sorted(by: { $0.key < $1.key }).compactMap { raw, object in
+        var all: [VolumeCommit.Renumbering] = objects.sorted(by: { $0.key < $1.key }).compactMap { raw, object in
             object.id.rawValue == raw ? nil : VolumeCommit.Renumbering(provisional: InodeID(raw), real: object.id)
         }
+        guard let snapshot, !generations.isEmpty else { return all }
+        var iterator = snapshot.records.scan(from: NamespaceKey(InodeID(InodeID.provisionalBit), .attributes))
+        while let (key, record) = iterator.next() {
+            guard let inode = record.heldAttributes, inode.links > 0, objects[key.inode] == nil, let real = key.inodeID.stableNumber
+            else { continue }
+            all.append(VolumeCommit.Renumbering(provisional: key.inodeID, real: real))
+        }
+        return all.sorted { $0.provisional < $1.provisional }
     }
 
-    private func volumeID(_ id: InodeID) -> InodeID { objects[id.rawValue]?.id ?? id }
+    /// The volume's number of an object; its provisional one if it is not published yet.
+    private func volumeID(_ id: InodeID) -> InodeID {
+        if let object = objects[id.rawValue] { return object.id }
+        guard !generations.isEmpty, let stable = id.stableNumber, snapshot?.inode(id) != nil else { return id }
+        return stable
+    }
+
+    /// The volume's `editID` for a published object that has `edit` in the session.
+    private func volumeEdit(_ id: InodeID, _ edit: UInt64) -> UInt64 {
+        if let object = objects[id.rawValue] { return object.edit }
+        return id.stableNumber == nil ? edit : generation(of: edit)?.volumeEdit ?? edit
+    }
+
+    private func generation(of sessionEdit: UInt64) -> Generation? {
+        var (low, high) = (0, generations.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if generations[middle].lastSessionEdit < sessionEdit { low = middle + 1 } else { high = middle }
+        }
+        return low < generations.count ? generations[low] : nil
+    }
 
     /// Whether the session's tree already has that directory of the volume, under either number.
     private func sees(_ directory: InodeID, in tree: NamespaceTree) -> Bool {
         directories.contains(directory.rawValue) || tree.inode(directory) != nil
+            || (directory.isStable && volumeID(InodeID(directory.rawValue | InodeID.provisionalBit)) == directory)
     }
 
     /// The change set from `base` to `staged`, in the volume's numbers. `version` is the last one that the session published or loaded;
     /// `latest` is the newest tree that this node has.
-    package func changes(base: NamespaceTree, staged: NamespaceTree, version: VersionID, latest: NamespaceTree) -> VolumeChanges {
-        var changes = VolumeChanges.between(base: base, staged: staged, version: version) {
-            !$0.isProvisional || objects[$0.rawValue] != nil
-        }
+    package func changes(
+        base: NamespaceTree, staged: NamespaceTree, version: VersionID, latest: NamespaceTree, form: VolumeChanges.Form = .original
+    ) -> VolumeChanges {
+        var changes = VolumeChanges.between(base: base, staged: staged, version: version, form: form) { !volumeID($0).isProvisional }
         // The merge restores a file that others have deleted from `version`, which may lack it too: send its content along.
         for index in changes.inodes.indices {
             let change = changes.inodes[index]
@@ -51,31 +105,34 @@ package struct PublishedObjects: Sendable {
             }
         }
         // Likewise a renamed directory, which is otherwise described by its entry alone.
-        let described = Set(changes.inodes.map(\.id))
+        let described = Set(changes.inodes.lazy.filter(\.inode.isDirectory).map(\.id))
         for entry in changes.entries {
-            guard let id = entry.new?.inode, !described.contains(id), let inode = staged.inode(id), inode.isDirectory,
+            guard let id = entry.new?.inode, entry.new?.type == .directory, !described.contains(id), let inode = staged.inode(id),
+                inode.isDirectory,
                 latest.inode(locate(id, base: base, latest: latest)) == nil
             else { continue }
             let unedited = InodeChange.Fingerprint(editID: inode.editID, links: inode.links)
             changes.inodes.append(InodeChange(id: id, inode: inode, base: unedited, names: [], content: nil, xattrs: staged.xattrs(of: id)))
         }
-        changes.renumber(id: { locate($0, base: base, latest: latest) }, edit: { objects[$0.rawValue]?.edit ?? $1 })
+        changes.renumber(id: { locate($0, base: base, latest: latest) }, edit: volumeEdit)
         return changes
     }
 
     /// The volume's number of an object. A directory that others have deleted and created again is found by its path, because the
     /// session's earlier commits put its files there.
     private func locate(_ id: InodeID, base: NamespaceTree, latest: NamespaceTree) -> InodeID {
+        let number = volumeID(id)
+        guard !number.isProvisional, latest.inode(number) == nil else { return number }
         var names: [[UInt8]] = []
         var ancestor = id
         while latest.inode(volumeID(ancestor)) == nil {
-            guard base.inode(ancestor)?.isDirectory == true, let name = base.names(of: ancestor).first else { return volumeID(id) }
+            guard base.inode(ancestor)?.isDirectory == true, let name = base.names(of: ancestor).first else { return number }
             names.append(name.name)
             ancestor = name.directory
         }
         var found = volumeID(ancestor)
         for name in names.reversed() {
-            guard let entry = latest.entry(found, name), entry.type == .directory, !sees(entry.inode, in: base) else { return volumeID(id) }
+            guard let entry = latest.entry(found, name), entry.type == .directory, !sees(entry.inode, in: base) else { return number }
             found = entry.inode
         }
         return found
@@ -86,30 +143,63 @@ package struct PublishedObjects: Sendable {
     /// Returns false, and records nothing, if the commit merged two directories that the session sees apart. No mapping describes
     /// that; the session has to move to the committed version.
     package mutating func record(_ commit: VolumeCommit, base: NamespaceTree, published: NamespaceTree, result: NamespaceTree) -> Bool {
-        let changes = VolumeChanges.between(base: base, staged: published, version: commit.version)
-        let removed = changes.entries.compactMap { $0.old?.inode }.filter { published.inode($0) == nil }
+        var assigned: [UInt64: InodeID] = [:]
+        for entry in commit.renumbering where entry.real != entry.provisional.stableNumber {
+            assigned[entry.provisional.rawValue] = entry.real
+        }
+        var removed: [InodeID] = []
+        var updates: [Update] = []
+        var newDirectories: [InodeID] = []
+        for difference in published.records.differences(from: base.records)
+        where difference.key.kind == NamespaceKey.Kind.attributes.rawValue {
+            let (id, before) = (difference.key.inodeID, difference.old?.heldAttributes)
+            guard let inode = difference.new?.heldAttributes, inode.links > 0 else {
+                if before != nil { removed.append(id) }
+                continue
+            }
+            if inode.isDirectory, before?.editID == inode.editID { continue }
+            let real = before == nil ? assigned[id.rawValue] ?? id.stableNumber ?? id : volumeID(id)
+            if inode.isDirectory, before == nil { newDirectories.append(real) }
+            // Where another's content survived the merge, the old fingerprint stays, so that overwriting it later is a conflict.
+            let ours = result.inode(real).flatMap {
+                inode.isDirectory || ($0.size == inode.size && $0.modified == inode.modified) ? $0 : nil
+            }
+            guard ours != nil || id.isProvisional else { continue }
+            let edit = ours?.editID ?? before.map { volumeEdit(id, $0.editID) } ?? 0
+            updates.append(Update(id: id, sessionEdit: inode.editID, object: Object(id: real, edit: edit)))
+        }
         let freed = Set(removed.map { volumeID($0).rawValue })
         var taken: Set<UInt64> = []
-        for entry in commit.renumbering where published.inode(entry.provisional)?.isDirectory == true {
-            let isSeen = sees(entry.real, in: published) && !freed.contains(entry.real.rawValue)
-            guard !isSeen, taken.insert(entry.real.rawValue).inserted else { return false }
+        for real in newDirectories {
+            let isSeen = sees(real, in: published) && !freed.contains(real.rawValue)
+            guard !isSeen, taken.insert(real.rawValue).inserted else { return false }
         }
         for id in removed {
             if let object = objects.removeValue(forKey: id.rawValue) { directories.remove(object.id.rawValue) }
         }
-        for entry in commit.renumbering {
-            objects[entry.provisional.rawValue] = Object(id: entry.real, edit: 0)
-            if taken.contains(entry.real.rawValue) { directories.insert(entry.real.rawValue) }
-        }
-        for change in changes.inodes {
-            let id = volumeID(change.id)
-            guard let inode = result.inode(id) else { continue }
-            // Where another's content survived the merge, the old fingerprint stays, so that overwriting it later is a conflict.
-            let isOurs =
-                inode.isDirectory ? change.isEdit : inode.size == change.inode.size && inode.modified == change.inode.modified
-            if isOurs { objects[change.id.rawValue] = Object(id: id, edit: inode.editID) }
-        }
+        addGeneration(for: updates)
+        for update in updates { store(update, isNewDirectory: taken.contains(update.object.id.rawValue)) }
+        snapshot = published
         return true
+    }
+
+    private mutating func addGeneration(for updates: [Update]) {
+        let previous = generations.last?.lastSessionEdit ?? 0
+        var generation = Generation(lastSessionEdit: 0, volumeEdit: 0)
+        var count = 0
+        for update in updates where update.object.id == update.id.stableNumber && update.sessionEdit > previous {
+            generation.lastSessionEdit = max(generation.lastSessionEdit, update.sessionEdit)
+            generation.volumeEdit = max(generation.volumeEdit, update.object.edit)
+            count += 1
+        }
+        if count >= Self.generationObjectsMin, generations.count < Self.generationsMax { generations.append(generation) }
+    }
+
+    private mutating func store(_ update: Update, isNewDirectory: Bool) {
+        let keepsNumber = update.object.id == update.id.stableNumber
+        let isImplied = keepsNumber && generation(of: update.sessionEdit)?.volumeEdit == update.object.edit
+        objects[update.id.rawValue] = isImplied ? nil : update.object
+        if isNewDirectory, !keepsNumber { directories.insert(update.object.id.rawValue) }
     }
 }
 
@@ -130,6 +220,13 @@ extension NamespaceState {
             var merge = VolumeMerge(state: view, changes: changes, stamp: Stamp(time: newest.changed, change: newest.changeID))
             _ = try merge.run()
             view = merge.state
+            // The merge has stamped them, but the session saw the change times that its commit kept.
+            for change in changes.inodes where !change.inode.isDirectory {
+                guard var inode = view.tree.inode(change.id), inode.size == change.inode.size, inode.modified == change.inode.modified
+                else { continue }
+                inode.changed = change.inode.changed
+                view.tree.set(inode, for: change.id)
+            }
         }
         return view.tree
     }

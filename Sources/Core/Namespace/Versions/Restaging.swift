@@ -98,6 +98,7 @@ extension VolumeChanges {
             if !isEdit { inodes[index].inode.editID = inodes[index].base!.editID }
             if isEdit, inodes[index].inode.editID == inodes[index].base!.editID { inodes[index].inode.editID &+= 1 }
         }
+        for index in times.indices { times[index].id = number(times[index].id) }
         for index in directories.indices {
             directories[index].id = number(directories[index].id)
             directories[index].name = place(directories[index].name)

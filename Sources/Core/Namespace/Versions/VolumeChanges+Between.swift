@@ -3,17 +3,22 @@ package import Primitives
 extension VolumeChanges {
     /// What turned `base` (the tree of version `version`) into `staged`. Costs what changed, and the
     /// whole content of each file whose content changed.
-    package static func between(base: NamespaceTree, staged: NamespaceTree, version: VersionID) -> VolumeChanges {
-        between(base: base, staged: staged, version: version) { !$0.isProvisional }
+    package static func between(base: NamespaceTree, staged: NamespaceTree, version: VersionID, form: Form = .original) -> VolumeChanges {
+        between(base: base, staged: staged, version: version, form: form) { !$0.isProvisional }
     }
 
     /// `isPublished` says which directories the volume has, or is about to have under another number.
-    static func between(base: NamespaceTree, staged: NamespaceTree, version: VersionID, isPublished: (InodeID) -> Bool) -> VolumeChanges {
+    static func between(
+        base: NamespaceTree, staged: NamespaceTree, version: VersionID, form: Form = .original, isPublished: (InodeID) -> Bool
+    ) -> VolumeChanges {
         var builder = ChangeBuilder(base: base, staged: staged)
         for difference in staged.records.differences(from: base.records) { builder.take(difference) }
         builder.finishInode()
-        return VolumeChanges(
+        var changes = VolumeChanges(
             base: version, entries: builder.entries, inodes: builder.inodes, directories: builder.hints(isPublished))
+        changes.form = form
+        if form == .incremental { changes.times = builder.times }
+        return changes
     }
 }
 
@@ -23,9 +28,11 @@ private struct ChangeBuilder {
     let staged: NamespaceTree
     var entries: [EntryChange] = []
     var inodes: [InodeChange] = []
+    var times: [SessionTimes] = []
     /// The inode whose records are coming, and what of it differs.
     private var current: InodeID?
-    private var attributesDiffer = false
+    private var before: Inode?
+    private var after: Inode?
     private var contentDiffers = false
     private var xattrsDiffer = false
 
@@ -41,7 +48,7 @@ private struct ChangeBuilder {
         }
         guard let kind = NamespaceKey.Kind(rawValue: difference.key.kind) else { return }
         switch kind {
-        case .attributes: attributesDiffer = true
+        case .attributes: (before, after) = (difference.old?.heldAttributes, difference.new?.heldAttributes)
         case .inline, .extent: contentDiffers = true
         case .xattr: xattrsDiffer = true
         case .link: break
@@ -57,12 +64,14 @@ private struct ChangeBuilder {
 
     mutating func finishInode() {
         defer {
-            attributesDiffer = false
+            (before, after) = (nil, nil)
             contentDiffers = false
             xattrsDiffer = false
         }
-        guard let id = current, attributesDiffer, let inode = staged.inode(id) else { return }
-        let before = base.inode(id)
+        guard let id = current, let inode = after else { return }
+        if let before, before.changed != inode.changed, inode.links > 0 {
+            times.append(SessionTimes(id: id, baseChanged: before.changed, changed: inode.changed, modified: inode.modified))
+        }
         if inode.isDirectory {
             // What is in a directory is told by entries.
             guard before?.editID != inode.editID, id == .root || inode.parent.rawValue != 0 else { return }
@@ -97,6 +106,14 @@ private struct ChangeBuilder {
             }
         }
         return ids.sorted().compactMap { isPublished($0) ? found[$0.rawValue] : nil }
+    }
+}
+
+extension NamespaceRecord {
+    /// The attributes, if this record holds any.
+    var heldAttributes: Inode? {
+        guard case .attributes(let inode) = self else { return nil }
+        return inode
     }
 }
 

@@ -5,8 +5,16 @@ package import Primitives
 ///
 /// Everything is ordered, and carries the fingerprint that it had in the base: an entry its target
 /// and that target's `editID`, an inode its `editID`. Files carry their whole content where it
-/// changed. New inodes have the provisional ids that the session gave them.
+/// changed, or a `ExtentPatch`. New inodes have the provisional ids that the session gave them.
 package struct VolumeChanges: Hashable, Sendable {
+    /// The encoding, and the rules by which the changes are merged. The raw values are wire numbers.
+    package enum Form: UInt32, Sendable, CaseIterable {
+        case original = 1
+        /// May carry `patches` and `times`. New objects keep their stable numbers and change times. Requires feature level 6.
+        case incremental = 2
+    }
+
+    package var form = Form.original
     /// The version that the session began with.
     package var base: VersionID
     /// Ordered by directory, then as directories are listed.
@@ -16,6 +24,10 @@ package struct VolumeChanges: Hashable, Sendable {
     /// The directories of the base in which anything changed, and all above them, ordered by id: what
     /// it takes to bring one back that someone else has removed meanwhile.
     package var directories: [DirectoryHint]
+    /// Changed content of files in `inodes` that carry none themselves.
+    package var patches: [ExtentPatch] = []
+    /// One for each object of the base whose change time differs.
+    package var times: [SessionTimes] = []
 
     package init(base: VersionID, entries: [EntryChange] = [], inodes: [InodeChange] = [], directories: [DirectoryHint] = []) {
         self.base = base
@@ -27,7 +39,9 @@ package struct VolumeChanges: Hashable, Sendable {
     package var isEmpty: Bool { entries.isEmpty && inodes.isEmpty }
 
     /// The chunks that the changes name, so that they can be placed before the commit.
-    package var chunks: [ChunkReference] { inodes.flatMap { $0.content?.extents.map(\.chunk) ?? [] } }
+    package var chunks: [ChunkReference] {
+        inodes.flatMap { $0.content?.extents.map(\.chunk) ?? [] } + patches.flatMap { $0.written.extents.map(\.chunk) }
+    }
 }
 
 package struct EntryChange: Hashable, Sendable {
@@ -52,7 +66,7 @@ package struct InodeChange: Hashable, Sendable {
     package var base: Fingerprint?
     /// The names that the session left it, of anything but a directory.
     package var names: [EntryName]
-    /// The whole content of a file and the target of a symlink; nil where it is that of the base.
+    /// The whole content of a file and the target of a symlink; nil where it is that of the base, or is patched.
     package var content: FileContent?
     /// All extended attributes; nil where they are those of the base.
     package var xattrs: [Xattr]?
@@ -95,19 +109,25 @@ package struct DirectoryHint: Hashable, Sendable {
 }
 
 extension VolumeChanges: XDRCodable {
-    package static let wireVersion: UInt32 = 1
-
     package func encode(to writer: inout XDRWriter) {
-        writer.write(Self.wireVersion)
+        precondition(form == .incremental || (patches.isEmpty && times.isEmpty), "the original form has no patches or times")
+        writer.write(form.rawValue)
         writer.write(base)
         writer.write(entries)
         writer.write(inodes)
         writer.write(directories)
+        guard form == .incremental else { return }
+        writer.write(patches)
+        writer.write(times)
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
         let version = try reader.uint32()
-        guard version == Self.wireVersion else { throw .badValue(what: "version of volume changes", value: UInt64(version)) }
+        guard let form = Form(rawValue: version) else { throw .badValue(what: "version of volume changes", value: UInt64(version)) }
         self.init(base: try reader.value(), entries: try reader.array(), inodes: try reader.array(), directories: try reader.array())
+        self.form = form
+        guard form == .incremental else { return }
+        patches = try reader.array()
+        times = try reader.array()
     }
 }
 

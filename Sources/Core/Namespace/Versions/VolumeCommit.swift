@@ -61,6 +61,11 @@ extension NamespaceState {
         guard !changes.isEmpty else { return .committed(emptyCommit()) }
         return try atomically { (state) throws(NamespaceError) in
             state.sealDirectChanges(context)
+            if changes.form == .incremental {
+                // The session's change times are kept, so a state must not also get a counter that the session showed for an earlier one.
+                // The cap keeps malformed changes from exhausting the counter.
+                state.lastChange = min(max(state.lastChange, changes.highestChangeID), state.lastChange + (1 << 32))
+            }
             let stamp = state.stamp(context)
             var merge = VolumeMerge(state: state, changes: changes, stamp: stamp)
             let outcome = try merge.run()

@@ -71,7 +71,11 @@ extension VolumeMerge {
         var inode = current
         let lost = current.editID != change.base?.editID
         if lost { note(.bothEdited, at: state.tree.path(of: change.id) ?? [], losing: change.id) }
-        if change.inode.type == .file, let content = change.content {
+        let patch = patch(of: change.id)
+        if let patch, !lost {
+            state.tree.apply(patch, &inode)
+            bytesAdded += inode.allocated
+        } else if change.inode.type == .file, let content = wholeContent(of: change) {
             state.tree.setContent(content, of: change.id, &inode)
             bytesAdded += content.allocated
         }
@@ -81,7 +85,7 @@ extension VolumeMerge {
         inode.group = change.inode.group
         inode.accessed = change.inode.accessed
         // Where only attributes were set on one side, the time of the other side's content stands.
-        inode.modified = lost && change.content == nil ? max(inode.modified, change.inode.modified) : change.inode.modified
+        inode.modified = lost && change.content == nil && patch == nil ? max(inode.modified, change.inode.modified) : change.inode.modified
         inode.verifier = change.inode.verifier
         inode.edit(stamp)
         state.tree.set(inode, for: change.id)
@@ -133,7 +137,7 @@ extension VolumeMerge {
     mutating func restore(_ id: InodeID, _ type: InodeType) -> Bool {
         let change = change(of: id)
         guard let inode = change?.inode ?? base?.inode(id), inode.type == type else { return false }
-        var content = change?.content
+        var content = change.flatMap { wholeContent(of: $0) }
         if content == nil, type == .file || type == .symlink {
             guard let base, let old = base.inode(id) else { return false }
             content = base.content(of: id, old)
@@ -158,7 +162,7 @@ extension VolumeMerge {
             state.tree.setContent(content, of: id, &inode)
             if source.type == .symlink { inode.size = UInt64(content.inline.count) }
         }
-        state.tree.replaceXattrs(xattrs, of: id, &inode)
+        if !xattrs.isEmpty { state.tree.replaceXattrs(xattrs, of: id, &inode) }
         state.tree.set(inode, for: id)
         made.append(id)
     }

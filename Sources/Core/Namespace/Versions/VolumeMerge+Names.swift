@@ -72,7 +72,7 @@ extension VolumeMerge {
         for index in renumbering.indices {
             let provisional = renumbering[index].provisional
             guard state.tree.inode(renumbering[index].real) == nil, let change = change(of: provisional) else { continue }
-            let id = state.allocateInode()
+            let id = allocateNumber(for: provisional)
             mapping[provisional.rawValue] = id
             merged[provisional.rawValue] = nil
             renumbering[index] = VolumeCommit.Renumbering(provisional: provisional, real: id)
@@ -90,7 +90,7 @@ extension VolumeMerge {
             lose(place, current, .nameTaken)
         }
         guard target.inode.isProvisional, target.type == .directory, let change = change(of: target.inode) else { return }
-        let id = state.allocateInode()
+        let id = allocateNumber(for: target.inode)
         map(target.inode, to: id)
         materialize(id, change, content: nil, xattrs: change.xattrs ?? [])
     }
@@ -115,7 +115,7 @@ extension VolumeMerge {
     private mutating func attachNew(_ target: EntryTarget, at place: EntryName) {
         if merged[target.inode.rawValue] != nil { return }
         if mapping[target.inode.rawValue] == nil, let change = change(of: target.inode) {
-            let id = state.allocateInode()
+            let id = allocateNumber(for: target.inode)
             map(target.inode, to: id)
             materialize(id, change, content: change.content, xattrs: change.xattrs ?? [])
             filesChanged += 1

@@ -1,7 +1,7 @@
 import Primitives
 
 extension VolumeMerge {
-    private func malformed(_ id: InodeID, _ cause: String) -> NamespaceError {
+    func malformed(_ id: InodeID, _ cause: String) -> NamespaceError {
         NamespaceError(.invalid, object: "\(id)", cause: "malformed changes: \(cause)", hint: "this is a fault of the client")
     }
 
@@ -9,7 +9,7 @@ extension VolumeMerge {
     mutating func validate() throws(NamespaceError) {
         try validateInodes()
         for (index, hint) in changes.directories.enumerated() {
-            guard !hint.id.isProvisional, hint.id.rawValue < state.nextInode, hint.inode.isDirectory, hintIndex[hint.id.rawValue] == nil,
+            guard !hint.id.isProvisional, wasAllocated(hint.id), hint.inode.isDirectory, hintIndex[hint.id.rawValue] == nil,
                 isKnown(hint.name.directory)
             else {
                 throw malformed(hint.id, "a hint that is none")
@@ -27,11 +27,12 @@ extension VolumeMerge {
                 throw malformed(change.id, "another type")
             }
         }
+        try validatePatches()
     }
 
     /// Whether the number was handed out, by this file system or by the session.
     private func isKnown(_ id: InodeID) -> Bool {
-        id.isProvisional ? changeIndex[id.rawValue] != nil : id.rawValue < state.nextInode
+        id.isProvisional ? changeIndex[id.rawValue] != nil : wasAllocated(id)
     }
 
     private mutating func validateInodes() throws(NamespaceError) {
@@ -39,7 +40,7 @@ extension VolumeMerge {
             guard changeIndex[change.id.rawValue] == nil, change.id.rawValue != 0 else { throw malformed(change.id, "listed twice") }
             changeIndex[change.id.rawValue] = index
             guard change.id.isProvisional == (change.base == nil) else { throw malformed(change.id, "a base that it cannot have") }
-            guard change.id.isProvisional || change.id.rawValue < state.nextInode else { throw malformed(change.id, "it never was") }
+            guard change.id.isProvisional || wasAllocated(change.id) else { throw malformed(change.id, "it never was") }
             if let content = change.content {
                 try content.validate("\(change.id)")
                 guard change.inode.type == .file || (change.inode.type == .symlink && content.extents.isEmpty && !content.inline.isEmpty)
@@ -97,7 +98,7 @@ extension VolumeMerge {
                 throw malformed(target.inode, "a new name without a new inode")
             }
         } else {
-            guard target.inode.rawValue < state.nextInode, before.inode(target.inode).map({ $0.type == target.type }) ?? true else {
+            guard wasAllocated(target.inode), before.inode(target.inode).map({ $0.type == target.type }) ?? true else {
                 throw malformed(target.inode, "another type")
             }
         }

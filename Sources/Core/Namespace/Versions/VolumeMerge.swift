@@ -15,6 +15,7 @@ import Primitives
 ///    back for it. A directory that would come to lie in itself is not moved.
 /// 4. *Settle.* What still floats is removed; a directory that others have filled goes back instead.
 /// 5. *Edit.* Changed attributes and contents are applied.
+/// 6. *Times.* In the incremental form, objects without a conflict get the change times that the session saw.
 ///
 /// Links, sizes of directories and statistics are right throughout, because entries change only by
 /// the functions of `NamespaceTree+Entries.swift`. It works on a copy: the caller drops it to refuse.
@@ -52,6 +53,7 @@ struct VolumeMerge {
     /// Where the change and the hint of an inode are.
     var changeIndex: [UInt64: Int] = [:]
     var hintIndex: [UInt64: Int] = [:]
+    var patchIndex: [UInt64: Int] = [:]
     /// Existing inodes to which the session gave a name.
     var named: [UInt64: Bool] = [:]
     /// Inodes, by their real numbers, under the names that this merge gave them.
@@ -93,6 +95,7 @@ struct VolumeMerge {
         try settleFloating()
         try sweep()
         finishDirectories()
+        keepSessionTimes()
         conflicts.sort { a, b in
             a.path == b.path ? a.reason.rawValue < b.reason.rawValue : a.path.lexicographicallyPrecedes(b.path)
         }

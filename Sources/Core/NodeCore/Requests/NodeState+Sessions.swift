@@ -157,6 +157,7 @@ extension NodeState {
             }
             session.volume = volume
             session.volume?.lastCommit = now
+            if options.keepsSnapshot { session.volume?.startStableNumbers(id, on: settings.id, at: civil) }
         }
         identifiers.advanceSession()
         sessions[id] = session

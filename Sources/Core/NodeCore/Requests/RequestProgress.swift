@@ -22,6 +22,8 @@ struct RequestProgress {
     var session = SessionScratch()
     var remote = RemoteFileScratch()
     var commit = CommitScratch()
+    /// Set once the volume has refused a content patch of this commit.
+    private(set) var commitsWholeContent = false
     var compound = CompoundScratch()
     var background = BackgroundScratch()
     var inlineCopy: InlineCopy?
@@ -43,6 +45,17 @@ struct RequestProgress {
 
     mutating func begin(_ step: Step, token: WaitToken) { begun[step] = token }
     mutating func end(_ step: Step, with value: StepValue) { ended[step] = value }
+
+    /// Forgets a commit that was refused, so that its steps can begin again. The outcome of an earlier commit is kept.
+    mutating func restartCommitWithWholeContent() {
+        for step in ended.sorted(by: { $0.key < $1.key }) { begun[step.key] = nil }
+        ended = [:]
+        var fresh = CommitScratch()
+        if commit.isBackground { fresh.beginInBackground() }
+        fresh.noteEarlierSettled(commit.earlier)
+        commit = fresh
+        commitsWholeContent = true
+    }
 
     /// Returns true the first time that it is called for `charge`.
     mutating func chargeOnce(_ charge: Charge) -> Bool {

@@ -33,7 +33,7 @@ extension NodeState {
         guard let session = sessions[id], session.volume != nil else { return }
         progress.commit.beginInBackground()
         let options = CommitOptions(message: "background commit")
-        _ = try volumeCommit(options, session.context, .commit(options), &progress, into: &effects)
+        _ = try commitInNewestForm(options, session.context, .commit(options), &progress, into: &effects)
     }
 
     /// What could not be published stays staged; the next one takes it up.

@@ -97,7 +97,7 @@ extension NodeState {
             return try volumeAllocate(path, offset, length, extend: extend, session, operation)
         case .copyRange(let from, let to, let copy):
             return try volumeCopyRange(from, to, copy, session, operation, &progress, into: &effects)
-        case .commit(let options): return try volumeCommit(options, session, operation, &progress, into: &effects)
+        case .commit(let options): return try commitInNewestForm(options, session, operation, &progress, into: &effects)
         case .reload(let mode, let discard): return try volumeReload(mode, discard: discard, session, operation, &progress, into: &effects)
         case .history(let limit): return .history(try latest(session, operation).summaries(limit: Int(min(limit, 10_000))))
         case .diff(let from, let to, let limit):

@@ -14,6 +14,9 @@ struct VolumeSession {
     /// What `base` is made of, and the volume's numbers for what the session has published without moving.
     var origin: SnapshotOrigin
     var published = PublishedObjects()
+    /// How the commit in progress encodes its change set.
+    var commitForm = VolumeChanges.Form.original
+    var sendsPatches = false
     /// Changes applied to `staged` since the snapshot.
     var changes: UInt64 = 0
     var handles = OrderedTable<HandleID, VolumeHandle>()
@@ -74,10 +77,22 @@ struct VolumeSession {
         pinned = tree
     }
 
+    /// Gives a new session inode numbers that its commits keep, and that no other session is likely to use.
+    mutating func startStableNumbers(_ session: SessionID, on node: NodeID, at time: WallTime) {
+        let owner = SeededGenerator.mix(SeededGenerator.mix(session.rawValue) ^ UInt64(node.rawValue))
+        staged.startStableNumbers(seed: owner ^ UInt64(bitPattern: time.nanoseconds))
+    }
+
     /// The change set that publishes `tree`. `latest` is the newest tree of the volume on this node.
     func changeSet(to tree: NamespaceTree, latest: NamespaceTree?) -> VolumeChanges {
-        guard !published.isEmpty || !origin.ownVersions.isEmpty else { return .between(base: base, staged: tree, version: version) }
-        return published.changes(base: base, staged: tree, version: version, latest: latest ?? base)
+        var changes: VolumeChanges =
+            published.isEmpty && origin.ownVersions.isEmpty
+            ? .between(base: base, staged: tree, version: version, form: commitForm)
+            : published.changes(base: base, staged: tree, version: version, latest: latest ?? base, form: commitForm)
+        // Stable numbers prove that the cluster's level allows the incremental form, even if this node's catalog lags behind.
+        if changes.form == .original, changes.refersToStableNumbers { changes.form = .incremental }
+        if sendsPatches, let latest { changes.patchContent(against: latest) }
+        return changes
     }
 
     /// Takes note of its own commit and stays on its snapshot. False where it cannot stay (`PublishedObjects.record`).

@@ -1,0 +1,53 @@
+package import Primitives
+
+// Inode numbers that a session picks and the volume keeps, so that a file has one number in the mount that created it and in all
+// later mounts. The volume's own counter, `nextInode`, stays below their range.
+
+extension InodeID {
+    /// The volume's numbers for objects whose provisional number is one of these plus the provisional bit.
+    package static let stableNumbers: Range<UInt64> = (1 << 40)..<(1 << 53)
+
+    var isStable: Bool { Self.stableNumbers.contains(rawValue) }
+
+    /// The number that an incremental commit gives this new object, unless it is in use. Nil if the volume allocates one.
+    var stableNumber: InodeID? {
+        let number = InodeID(rawValue & ~Self.provisionalBit)
+        return isProvisional && number.isStable ? number : nil
+    }
+}
+
+extension NamespaceState {
+    /// Makes a new session number its objects from a place, derived from `seed`, in the lower half of the stable numbers.
+    /// The upper half is left to clients that choose numbers themselves.
+    package mutating func startStableNumbers(seed: UInt64) {
+        precondition(isSession, "only a session has provisional numbers")
+        let range = InodeID.stableNumbers
+        let headroom: UInt64 = 1 << 41
+        let places = (range.upperBound - range.lowerBound) / 2 - headroom
+        nextInode = InodeID.provisionalBit | (range.lowerBound + SeededGenerator.mix(seed) % places)
+    }
+}
+
+extension VolumeChanges {
+    /// Whether the changes refer to an object of the volume that has a stable number. The original form cannot.
+    package var refersToStableNumbers: Bool {
+        inodes.contains { $0.id.isStable } || directories.contains { $0.id.isStable }
+            || entries.contains { $0.name.directory.isStable || $0.new?.inode.isStable == true }
+    }
+}
+
+extension VolumeMerge {
+    /// The volume's number for a new object of the session.
+    mutating func allocateNumber(for provisional: InodeID) -> InodeID {
+        guard changes.form == .incremental, let number = provisional.stableNumber, !isInUse(number) else { return state.allocateInode() }
+        return number
+    }
+
+    /// Includes deleted objects that this merge may restore. One provisional number is mapped once, so new objects never collide.
+    private func isInUse(_ id: InodeID) -> Bool {
+        before.inode(id) != nil || changeIndex[id.rawValue] != nil || hintIndex[id.rawValue] != nil || named[id.rawValue] != nil
+    }
+
+    /// Whether the volume can have given out this number.
+    func wasAllocated(_ id: InodeID) -> Bool { id.rawValue < state.nextInode || (changes.form == .incremental && id.isStable) }
+}

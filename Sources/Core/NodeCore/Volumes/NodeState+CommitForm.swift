@@ -1,0 +1,27 @@
+import Catalog
+import FileAPI
+import Namespace
+import Primitives
+
+extension NodeState {
+    /// Commits in the newest form that the cluster can apply. If the volume refuses a content patch, the commit starts again,
+    /// once, with whole content.
+    mutating func commitInNewestForm(
+        _ options: CommitOptions, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress,
+        into effects: inout [Effect]
+    ) throws(Interrupt) -> FileValue {
+        let form: VolumeChanges.Form = supports(.incrementalCommits) ? .incremental : .original
+        let sendsPatches = form == .incremental && !progress.commitsWholeContent
+        _ = updateVolume(session.id) {
+            $0.commitForm = form
+            $0.sendsPatches = sendsPatches
+        }
+        do throws(Interrupt) {
+            return try volumeCommit(options, session, operation, &progress, into: &effects)
+        } catch {
+            guard sendsPatches, case .failure(let failure) = error, failure.code == .noData else { throw error }
+        }
+        progress.restartCommitWithWholeContent()
+        return try commitInNewestForm(options, session, operation, &progress, into: &effects)
+    }
+}
