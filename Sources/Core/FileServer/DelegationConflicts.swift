@@ -83,6 +83,11 @@ extension DelegationTable {
         case .copyRange(let source, let target, _): return inTheWay(ofCopying: source, to: target, own)
         case .replace(_, let path, let mode, let refuseExisting, _, _):
             return inTheWay(of: .putting(path, .inline([]), mode: mode, refuseExisting: refuseExisting), by: own, in: tree)
+        case .readFiles(let paths):
+            guard writers > 0 else { return nil }
+            return paths.lazy.compactMap { try? tree.walk($0, followLast: false).inode }.first { isWritten($0, except: own) }
+        // A resent batch may be partly applied, so it cannot be refused here. Each of its entries waits for its own recalls.
+        case .batch: return nil
         case .remove, .rename, .exchange, .link, .setAttributes, .zeroRange, .copy, .setXattr, .removeXattr:
             // Where it can not be done at all it says so itself.
             return (try? tree.change(for: request)).flatMap { inTheWay(of: $0, by: own, in: tree) }

@@ -190,6 +190,16 @@ extension FileRequest: XDRCodable {
             writer.write(offset)
             writer.write(length)
             writer.write(extend)
+        case .batch(let portion):
+            writer.write(UInt32(42))
+            writer.write(portion)
+        case .readFiles(let paths):
+            writer.write(UInt32(43))
+            writer.write(UInt32(paths.count))
+            for path in paths {
+                writer.write(path.base)
+                writer.write(path)
+            }
         case .make(let directory, let name, let object):
             writer.write(UInt32(34))
             writer.write(directory)
@@ -286,6 +296,13 @@ extension FileRequest: XDRCodable {
         case 41:
             self = .allocate(
                 try reader.value(), offset: try reader.uint64(), length: try reader.uint64(), extend: try reader.bool())
+        case 42: self = .batch(try reader.value())
+        case 43:
+            var paths: [FilePath] = []
+            for _ in 0..<(try reader.count(limit: FileSlice.limit)) {
+                paths.append(FilePath(base: try reader.value(), components: try reader.value(FilePath.self).components))
+            }
+            self = .readFiles(paths)
         case 33:
             self = .testLock(try reader.value(), range: try reader.value(), exclusive: try reader.bool(), owner: try reader.uint64())
         case 38:

@@ -65,6 +65,10 @@ package enum FileRequest: Hashable, Sendable {
     case asClient(UInt64)
     /// Ends the locks and stages of a session.
     case endSession
+    /// Changes in order, up to the first that fails; their content comes beside the compound. Answered with a `BatchResult` as bytes.
+    case batch(BatchPortion)
+    /// Answered with an optional `FileSlice` for each path, as bytes. The files' content comes beside the reply.
+    case readFiles([FilePath])
 }
 
 /// A server's stage of one open file of one client session: writes that are not yet committed.

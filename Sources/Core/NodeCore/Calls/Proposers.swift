@@ -20,6 +20,11 @@ struct Proposers {
     /// Requires a client for `group`.
     mutating func makeStamp(_ group: GroupID, at time: WallTime) -> ClientStamp { byGroup.update(group) { $0.begin(at: time) }! }
 
+    func hasRoom(for stamps: UInt32, in group: GroupID) -> Bool { byGroup.with(group) { $0.room >= UInt64(stamps) } ?? true }
+
+    /// Reserves the `count` sequence numbers after the latest stamp. They are acknowledged together with it.
+    mutating func reserve(_ count: UInt32, in group: GroupID) { _ = byGroup.update(group) { $0.skip(UInt64(count)) } }
+
     /// Arranges for `stamp` to end with the step of `token`.
     mutating func track(_ stamp: ClientStamp, of group: GroupID, until token: WaitToken) { inFlight[token] = (group, stamp) }
 
@@ -66,7 +71,11 @@ struct Proposer {
     }
 
     /// A proposal more would have to wait for the results of earlier ones.
-    var isFull: Bool { next - (outstanding.first?.key ?? next) >= Self.window }
+    var isFull: Bool { room == 0 }
+    /// The number of stamps that fit in the window.
+    var room: UInt64 { Self.window - min(Self.window, next - (outstanding.first?.key ?? next)) }
+
+    mutating func skip(_ count: UInt64) { next += count }
 
     /// Whether a new client is to begin: the table may have forgotten this one, or would not take one
     /// that begins with so late a number.

@@ -15,6 +15,12 @@ struct CompoundScratch {
     private(set) var isClearOfDelegations = false
     /// Raft refused a proposal. The compound is executed again, here or by the next leader.
     private(set) var isRefusedByRaft = false
+    /// The progress of the compound's `batch`, once its content is stored.
+    private(set) var batch: ServedBatch?
+    /// The largest file that the batch keeps inline; nil until its content is being stored.
+    private(set) var batchInlineLimit: Int?
+    /// The content that the compound's `readFiles` returns.
+    private(set) var packedRead: PackedRead?
 
     mutating func append(_ result: FileResult) { results.append(result) }
     mutating func noteChanged(_ directories: [ChangeInfo]) { changedDirectories += directories }
@@ -22,6 +28,10 @@ struct CompoundScratch {
     /// The content that an earlier run chose for the read at position `number`.
     func content(ofRead number: Int) -> ReadContent? { read?.number == number ? read?.content : nil }
     mutating func beginRead(_ number: Int, content: ReadContent) { read = (number, content) }
+
+    mutating func beginStoringBatch(inlineLimit: Int) { batchInlineLimit = inlineLimit }
+    mutating func keep(_ progress: ServedBatch) { batch = progress }
+    mutating func keep(_ read: PackedRead) { packedRead = read }
 
     mutating func beginPlacements(_ ids: [UInt64]) { placements = ids }
     mutating func noteClearOfDelegations() { isClearOfDelegations = true }

@@ -146,6 +146,8 @@ extension NodeState {
                 lockInTheWay(session.group, inode, range, exclusive: exclusive, holder).map {
                     RangeLock(range: $0.range, exclusive: $0.exclusive)
                 })
+        case .batch(let portion): return try serveBatch(portion, number, session, payload, &progress, into: &effects)
+        case .readFiles(let paths): return try serveReadFiles(paths, number, session, &progress)
         case .client(let request): return try serveClient(request, number, session, &progress)
         case .lock, .unlock, .endSession: return try serveLock(request, number, session, &progress, into: &effects)
         default:

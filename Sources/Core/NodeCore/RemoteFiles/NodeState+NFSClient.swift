@@ -44,6 +44,7 @@ extension NodeState {
                 requests: client + (checked?.around(requests) ?? requests))
             let stamp = change ? node.makeStamp(session.group) : nil
             if let stamp { node.proposers.track(stamp, of: session.group, until: token) }
+            if case .batch(let portion)? = requests.last { node.proposers.reserve(portion.stamps - 1, in: session.group) }
             node.call(session.group, .compound(compound, stamp, payload), token: token)
         }
         guard case .results(var results, let data) = value else { preconditionFailure("a compound ended as \(value)") }
@@ -215,10 +216,13 @@ extension NodeState {
             guard case .statistics(let statistics) = answer.results[0] else { throw .failure(unexpected(operation)) }
             return .statistics(withRoom(statistics, of: session.group))
         case .sessionStatus:
-            return .session(
-                SessionStatus(
-                    session: session.id, filesystem: session.filesystem, version: VersionID(0), latest: VersionID(0), staged: 0,
-                    openFiles: UInt32(sessions[session.id]?.nfs?.handles.count ?? 0), readOnly: session.options.readOnly))
+            var status = SessionStatus(
+                session: session.id, filesystem: session.filesystem, version: VersionID(0), latest: VersionID(0), staged: 0,
+                openFiles: UInt32(sessions[session.id]?.nfs?.handles.count ?? 0), readOnly: session.options.readOnly)
+            status.acceptsBatches = acceptsBatches(session)
+            return .session(status)
+        case .batch(let batch): return try nfsBatch(batch, payload, session, operation, &progress)
+        case .readFiles(let paths): return try nfsReadFiles(paths, session, operation, &progress)
         case .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .make, .seek, .extents, .readLink, .setAttributes,
             .zeroRange, .copy, .copyRange, .getXattr, .setXattr, .removeXattr, .listXattrs:
             return try nfsNameOperation(operation, session, &progress)

@@ -22,6 +22,7 @@ struct RemoteFileScratch {
     private(set) var slice: NFSReadCache.Hit?
     /// The buffer of the READ reply has been cached, attached or dropped.
     private(set) var hasConsumedData = false
+    private(set) var batch: SentBatch?
 
     init(client: UInt64? = nil) { self.client = client }
 
@@ -32,6 +33,8 @@ struct RemoteFileScratch {
 
     mutating func beginRecallWait() { waitsForRecall = true }
     mutating func endRecallWait() { waitsForRecall = false }
+
+    mutating func keep(_ progress: SentBatch) { batch = progress }
 
     mutating func retryLock() { lockAttempt += 1 }
 
