@@ -155,7 +155,7 @@ let package = Package(
             .frontends, "HTTPAPI",
             [
                 "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "Transport", "APIClient",
-                "Dashboard", httpClient, httpTypes, hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1,
+                "Dashboard", httpClient, httpTypes, hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1, nioPosix,
             ]),
         module(.frontends, "NFSProtocol", ["Primitives", "FileAPI"]),
         module(

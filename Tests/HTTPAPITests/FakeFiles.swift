@@ -12,6 +12,26 @@ enum FakeFiles {
         let filesystem = session.filesystem
         switch operation {
         case .open(let path, let mode): return try open(path, mode, &session, &state)
+        case .batch(let batch):
+            var content = payload ?? ByteBuffer()
+            for change in batch.changes {
+                guard case .put(let path, let length, let mode, _, _) = change.action, let bytes = content.readSlice(length: Int(length))
+                else {
+                    throw failure(.invalid, operation, "expected a put and its content")
+                }
+                var file = FakeNode.File(mode: mode, inode: number(&state))
+                file.bytes = bytes
+                state.files[filesystem, default: [:]][path] = file
+            }
+            return .batch(BatchResult(applied: UInt32(batch.changes.count)))
+        case .readFiles(let paths):
+            var content = ByteBuffer()
+            let slices = paths.map { path -> FileSlice? in
+                guard let bytes = state.files[filesystem]?[path]?.bytes else { return nil }
+                return FileSlice(offset: UInt32(content.readableBytes), length: UInt32(content.writeImmutableBuffer(bytes)))
+            }
+            data = content
+            return .slices(slices)
         case .read(let handle, let offset, let length):
             state.reads += 1
             let opened = try self.handle(handle, session)

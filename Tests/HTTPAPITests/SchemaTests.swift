@@ -49,7 +49,29 @@ import Testing
         .copyRange(from: path, to: odd, RangeCopy(source: 1, target: 1 << 62, length: .max, isWhole: true)),
         .setXattr(path: path, name: [0x61], value: [], rule: .create), .setXattr(path: path, name: [0x61], value: [1], rule: .replace),
         .testLock(handle: HandleID(6), range: range, exclusive: false), .extents(path: odd, offset: 1 << 62, limit: 4_096),
+        .batch(ChangeBatch(id: .max, changes: changes)), .readFiles([odd, FilePath(base: InodeID(12), components: [])]),
     ]
+
+    static let actions: [ChangeBatch.Action] = [
+        .make(odd, NewObject(.file, mode: 0o640, owner: 1, group: 2), inode: InodeID(InodeID.chosenNumbers.lowerBound), staysOpen: true),
+        .make(path, NewObject(.symlink(target: [0xff]), mode: 0o777, owner: 5, group: 6), inode: InodeID(.max), staysOpen: false),
+        .fill(InodeID(.max), length: 7), .put(odd, length: 9, mode: 0o600, modified: WallTime(nanoseconds: -1), refuseExisting: true),
+        .operation(.makeDirectory(path: path, mode: 0o700, parents: true)), .operation(.remove(path: odd, recursive: true)),
+        .operation(.rename(from: path, to: FilePath(base: InodeID(7), components: [[0x61]]), noReplace: true)),
+        .operation(.link(existing: path, new: odd)), .operation(.symlink(target: [0xff], path: path)),
+        .operation(.setXattr(path: path, name: [0x61], value: [0xff], rule: .create)),
+        .operation(
+            .setAttributes(
+                path: .root,
+                changes: AttributeChanges(
+                    mode: 1, owner: 2, group: 3, size: 4, accessed: WallTime(nanoseconds: 5), modified: WallTime(nanoseconds: 6)))),
+    ]
+    static let changes = actions.flatMap { [ChangeBatch.Change($0), ChangeBatch.Change($0, time: WallTime(nanoseconds: 3))] }
+
+    @Test func encodedSizeIsAnUpperBound() {
+        #expect(FileOperation.batch(ChangeBatch(id: 1, changes: Self.changes)).hasForm)
+        for change in Self.changes { #expect(change.xdrBytes.count <= change.encodedSize, "\(change)") }
+    }
 
     @Test(arguments: operations) func operation(_ operation: FileOperation) throws {
         var writer = JSONWriter()
@@ -109,6 +131,8 @@ import Testing
             [PathChange(kind: .renamed, path: odd, from: path, size: 1), PathChange(kind: .added, path: path, from: nil, size: 2)],
             truncated: true),
         .conflicts([conflict]), .lock(nil), .lock(RangeLock(range: range, exclusive: true)),
+        .batch(BatchResult(applied: 1, handles: [HandleID(.max)], hasRoom: true)), .slices([nil, FileSlice(offset: 1, length: 2)]),
+        .batch(BatchResult(applied: 0, failure: FileFailure(.exists, operation: "put", object: "/a", cause: "c", hint: "h"))),
     ]
 
     @Test(arguments: values) func outcome(_ value: FileValue) throws {

@@ -127,6 +127,8 @@ extension ClusterDriver {
         case .link(let target): return text(target)
         case .bytes(let bytes): return words(bytes)
         case .client(let reply): return "\(reply)"
+        case .batch(let result): return "applied \(result.applied)"
+        case .slices(let slices): return slices.map { $0.map { "\($0.offset)+\($0.length)" } ?? "-" }.joined(separator: " ")
         case .names(let names): return names.map(text).sorted().joined(separator: " ")
         case .statistics(let found):
             return "files=\(found.files) directories=\(found.directories) bytes=\(found.bytes)"

@@ -55,6 +55,7 @@ extension NodeState {
             return try refuseBeyondFileLimit(adding: tree.statistics.inodes - 1, session, operation)
         }
         guard operation.mayCreate, let volume = sessions[session.id]?.volume else { return }
+        if case .batch(let batch) = operation, sessions[session.id]?.batches.result(of: batch.id) != nil { return }
         let left = filesLeft()
         guard left < NewFiles.most else { return }
         let files = NewFiles(in: volume.view, enough: left + 1) { volume.numbers?.now($0) ?? $0 }

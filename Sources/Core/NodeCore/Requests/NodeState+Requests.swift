@@ -173,6 +173,7 @@ extension NodeState {
         var failed = false
         if case .failure = outcome { failed = true }
         releaseHandle(session, operation, progress, failed: failed, into: &effects)
+        releaseBatch(operation, session, progress)
         if failed, progress.session.holdsVersion, updateVolume(session, { $0.hasUpload }) == true, let group = sessions[session]?.group {
             _ = updateVolume(session) { $0.hasUpload = false }
             dropUploads(of: session, group, into: &effects)

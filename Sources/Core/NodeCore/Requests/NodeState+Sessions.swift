@@ -20,6 +20,8 @@ struct ClientSession {
     /// The client side of a network file system; nil for a volume.
     var nfs: NFSClient?
     var volume: VolumeSession?
+    /// Of a volume session. It is kept outside `volume`, which a commit or reload may replace while batches are running.
+    var batches = BatchLedger()
 
     var context: SessionContext { SessionContext(id: id, filesystem: filesystem, group: group, options: options) }
 }
@@ -243,6 +245,8 @@ extension NodeState {
         switch session.filesystem.kind {
         case .nfs: return try performNFS(operation, context, payload: payload, &progress, into: &effects)
         case .volume:
+            if case .batch(let batch) = operation { return try volumeBatch(batch, context, payload: payload, &progress, into: &effects) }
+            if case .readFiles(let paths) = operation { return try volumeReadFiles(paths, context, &progress) }
             guard let volume = session.volume, let numbers = volume.numbers else {
                 return try performVolume(operation, context, payload: payload, &progress, into: &effects)
             }

@@ -53,6 +53,7 @@ struct RequestProgress {
         var fresh = CommitScratch()
         if commit.isBackground { fresh.beginInBackground() }
         fresh.noteEarlierSettled(commit.earlier)
+        fresh.hasJobs = commit.hasJobs
         commit = fresh
         commitsWholeContent = true
     }

@@ -1,4 +1,5 @@
 import FileAPI
+import FileServer
 import Primitives
 
 /// Scratch state of opening a session, and of an operation in one.
@@ -14,6 +15,10 @@ struct SessionScratch {
     private(set) var holdsVersion = false
     /// The open file of a volume whose stage this request has stored.
     private(set) var flushedHandle: HandleID?
+    /// The largest file that this batch keeps inline. Set once the session's `BatchLedger` counts the request as running.
+    var batchInlineLimit: Int?
+    /// The layout of the reply to `readFiles`.
+    var packedRead: PackedRead?
 
     /// Returns true on the operation's first run.
     mutating func admitOnce() -> Bool {

@@ -110,7 +110,7 @@ extension NodeState {
         case .configureRetention(let change): return try volumeConfigure(change, session, operation, &progress, into: &effects)
         case .configureQuota(let change): return try configureQuota(change, session, operation, &progress, into: &effects)
         case .prune(let rule): return try volumePrune(rule, session, operation, &progress)
-        case .clone: throw .failure(unexpected(operation))
+        case .clone, .batch, .readFiles: throw .failure(unexpected(operation))
         case .conflicts(let limit): return .conflicts(try latest(session, operation).conflictSummaries(limit: Int(min(limit, 10_000))))
         case .resolveConflict(let index):
             _ = try proposeChange(.resolveConflict(id: index, .dismiss), session, operation, Step(.propose), &progress)
@@ -156,6 +156,7 @@ extension NodeState {
             staged: volume.changes, openFiles: UInt32(volume.handles.count),
             readOnly: session.options.readOnly || session.options.version != nil, lag: lag(of: session.group))
         if session.options.keepsSnapshot { status.origin = volume.origin }
+        (status.reloads, status.acceptsBatches, status.hasRoom) = (volume.reloads, true, hasRoom(session))
         return status
     }
 
@@ -254,6 +255,7 @@ extension VolumeSession {
         let renumbering = published.renumbering + renumbering
         moveHandles(renumbering, before: before)
         numbers?.rename(renumbering)
+        reloads += 1
         base = state.tree
         staged = state.session(after: staged)
         version = state.version

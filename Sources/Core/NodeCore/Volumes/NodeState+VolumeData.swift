@@ -52,11 +52,7 @@ extension NodeState {
     ) throws(Interrupt) -> FilesResult {
         let context = commandContext(session, as: owner)
         let result = updateVolume(session.id) { volume -> FilesResult in
-            let result = FilesResult(volume.staged.apply(change, context: context))
-            if case .failed = result { return result }
-            volume.changes += 1
-            volume.journal?.append(NamespaceCommand(change, context: context), volume.staged, count: volume.changes)
-            return result
+            do throws(FileFailure) { return try volume.stage(change, context: context) } catch { return .failed(error) }
         }
         guard let result else {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
@@ -248,13 +244,14 @@ extension NodeState {
         if let done = progress.session.flushedHandle, done == handle.id { return }
         if !progress.hasBegun(place) {
             guard let stage = handle.stage else { return }
-            var limit: UInt32 = settings.inlineLimit
-            if let inode = handle.inode,
-                try !staged(session, operation, { (tree) throws(FileFailure) in try tree.isInline(inode) })
-            {
-                limit = 0
+            let limit = try staged(session, operation) { (tree) throws(FileFailure) -> UInt32 in
+                let limit = inlineLimit(ofVolumeWith: tree.statistics.inodes)
+                guard let inode = handle.inode else { return limit }
+                guard try tree.isInline(inode) else { return 0 }
+                // A file that was inlined while the volume was small stays inline, instead of gaining a chunk with each append.
+                return tree.inode(inode)?.allocated ?? 0 > UInt64(limit) ? settings.inlineLimit : limit
             }
-            _ = try? step(place, &progress) { [limit] node, token in
+            _ = try? step(place, &progress) { node, token in
                 node.deferred.append(.storeStage(stage, inPlace: handle.inode != nil, inlineLimit: limit, token))
             }
             _ = updateVolume(session.id) { volume in _ = volume.handles.update(handle.id) { $0.stage = nil } }

@@ -40,6 +40,8 @@ struct VolumeSession {
     var journal: VolumeJournal?
     /// The tree of a past version, which the session reads and never leaves.
     var pinned: NamespaceTree?
+    /// How often the snapshot has been replaced.
+    var reloads: UInt64 = 0
 
     /// What the session reads.
     var view: NamespaceTree { pinned ?? staged.tree }

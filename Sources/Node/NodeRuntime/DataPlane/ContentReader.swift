@@ -55,6 +55,8 @@ struct ContentReader: Sendable {
     private func read(_ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError)
         -> [ChunkReference]
     {
+        let groups = Self.groupedByChunk(extents, offset, offset + UInt64(out.count))
+        if groups.contains(where: { $0.count > 1 }) { return try read(groups, at: offset, into: out) }
         let parts = parts(extents, offset, offset + UInt64(out.count))
         guard parts.count > 1 else { return try store.read(extents, at: offset, into: out) }
         let results = Mutex([Result<[ChunkReference], StorageError>](repeating: .success([]), count: parts.count))
@@ -71,6 +73,50 @@ struct ContentReader: Sendable {
         }
         var missing: [ChunkReference] = []
         for result in results.withLock({ $0 }) { for chunk in try result.get() where !missing.contains(chunk) { missing.append(chunk) } }
+        return missing
+    }
+
+    /// The extents that overlap the range, by chunk, in order of first use.
+    private static func groupedByChunk(_ extents: [Extent], _ start: UInt64, _ end: UInt64) -> [[Extent]] {
+        guard extents.count > 1 else { return [] }
+        var places: [ChunkID: Int] = [:]
+        var groups: [[Extent]] = []
+        for extent in extents where extent.end > start && extent.offset < end {
+            if let place = places[extent.chunk.id] {
+                groups[place].append(extent)
+            } else {
+                places[extent.chunk.id] = groups.count
+                groups.append([extent])
+            }
+        }
+        return groups
+    }
+
+    /// For extents that share chunks, as small files do. Threads divide the chunks, not the range, so each chunk is loaded once.
+    private func read(_ groups: [[Extent]], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError)
+        -> [ChunkReference]
+    {
+        out.initializeMemory(as: UInt8.self, repeating: 0)
+        let bytes = groups.reduce(0) { $0 + UInt64($1[0].chunk.length) }
+        let width = max(1, min(threads, groups.count, Int(bytes / Self.partBytes)))
+        let failures = Mutex([StorageError?](repeating: nil, count: groups.count))
+        // Extents do not overlap, and all threads end before this returns.
+        nonisolated(unsafe) let out = out
+        DispatchQueue.concurrentPerform(iterations: width) { thread in
+            for index in stride(from: thread, to: groups.count, by: width) {
+                do throws(StorageError) { try store.read(sharingChunk: groups[index], at: offset, into: out) } catch {
+                    failures.withLock { $0[index] = error }
+                }
+            }
+        }
+        var missing: [ChunkReference] = []
+        for (group, failure) in zip(groups, failures.withLock { $0 }) {
+            guard let failure else { continue }
+            switch failure {
+            case .missingChunk, .corruptChunk: missing.append(group[0].chunk)
+            default: throw failure
+            }
+        }
         return missing
     }
 

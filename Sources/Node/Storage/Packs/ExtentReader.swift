@@ -11,6 +11,18 @@ extension ChunkStore {
         try assemble(extents, at: offset, into: out) { id, place, target throws(StorageError) in try read(id, at: place, into: target) }
     }
 
+    /// Copies extents of one chunk into `out`, which holds a file's bytes from `offset` on, and loads the chunk once. Each extent must
+    /// overlap `out`. Throws `.missingChunk` or `.corruptChunk`.
+    package func read(sharingChunk extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError) {
+        guard let id = extents.first?.chunk.id else { return }
+        let bytes = try get(id)
+        for extent in extents {
+            let (start, stop) = (max(extent.offset, offset), min(extent.end, offset + UInt64(out.count)))
+            let target = UnsafeMutableRawBufferPointer(rebasing: out[Int(start - offset)..<Int(stop - offset)])
+            try copy(id, bytes, from: Int(UInt64(extent.chunkOffset) + (start - extent.offset)), into: target)
+        }
+    }
+
     func assemble(
         _ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer,
         from read: (ChunkID, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Void

@@ -1,0 +1,136 @@
+import Catalog
+import FileAPI
+import FileServer
+import Membership
+import Namespace
+import Primitives
+
+// `batch` and `readFiles` in a volume session. Both take the inode numbers that the client was shown, and translate them path by path,
+// so that one retired number does not fail the whole request.
+
+extension NodeState {
+    /// Stores the content, then stages all changes in one event, so that no commit or reload can fall between two of them.
+    mutating func volumeBatch(
+        _ batch: ChangeBatch, _ session: SessionContext, payload: Payload?, _ progress: inout RequestProgress, into effects: inout [Effect]
+    ) throws(Interrupt) -> FileValue {
+        if let result = sessions.with(session.id, { $0.batches.result(of: batch.id) }) ?? nil { return .batch(result) }
+        let limit: Int
+        if let known = progress.session.batchInlineLimit {
+            limit = known
+        } else {
+            if let failure = batch.refusal(ofPayload: Int(payload?.length ?? 0)) { throw .failure(failure) }
+            let files = batch.changes.count { $0.action.length > 0 }
+            let inodes = sessions.update(session.id) { client -> UInt64 in
+                client.batches.begin(batch.id, files: files)
+                return (client.volume?.staged.statistics.inodes ?? 0) + UInt64(client.batches.filesInFlight)
+            }
+            limit = Int(inlineLimit(ofVolumeWith: inodes ?? 0))
+            progress.session.batchInlineLimit = limit
+        }
+        let content = try storeContent(of: batch, payload, inlineLimit: limit, &progress)
+        guard updateVolume(session.id, { $0.isChangingVersion }) != true else { try requests.wait(for: .version(session.id)) }
+        refreshQuota(of: session)
+        let openFiles = updateVolume(session.id) { $0.handles.count } ?? 0
+        var run = BatchRun(content: content, context: commandContext(session), handlesLeft: settings.handleLimit - openFiles)
+        _ = updateVolume(session.id) { run.apply(batch.changes, to: &$0) }
+        placeEarly(run.chunks, session, into: &effects)
+        var result = run.result
+        result.handles = run.opened.map { _ in identifiers.makeHandle() }
+        result.hasRoom = hasRoom(session)
+        _ = sessions.update(session.id) { client in
+            client.volume?.updateHandles(after: run, opening: result.handles)
+            client.batches.record(result, of: batch.id)
+        }
+        return .batch(result)
+    }
+
+    /// Called when a request has ended, however it ended.
+    mutating func releaseBatch(_ operation: FileOperation, _ session: SessionID, _ progress: RequestProgress) {
+        guard progress.session.batchInlineLimit != nil, case .batch(let batch) = operation else { return }
+        _ = sessions.update(session) { $0.batches.end(batch.id) }
+    }
+
+    /// One stage becomes chunks, with one sync. The core cannot read a buffer, so a second stage, which never reaches the disk, returns
+    /// the bytes of files that stay inline.
+    private mutating func storeContent(of batch: ChangeBatch, _ payload: Payload?, inlineLimit: Int, _ progress: inout RequestProgress)
+        throws(Interrupt) -> PackedContent
+    {
+        guard let payload else { return PackedContent(extents: []) }
+        var stages: [(number: Int, limit: UInt32)] = []
+        if batch.changes.contains(where: { $0.action.length > inlineLimit }) { stages.append((0, 0)) }
+        if batch.changes.contains(where: { $0.action.length > 0 && $0.action.length <= inlineLimit }) { stages.append((1, .max)) }
+        // A stage executes its effects in order. Beginning both together leaves no stage behind if the request is abandoned.
+        for (number, limit) in stages where !progress.hasBegun(Step(.write, number)) {
+            let stage = identifiers.makeStage()
+            let written = requests.begin(Step(.write, number), &progress)
+            let stored = requests.begin(Step(.store, number), &progress)
+            deferred.append(.stageWrite(stage, offset: PackedContent.stageOffset, payload.buffer, overwrites: true, written))
+            deferred.append(.storeStage(stage, inPlace: false, inlineLimit: limit, stored))
+        }
+        var extents: [Extent] = []
+        var bytes: [UInt8] = []
+        for (number, _) in stages {
+            _ = try step(Step(.write, number), &progress) { _, _ in }
+            switch try step(Step(.store, number), &progress, begin: { _, _ in }) {
+            case .stored(.extents(let stored, _)): extents = stored
+            case .stored(.inline(let stored)): bytes = stored
+            default: preconditionFailure("a batch's stage was not stored whole")
+            }
+        }
+        return PackedContent(extents: extents, bytes: bytes, inlineLimit: inlineLimit)
+    }
+
+    mutating func volumeReadFiles(_ paths: [FilePath], _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt)
+        -> FileValue
+    {
+        // The layout is made once: the tree may change while the chunks are read.
+        if progress.session.packedRead == nil {
+            progress.session.packedRead = updateVolume(session.id) { volume in
+                let current = paths.map { path -> FilePath? in
+                    guard volume.use(path.base) else { return nil }
+                    return FilePath(base: volume.numbers?.now(path.base) ?? path.base, components: path.components)
+                }
+                return PackedRead(current, in: volume.view)
+            }
+        }
+        guard let read = progress.session.packedRead else { throw .failure(unexpected(.readFiles(paths))) }
+        if read.length > 0 {
+            progress.attachment = try readBytes(
+                read.extents, under: read.under, offset: 0, length: read.length, of: session.group, number: 0, &progress)
+        }
+        return .slices(read.slices)
+    }
+
+    /// Inline content saves a commit a round trip, but every replica keeps it in memory. So a large volume inlines only what is smaller
+    /// than a reference to a chunk.
+    func inlineLimit(ofVolumeWith inodes: UInt64) -> UInt32 { inodes < 4_096 ? settings.inlineLimit : min(settings.inlineLimit, 32) }
+
+    /// `SessionStatus.hasRoom`.
+    func hasRoom(_ session: SessionContext) -> Bool {
+        let (bytesNeeded, filesNeeded, diskNeeded): (UInt64, UInt64, UInt64) = (256 << 20, 50_000, 1 << 30)
+        // A mount relies on stable inode numbers to send its queue to another node after a failover.
+        guard supports(.incrementalCommits), !session.options.readOnly, session.options.version == nil,
+            let used = sessions.with(session.id, { $0.volume?.staged.statistics }) ?? nil,
+            let quota = groups.with(session.group, { $0.machine.files?.namespace.settings }) ?? nil
+        else { return false }
+        if let disk = swim.member(settings.id)?.facts, disk.capacityBytes > 0, disk.freeBytes < diskNeeded { return false }
+        guard filesLeft() >= filesNeeded else { return false }
+        return used.allocated + bytesNeeded <= quota.maximumBytes ?? .max && used.inodes + filesNeeded <= quota.maximumInodes ?? .max
+    }
+}
+
+extension VolumeSession {
+    /// Opens the files that a batch left open. Handles of the files that it filled learn the size, at which they append.
+    fileprivate mutating func updateHandles(after run: BatchRun, opening ids: [HandleID]) {
+        for (id, file) in zip(ids, run.opened) {
+            var handle = VolumeHandle(id: id, path: file.path, mode: .write, inode: file.inode, size: 0)
+            handle.shown = numbers?.first(file.inode)
+            handles[id] = handle
+        }
+        guard !run.filled.isEmpty else { return }
+        for id in handles.keys(where: { $0.inode.map(run.filled.contains) ?? false }) {
+            guard let inode = handles[id]?.inode, let size = staged.tree.inode(inode)?.size else { continue }
+            _ = handles.update(id) { $0.size = max($0.size, size) }
+        }
+    }
+}
