@@ -238,7 +238,10 @@ private final class RecordingVolume: MountableSession {
         let cut = queue.cut(id: 1, now: start)
         let outgoing = try #require(cut)
         #expect(early == nil && wasQueued && String(buffer: outgoing.payload) == "help, all")
-        #expect(outgoing.batch.changes.map(\.action) == [.make(FilePath("a")!, object, inode: inode, staysOpen: false), .fill(inode, length: 9)])
+        #expect(
+            outgoing.batch.changes.map(\.action) == [
+                .make(FilePath("a")!, object, inode: inode, staysOpen: false), .fill(inode, length: 9),
+            ])
     }
 
     @Test func anOpenFileIsSentWhenItIsNeededOrOld() {
