@@ -187,6 +187,22 @@ def test_a_reload_shows_changes_of_cached_names(cluster, mount):
         assert [(reader / name).read_text() for name in ["kept", "changed", "added", "open"]] == ["old", "newer", "newer", "newer"]
 
 
+def test_a_second_reload_drops_a_name_whose_attributes_the_first_invalidated(cluster, mount):
+    writer = mount()
+    (writer / "name").write_text("old")
+    commit(writer)
+    reader = mount()
+    assert (reader / "name").stat().st_size == 3
+    (writer / "name").chmod(0o600)
+    commit(writer)
+    cluster.cli("volume", "reload", reader)
+    (writer / "name").rename(writer / "moved")
+    (writer / "name").write_text("newer")
+    commit(writer)
+    cluster.cli("volume", "reload", reader)
+    assert (reader / "name").read_text() == "newer"
+
+
 def test_a_background_commit_leaves_out_a_queued_file_that_is_open(cluster, mount):
     point = mount("--commit-every", "1")
     start_burst(point)

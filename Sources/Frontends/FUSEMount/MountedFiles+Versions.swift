@@ -133,8 +133,10 @@ extension MountedFiles {
                 guard let node = state.withLock({ $0.nodes[number] }) else { continue }
                 group.addTask { [places = node.places, inode = node.inode, old = node.attributes, until = node.lists?.until] in
                     var isCurrent = false
-                    for place in places where isServed && until.map({ .now < $0 }) == true {
-                        let found = await self.attributes(at: place)
+                    // `until` describes the attributes. A name that is cached until a reload may outlast them.
+                    let mayBeCached = self.options.cachesUntilReload || until.map({ .now < $0 }) == true
+                    for place in places where isServed && mayBeCached {
+                        let found = await self.attributes(at: place, expecting: inode)
                         if found?.inode != inode { await tell(place.parent, .name(place.name)) }
                         isCurrent = found.map { old?.looksLike($0) == true } ?? false
                     }
@@ -144,6 +146,14 @@ extension MountedFiles {
                 }
             }
         }
+    }
+
+    /// After a failover, an object that this mount created appears under its committed number until the old number is used once.
+    private func attributes(at place: Place, expecting inode: InodeID) async -> FileAttributes? {
+        let found = await attributes(at: place)
+        guard inode.committed != inode, found?.inode == inode.committed else { return found }
+        _ = try? await attributes(.stat(path: FilePath(base: inode, components: []), followLinks: false))
+        return await attributes(at: place)
     }
 
     private func attributes(at place: Place) async -> FileAttributes? {
