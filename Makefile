@@ -28,7 +28,7 @@ DESTDIR ?=
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard \
+    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees \
     install uninstall dist test-dist test-operator test-containers test-upgrade
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
@@ -130,6 +130,12 @@ bench-python: release python-environment
 bench-dashboard: release python-environment test-packages
 	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
 	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/bench_first_page.py
+
+# Trees of small files: put and get, git status, and a million files. Needs root.
+bench-trees: release
+	for part in transfer git scale; do \
+	    python3 deploy/python/bench_trees.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $$part || exit 1; \
+	done
 
 # Every figure of docs/benchmarks.md that is measured on this machine, beside its aim. BENCH_PARTS chooses.
 bench: release

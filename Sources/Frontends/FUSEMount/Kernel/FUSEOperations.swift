@@ -245,8 +245,8 @@ enum FUSEOperations {
         // `sync MOUNTPOINT` syncs the mount's own directory: that publishes what a volume has staged.
         table.fsyncdir = { request, number, _, _ in
             FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
-                try await asked.session.files.sendQueuedChanges()
-                if number == NodeTable.root { try await asked.session.files.commit("sync") }
+                let files = asked.session.files
+                if number == NodeTable.root { try await files.commit("sync") } else { try await files.sendQueuedChanges() }
                 asked.done()
             }
         }

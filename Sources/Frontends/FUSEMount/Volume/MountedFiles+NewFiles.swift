@@ -17,6 +17,9 @@ extension MountedFiles {
         }
     }
 
-    /// Waits until the node has the changes that a volume's session has queued.
-    func sendQueuedChanges() async throws(FileFailure) { try await volume?.drain() }
+    /// Waits until the node has the changes that a volume's session has queued. Fails if some were dropped, until a commit reports that.
+    func sendQueuedChanges() async throws(FileFailure) {
+        try await volume?.drain()
+        if let loss = volume?.state.withLock({ $0.sender.loss }) { throw loss }
+    }
 }
