@@ -216,6 +216,15 @@ def test_a_background_commit_leaves_out_a_queued_file_that_is_open(cluster, moun
     assert (mount() / "unfinished").read_bytes() == b"half and half"
 
 
+def test_cached_names_end_with_a_deleted_volume(cluster, mount):
+    point = mount()
+    (point / "file").write_text("text")
+    commit(point)
+    assert os.path.exists(point / "file")
+    cluster.cli("volume", "delete", mount.volume, "--yes")
+    wait_for(lambda: not os.path.exists(point / "file"))
+
+
 def test_git_finds_nothing_changed_in_a_later_mount(mount):
     def git(point, *arguments):
         command = ["git", "-C", point, "-c", "user.name=Test", "-c", "user.email=test@example.org", *arguments]

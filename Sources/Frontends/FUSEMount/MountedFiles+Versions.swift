@@ -44,8 +44,11 @@ struct Renewal {
 }
 
 extension MountedFiles.State {
-    /// Whether a reply stays valid until the next reload. A flush changes the times of a file that is being written.
-    func lasts(_ node: Node?, asked: UInt64) -> Bool { asked > renewal.began && node?.writer == nil && node?.pending == nil }
+    /// Whether a reply stays valid until the next reload. A flush changes the times of a file that is being written. The root's
+    /// attributes expire so that paths fail with ENOTCONN soon after the mount's process has died.
+    func lasts(_ node: Node?, asked: UInt64) -> Bool {
+        asked > renewal.began && node?.number != NodeTable.root && node?.writer == nil && node?.pending == nil
+    }
 }
 
 extension MountedFiles {

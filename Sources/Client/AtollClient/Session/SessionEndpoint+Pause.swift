@@ -44,6 +44,12 @@ extension SessionEndpoint.State {
         (self.writePause, isCommitting) = (nil, false)
     }
 
+    /// The file system is gone or the token is no longer valid, so a cache must not go on answering.
+    mutating func stopCaching() {
+        if snapshot.acceptsBatches { snapshot.epoch += 1 }
+        snapshot.acceptsBatches = false
+    }
+
     /// Stays the same for as long as nothing is changed; nil while something is.
     var quiet: UInt64? { changesUnderWay == 0 ? changesBegun : nil }
 

@@ -32,6 +32,7 @@ extension SessionEndpoint {
             return .serves
         } catch {
             if error.isOfSession { return .hasEnded }
+            if [.stale, .notFound, .permissionDenied].contains(error.code) { state.withLock { $0.stopCaching() } }
             return [.unavailable, .timedOut].contains(error.code) ? .isSilent : .serves
         }
     }
@@ -89,7 +90,10 @@ extension SessionEndpoint {
                 } catch {
                     if error.code == .notFound || error.code == .stale, error.operation == "open session" {
                         let cause = FileFailure(.stale, operation: "use", object: "\(filesystem)", cause: error.cause, hint: error.hint)
-                        state.withLock { ($0.end, $0.isRecovering) = (cause, false) }
+                        state.withLock { state in
+                            (state.end, state.isRecovering) = (cause, false)
+                            state.stopCaching()
+                        }
                         return delegate.log(cause.description)
                     }
                     tell(error)
