@@ -110,7 +110,8 @@ import Testing
 
     @Test func callsTimeOutWithoutANode() async throws {
         try await FakeCluster.run { cluster in
-            let options = Client.Options(timeout: .seconds(2))
+            // The timeout also applies to connecting, which must succeed on a busy machine.
+            let options = Client.Options(timeout: .seconds(10))
             let volume = try await cluster.open(options)
             cluster.kill(0)
             cluster.kill(1)

@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 import Testing
 
 extension Processes {
@@ -22,15 +23,17 @@ extension Processes {
                 let reader = try LiveMount(cluster, source, at: there, ["--region", "b"])
                 defer { reader.end() }
 
+                let seen = Seen()
                 let looking = Task.detached { [path = reader.path] in
-                    var found: [Checkpoint] = []
                     while !Task.isCancelled {
                         if isVolume { #expect(cluster.run(["volume", "reload", path]).status == 0) }
-                        found.append(Checkpoint(path + "/model"))
+                        let checkpoint = Checkpoint(path + "/model")
+                        seen.checkpoints.withLock { $0.append(checkpoint) }
                     }
-                    return found
+                    return seen.checkpoints.withLock { $0 }
                 }
-                for round in 1...8 {
+                // A busy machine needs more rounds until the reader has seen two checkpoints.
+                for round in 1...120 where round <= 8 || seen.checkpoints.withLock({ Set($0.compactMap(\.number)).count < 2 }) {
                     let delay = Double.random(in: 0.05...0.8)
                     _ = LiveMount.shell("timeout -s KILL \(delay) /bin/sh '\(try script(cluster, round))'", in: writer.path)
                     let left = Checkpoint(writer.at("model"))
@@ -69,6 +72,10 @@ extension Processes {
                 """)
         }
     }
+}
+
+private final class Seen: Sendable {
+    let checkpoints = Mutex<[Checkpoint]>([])
 }
 
 /// What somebody finds who reads the checkpoint from its beginning to its end: its number, in each of its lines.
