@@ -201,6 +201,19 @@ def at(marker, action, occurrence=1):
     return hook
 
 
+def after_reading(action, times=1):
+    """A hook that acts when small files have been read, before the next request."""
+    previous, counter = b"", itertools.count(1)
+
+    def hook(process, line, body):
+        nonlocal previous
+        has_read, previous = b"read_files" in previous, line.encode() + body
+        if has_read and next(counter) <= times:
+            action(process)
+
+    return hook
+
+
 def kill(process):
     process.kill()
     process.wait()
@@ -312,14 +325,10 @@ def test_a_read_only_token_detects_concurrent_changes(cluster, tmp_path):
     put(cluster, filesystem, "data", b"before")
     token = api(cluster, "POST", "/tokens", json={"scopes": [{"filesystem": filesystem, "write": False}]}).json()["token"]
     session = Session(cluster, filesystem)
-
-    def keep_changing(_process, _line, body):
-        if b'"close"' in body:
-            session.write(b"/data", (0, b"during"))
-
+    keep_changing = after_reading(lambda _: session.write(b"/data", (0, b"during")), times=3)
     refused(intercepted(cluster, keep_changing, "backup", tmp_path, token=token), "changed during each of 3 attempts")
     refused(atoll("backup", tmp_path, "--verify", check=False), "no complete backup")
-    result = intercepted(cluster, at(b'"close"', lambda _: session.write(b"/data", (0, b"after!"))), "backup", tmp_path, token=token)
+    result = intercepted(cluster, after_reading(lambda _: session.write(b"/data", (0, b"after!"))), "backup", tmp_path, token=token)
     assert result.returncode == 0, result.stderr
     cluster.cli("restore", tmp_path, "--as", "scoped-copy")
     assert get(cluster, "main/scoped-copy", "data") == b"after!"
@@ -431,7 +440,7 @@ def test_no_clone_reads_in_place_and_detects_changes(cluster, tmp_path):
         seen.extend(temporaries(cluster))
         put(cluster, filesystem, "data", b"after")
 
-    result = intercepted(cluster, at(b'"close"', change), "backup", tmp_path, "in-place", "--no-clone")
+    result = intercepted(cluster, after_reading(change), "backup", tmp_path, "in-place", "--no-clone")
     assert (result.returncode, result.stderr, seen) == (0, "", [])
     cluster.cli("restore", tmp_path, "--as", "in-place-copy")
     assert get(cluster, "main/in-place-copy", "data") == b"after"
