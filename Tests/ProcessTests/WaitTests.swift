@@ -65,10 +65,13 @@ extension Processes {
                 #expect(put.output.contains("--timeout"), "\(put.output)")
                 #expect(cluster.run([kind, "ls", name]).output == "")
             }
-            // Many requests, none of which takes long.
+            // Many requests, none of which takes long. The files are too large for batches.
             let folder = cluster.folder.appendingPathComponent("many").path
             try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-            for index in 0..<4_000 { try Data("\(index)".utf8).write(to: URL(fileURLWithPath: "\(folder)/\(index)")) }
+            for index in 0..<4_000 {
+                try Data("\(index)".utf8).write(to: URL(fileURLWithPath: "\(folder)/\(index)"))
+                #expect(truncate("\(folder)/\(index)", 100_000) == 0)
+            }
             let many = cluster.run(["volume", "put", "data", folder, "/many", "--timeout", "0.5"])
             #expect(many.status == 1 && many.errors.split(separator: "\n").count == 1, "\(many)")
             #expect(cluster.run(["volume", "ls", "data"]).output == "")
