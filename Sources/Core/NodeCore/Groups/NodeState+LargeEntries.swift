@@ -44,7 +44,7 @@ struct AppliedEntry: Sendable {
 
 /// A proposal that a job decodes at the leader before it is appended.
 struct PendingInspection {
-    /// Further proposers are told to try again.
+    /// Proposals beyond this many are rejected and can be retried.
     static let limit = 64
 
     let group: GroupID

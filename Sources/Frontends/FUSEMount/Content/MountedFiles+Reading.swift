@@ -35,8 +35,8 @@ extension MountedFiles {
         return pieces
     }
 
-    /// In pieces, as far as the file has them. It may flush what was written: where that is refused, whoever syncs or closes is told, and
-    /// the file is read as it is without.
+    /// Returns the bytes in pieces, up to the end of the file. A read may flush pending writes. If that flush is refused, the read
+    /// goes on without them, and the next `fsync` or `close` reports the error.
     func read(_ open: UInt64, offset: UInt64, length: UInt32) async throws(FileFailure) -> [ByteBuffer] {
         do throws(FileFailure) { return try await readOnce(open, offset: offset, length: length) } catch {
             let isOfWriting = [.noSpace, .quotaExceeded, .tooLarge].contains(error.code)
