@@ -27,7 +27,7 @@ extension NodeState {
             limit = Int(inlineLimit(ofVolumeWith: inodes ?? 0))
             progress.session.batchInlineLimit = limit
         }
-        let content = try storeContent(of: batch, payload, inlineLimit: limit, &progress)
+        let content = try storeContent(of: batch.changes, payload, inlineLimit: limit, &progress)
         guard updateVolume(session.id, { $0.isChangingVersion }) != true else { try requests.wait(for: .version(session.id)) }
         refreshQuota(of: session)
         let openFiles = updateVolume(session.id) { $0.handles.count } ?? 0
@@ -48,36 +48,6 @@ extension NodeState {
     mutating func releaseBatch(_ operation: FileOperation, _ session: SessionID, _ progress: RequestProgress) {
         guard progress.session.batchInlineLimit != nil, case .batch(let batch) = operation else { return }
         _ = sessions.update(session) { $0.batches.end(batch.id) }
-    }
-
-    /// One stage becomes chunks, with one sync. The core cannot read a buffer, so a second stage, which never reaches the disk, returns
-    /// the bytes of files that stay inline.
-    private mutating func storeContent(of batch: ChangeBatch, _ payload: Payload?, inlineLimit: Int, _ progress: inout RequestProgress)
-        throws(Interrupt) -> PackedContent
-    {
-        guard let payload else { return PackedContent(extents: []) }
-        var stages: [(number: Int, limit: UInt32)] = []
-        if batch.changes.contains(where: { $0.action.length > inlineLimit }) { stages.append((0, 0)) }
-        if batch.changes.contains(where: { $0.action.length > 0 && $0.action.length <= inlineLimit }) { stages.append((1, .max)) }
-        // A stage executes its effects in order. Beginning both together leaves no stage behind if the request is abandoned.
-        for (number, limit) in stages where !progress.hasBegun(Step(.write, number)) {
-            let stage = identifiers.makeStage()
-            let written = requests.begin(Step(.write, number), &progress)
-            let stored = requests.begin(Step(.store, number), &progress)
-            deferred.append(.stageWrite(stage, offset: PackedContent.stageOffset, payload.buffer, overwrites: true, written))
-            deferred.append(.storeStage(stage, inPlace: false, inlineLimit: limit, stored))
-        }
-        var extents: [Extent] = []
-        var bytes: [UInt8] = []
-        for (number, _) in stages {
-            _ = try step(Step(.write, number), &progress) { _, _ in }
-            switch try step(Step(.store, number), &progress, begin: { _, _ in }) {
-            case .stored(.extents(let stored, _)): extents = stored
-            case .stored(.inline(let stored)): bytes = stored
-            default: preconditionFailure("a batch's stage was not stored whole")
-            }
-        }
-        return PackedContent(extents: extents, bytes: bytes, inlineLimit: inlineLimit)
     }
 
     mutating func volumeReadFiles(_ paths: [FilePath], _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt)

@@ -74,36 +74,11 @@ extension NodeState {
             let mayInline = inodes + UInt64(portion.changes.count) < Self.inlineInodeLimit
             progress.compound.beginStoringBatch(inlineLimit: mayInline ? Int(settings.inlineLimit) : 0)
         }
-        var limit = progress.compound.batchInlineLimit ?? 0
-        let lengths = portion.changes.map(\.action.length)
-        // The core cannot read a buffer, so a second stage, which stays in memory, returns the bytes of inline files.
-        var stages: [(number: Int, inlineLimit: UInt32)] = []
-        if lengths.contains(where: { $0 > limit }) { stages.append((0, 0)) }
-        if lengths.contains(where: { $0 > 0 && $0 <= limit }) { stages.append((1, .max)) }
-        // A stage executes its effects in order. Beginning both together leaves no stage behind if the request expires.
-        for (number, inlineLimit) in stages where !progress.hasBegun(Step(.write, number)) {
-            let stage = identifiers.makeStage()
-            let written = requests.begin(Step(.write, number), &progress)
-            let stored = requests.begin(Step(.store, number), &progress)
-            deferred.append(.stageWrite(stage, offset: PackedContent.stageOffset, payload.buffer, overwrites: true, written))
-            deferred.append(.storeStage(stage, inPlace: false, inlineLimit: inlineLimit, stored))
-        }
-        var extents: [Extent] = []
-        var bytes: [UInt8] = []
-        for (number, _) in stages {
-            _ = try step(Step(.write, number), &progress) { _, _ in }
-            switch try step(Step(.store, number), &progress, begin: { _, _ in }) {
-            case .stored(.extents(let stored, _)): extents = stored
-            case .stored(.inline(let stored)): bytes = stored
-            default: preconditionFailure("a batch's stage was not stored whole")
-            }
-        }
-        // A stage may write a large payload to chunks whatever its inline limit.
-        if bytes.isEmpty { limit = 0 }
-        var packed = PackedContent(
-            extents: extents, bytes: bytes, inlineLimit: limit, start: PackedContent.stageOffset + UInt64(portion.offset))
-        let contents = lengths.map { FileContent(packed.next(length: $0)) }
-        if !extents.isEmpty { try placeServed(contents.flatMap(\.extents), "batch", session, &progress, into: &effects) }
+        let limit = progress.compound.batchInlineLimit ?? 0
+        var packed = try storeContent(of: portion.changes, payload, offset: UInt64(portion.offset), inlineLimit: limit, &progress)
+        let contents = portion.changes.map { FileContent(packed.next(length: $0.action.length)) }
+        let extents = contents.flatMap(\.extents)
+        if !extents.isEmpty { try placeServed(extents, "batch", session, &progress, into: &effects) }
         return contents
     }
 
