@@ -1,8 +1,10 @@
 import Catalog
 import FileAPI
-import NodeCore
+import FileServer
 import Primitives
 import Testing
+
+@testable import NodeCore
 
 /// Large commits are computed and applied by jobs, while the nodes keep running.
 @Suite struct JobTests {
@@ -107,6 +109,16 @@ import Testing
         #expect(again.changes == 0 && again.completeRegions.count == 3)
     }
 
+    /// The result lists every new inode, and the request that waits for it runs several times.
+    @Test func aLargeResultIsDecodedOnceByAJob() throws {
+        let volume = try Volume()
+        try volume.fill()
+        var decodings = 0
+        volume.cluster.observeJob = { if case .step(let value) = $0.value, value is FilesResult { decodings += 1 } }
+        try #require(volume.receipt(volume.beginCommit()) != nil)
+        #expect(decodings == 1)
+    }
+
     @Test func aBusyReplicaServesItsAppliedStateAndKeepsTheOrder() throws {
         let volume = try Volume()
         let cluster = volume.cluster
@@ -160,8 +172,8 @@ import Testing
         #expect(volume.version(on: other) == 13, "the job's late result is dropped")
     }
 
-    /// The writer's jobs list the chunks, encode the changes, apply the entry and move the session.
-    @Test(arguments: 1...4) func aCommitAbandonedDuringAJobCanBeRepeated(job: Int) throws {
+    /// The writer's jobs list the chunks, encode the changes, apply the entry, decode its result and move the session.
+    @Test(arguments: 1...5) func aCommitAbandonedDuringAJobCanBeRepeated(job: Int) throws {
         let volume = try Volume()
         try volume.fill()
         volume.cluster.jobTime = { _ in .seconds(1) }
@@ -179,7 +191,7 @@ import Testing
         try volume.fill()
         cluster.jobTime = { _ in .seconds(1) }
         let request = volume.beginCommit()
-        #expect(volume.awaitJobs(4, on: volume.writer))
+        #expect(volume.awaitJobs(5, on: volume.writer))
         let handle = try cluster.openFile("d/f3", .read, volume.session, on: volume.writer).0
         #expect(volume.receipt(request) != nil)
         let read = try cluster.perform(.read(handle: handle, offset: 0, length: 100), volume.session, on: volume.writer)

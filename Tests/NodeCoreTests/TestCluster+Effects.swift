@@ -84,6 +84,7 @@ extension TestCluster {
             case .compute(let job):
                 guard let result = job.run() else { continue }
                 host.jobsBegun += 1
+                observeJob(result)
                 post(.computed(result), to: node, after: jobTime(node))
             case .startTimer(let key, let generation, let at):
                 timerSerial += 1

@@ -99,6 +99,7 @@ final class TestCluster {
     var syncTime: (Int) -> Duration = { _ in .milliseconds(1) }
     var storeTime: (Int) -> Duration = { _ in .milliseconds(1) }
     var jobTime: (Int) -> Duration = { _ in .milliseconds(1) }
+    var observeJob: (JobResult) -> Void = { _ in }
     /// Answers with a longer result are lost, like those that exceed a frame.
     var resultLimit = Int.max
     /// Chunks that were swept: when, where.

@@ -30,7 +30,8 @@ extension Step {
     static var cloneTree: Step { Step(.compute, 2) }
     fileprivate static func advance(in scope: Scope, attempt: Int) -> Step { Step(.compute, 3, in: scope, attempt: attempt) }
     fileprivate static func chunkList(_ offer: ChunkOffer) -> Step { Step(.compute, 4, attempt: offer.number) }
-    fileprivate static func chunkSlice(_ offer: ChunkOffer) -> Step { Step(.compute, 5 + offer.slices, attempt: offer.number) }
+    static func commitResult(in scope: Scope) -> Step { Step(.compute, 5, in: scope) }
+    fileprivate static func chunkSlice(_ offer: ChunkOffer) -> Step { Step(.compute, 6 + offer.slices, attempt: offer.number) }
 }
 
 extension NodeState {

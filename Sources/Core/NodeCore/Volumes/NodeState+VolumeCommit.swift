@@ -60,7 +60,7 @@ extension NodeState {
             progress.commit.publication = work
         }
         let pending = try publish(session, operation, placed, &progress)
-        let (outcome, index) = try settle(pending, session, operation, Step(.propose), applied: Step(.applied), &progress)
+        let (outcome, index) = try settle(pending, session, operation, in: .main, &progress)
         countMajority(session.group, &progress)
         // Published: whatever becomes of the waiting, it must not be published again.
         progress.commit.notePublished(outcome.version)
@@ -130,8 +130,7 @@ extension NodeState {
         _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) -> SettledCommit? {
         do throws(Interrupt) {
-            let place = Step(.propose, in: .earlierCommit)
-            let earlier = try settle(pending, session, operation, place, applied: Step(.applied, in: .earlierCommit), &progress)
+            let earlier = try settle(pending, session, operation, in: .earlierCommit, &progress)
             try finishCommit(pending, session, earlier.commit, in: .earlierCommit, &progress)
             return SettledCommit(commit: earlier.commit, index: earlier.index, placed: pending.placed)
         } catch {

@@ -137,28 +137,28 @@ extension NodeState {
     /// Proposes a pending commit (again) and waits for what became of it. Its result is the same however
     /// often it is asked for; a failure says that nothing was published.
     mutating func settle(
-        _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, _ place: Step, applied: Step,
+        _ pending: PendingCommit, _ session: SessionContext, _ operation: FileOperation, in scope: Step.Scope,
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> (commit: VolumeCommit, index: UInt64) {
         let value: StepValue
         do throws(Interrupt) {
-            value = try step(place, &progress) { node, token in
+            value = try step(Step(.propose, in: scope), &progress) { node, token in
                 node.call(session.group, .propose(envelope: pending.envelope), token: token)
             }
         } catch {
             if case .failure = error { forget(pending, session, wasApplied: false) }
             throw error
         }
-        guard case .applied(let index, let bytes) = value, let result = try? FilesResult(xdr: bytes) else {
-            throw .failure(unexpected(operation))
-        }
+        guard case .applied(let index, let bytes) = value else { throw .failure(unexpected(operation)) }
+        let decoded = try compute(.commitResult(in: scope), isLarge: isLarge(result: bytes), &progress) { try? FilesResult(xdr: bytes) }
+        guard let result = decoded else { throw .failure(unexpected(operation)) }
         if case .failed(let failure) = result {
             forget(pending, session, wasApplied: true)
             renewIfForgotten(session.group, failure)
             throw .failure(failure.about(operation))
         }
         guard case .committed(let commit) = result else { throw .failure(unexpected(operation)) }
-        try waitApplied(session.group, index, applied, &progress)
+        try waitApplied(session.group, index, Step(.applied, in: scope), &progress)
         return (commit, index)
     }
 
