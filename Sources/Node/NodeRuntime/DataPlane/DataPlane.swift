@@ -1,4 +1,3 @@
-import DequeModule
 import Dispatch
 import FileAPI
 import FileServer
@@ -187,45 +186,6 @@ final class DataPlane: Sendable {
     private func payload(_ bytes: [UInt8]) -> Payload { payload(ByteBuffer(bytes: bytes)) }
 
     private func payload(_ buffer: ByteBuffer) -> Payload { Payload(buffer: buffers.insert(buffer), length: UInt32(buffer.readableBytes)) }
-}
-
-/// A few threads for blocking work; more work than threads waits in order.
-final class BoundedExecutor: Sendable {
-    private let queue: DispatchQueue
-    private let width: Int
-    private struct State {
-        var waiting = Deque<@Sendable () -> Void>()
-        var running = 0
-    }
-    private let state = Mutex(State())
-
-    init(label: String, width: Int) {
-        queue = DispatchQueue(label: label, attributes: .concurrent)
-        self.width = width
-    }
-
-    func run(_ body: @escaping @Sendable () -> Void) {
-        let starts = state.withLock { state in
-            state.waiting.append(body)
-            guard state.running < width else { return false }
-            state.running += 1
-            return true
-        }
-        if starts { queue.async { [self] in drain() } }
-    }
-
-    /// What waits runs on the thread that is awake already.
-    private func drain() {
-        while let body = next() { body() }
-    }
-
-    private func next() -> (@Sendable () -> Void)? {
-        state.withLock { state in
-            if let body = state.waiting.popFirst() { return body }
-            state.running -= 1
-            return nil
-        }
-    }
 }
 
 extension StorageError {
