@@ -114,6 +114,8 @@ struct ChunkUpkeep {
 
     /// Whether an operator requested the current round.
     var isRequested: Bool { serving != nil }
+    /// `atoll gc` waits for this round: it requested it, or its own round is next.
+    var isAwaited: Bool { serving != nil || requested != nil }
 
     mutating func scheduleFirstRound(at time: Instant) { due = time }
     mutating func noteMissing() { foundMissing = true }

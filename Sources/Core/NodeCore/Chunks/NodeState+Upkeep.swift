@@ -139,7 +139,8 @@ extension NodeState {
 
     private mutating func scan(into effects: inout [Effect]) {
         guard !upkeep.isScanned else { return endScan() }
-        guard let (group, mine) = upkeep.scanNext(limit: settings.upkeep.slice, for: settings.id) else { return }
+        let records = settings.upkeep.slice * (upkeep.isAwaited ? 8 : 1)
+        guard let (group, mine) = upkeep.scanNext(limit: records, for: settings.id) else { return }
         upkeep.beginAudit(mine, of: group, token: requests.makeToken(), into: &effects)
     }
 
