@@ -3,6 +3,13 @@ import Testing
 @testable import NodeRuntime
 
 @Suite struct MemoryLimitTests {
+    /// A commit of a million files takes more than 2 GiB on the node that sends it.
+    @Test func theFileLimitLeavesMemoryForACommit() {
+        #expect(MemoryLimit.fileLimit(memory: 2 << 30) == 699_050)
+        #expect(MemoryLimit.fileLimit(memory: 8 << 30) == 4_194_304)
+        #expect(MemoryLimit.fileLimit(memory: 0) == 0)
+    }
+
     @Test func theLowestAncestorCounts() {
         let files = [
             "/proc/self/cgroup": "0::/a/b/c\n", "/sys/fs/cgroup/a/memory.max": "2000\n", "/sys/fs/cgroup/a/b/memory.max": "3000\n",

@@ -4,12 +4,20 @@ import Glibc
 enum MemoryLimit {
     /// Memory budgeted for each file: its metadata, with a share of old versions, the retained log and everything else in the process.
     private static let bytesPerFile: UInt64 = 1_024
+    /// The peak for each file while one commit adds them all, and the peak of the largest commit that the log accepts.
+    private static let peakBytesPerFile: UInt64 = 3_072
+    private static let largestCommitBytes: UInt64 = 4 << 30
 
     /// 0, for no limit, if the memory cannot be determined.
     static func defaultFileLimit() -> UInt64 {
         let pages = UInt64(clamping: sysconf(Int32(_SC_PHYS_PAGES)))
         let machine = pages * UInt64(clamping: sysconf(Int32(_SC_PAGESIZE)))
-        return min(machine, ofCgroups(read: text) ?? .max) / bytesPerFile
+        return fileLimit(memory: min(machine, ofCgroups(read: text) ?? .max))
+    }
+
+    /// Leaves enough memory to commit either all files at once, or as many as one commit can hold.
+    static func fileLimit(memory: UInt64) -> UInt64 {
+        max(memory / peakBytesPerFile, (memory - min(memory, largestCommitBytes)) / bytesPerFile)
     }
 
     /// The lowest limit of this process's cgroup and its ancestors, in cgroup v2 or v1. `read` returns the text of a file.
