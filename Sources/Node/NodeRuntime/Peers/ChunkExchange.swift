@@ -101,29 +101,29 @@ final class ChunkExchange: Sendable {
             // It may have failed with its connection while it waited here, and is then sent anew.
             guard state.withLock({ $0.pending[token] != nil }) else { return }
             var batch: [ChunkReference] = []
-            var buffer = ByteBuffer()
+            var frame = ChunkAttachment()
             var frames: UInt32 = 1
             do throws(StorageError) {
                 for chunk in chunks {
-                    let bytes = try store.getStored(chunk.id).xdrBytes
-                    if buffer.readableBytes + bytes.count > Self.frameBytes, !batch.isEmpty {
-                        guard sendPatiently(.chunks(token: token, batch, frames: 0), to: node, buffer, .copy) else {
+                    let stored = try store.getStored(chunk.id)
+                    if frame.bytes + stored.encodedBytes > Self.frameBytes, !batch.isEmpty {
+                        guard sendPatiently(.chunks(token: token, batch, frames: 0), to: node, frame.encoded(), .copy) else {
                             end(token, ok: false)
                             return
                         }
                         batch = []
-                        buffer = ByteBuffer()
+                        frame = ChunkAttachment()
                         frames += 1
                     }
                     batch.append(chunk)
-                    buffer.writeBytes(bytes)
+                    frame.append(stored)
                 }
             } catch {
                 logger.warning("a chunk cannot be copied", metadata: ["error": "\(error)", "to": "\(node)"])
                 end(token, ok: false)
                 return
             }
-            if !sendPatiently(.chunks(token: token, batch, frames: frames), to: node, buffer, .copy) { end(token, ok: false) }
+            if !sendPatiently(.chunks(token: token, batch, frames: frames), to: node, frame.encoded(), .copy) { end(token, ok: false) }
         }
     }
 
@@ -251,13 +251,14 @@ final class ChunkExchange: Sendable {
 
     /// Verifies and stores; true when all are durable. `readable` is called before that, when they can be read.
     private func store(_ chunks: [ChunkReference], _ attachment: ByteBuffer?, readable: (() -> Void)? = nil) -> Bool {
-        guard let bytes = attachment else { return chunks.isEmpty }
+        guard var bytes = attachment else { return chunks.isEmpty }
         do {
-            var reader = XDRReader(Array(bytes.readableBytesView))
             var copies: [StoredChunk] = []
             for chunk in chunks {
-                let stored: StoredChunk = try reader.value()
-                guard stored.reference == chunk else { return false }
+                guard let stored = bytes.readChunk(chunk) else {
+                    logger.warning("a peer sent a malformed chunk", metadata: ["chunk": "\(chunk)"])
+                    return false
+                }
                 copies.append(stored)
             }
             // Hashes are checked there; they go to the disk as they came, compressed once.
@@ -273,20 +274,20 @@ final class ChunkExchange: Sendable {
         let traffic: BulkTraffic = token & DataMessage.backgroundBit == 0 ? .awaited : .repair
         workers.run { [self] in
             var batch: [ChunkReference] = []
-            var buffer = ByteBuffer()
+            var frame = ChunkAttachment()
             var frames: UInt32 = 1
             for chunk in chunks {
-                guard let bytes = try? store.getStored(chunk.id).xdrBytes else { continue }
-                if buffer.readableBytes + bytes.count > Self.answerBytes, !batch.isEmpty {
-                    guard sendPatiently(.fetched(token: token, batch, frames: 0), to: node, buffer, traffic) else { return }
+                guard let stored = try? store.getStored(chunk.id) else { continue }
+                if frame.bytes + stored.encodedBytes > Self.answerBytes, !batch.isEmpty {
+                    guard sendPatiently(.fetched(token: token, batch, frames: 0), to: node, frame.encoded(), traffic) else { return }
                     batch = []
-                    buffer = ByteBuffer()
+                    frame = ChunkAttachment()
                     frames += 1
                 }
                 batch.append(chunk)
-                buffer.writeBytes(bytes)
+                frame.append(stored)
             }
-            _ = sendPatiently(.fetched(token: token, batch, frames: frames), to: node, buffer, traffic)
+            _ = sendPatiently(.fetched(token: token, batch, frames: frames), to: node, frame.encoded(), traffic)
         }
     }
 
