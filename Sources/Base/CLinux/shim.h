@@ -174,4 +174,9 @@ static inline void atoll_keep_buffers(int mapped, int kept, int arenas) {
     mallopt(M_MMAP_THRESHOLD, mapped);
     mallopt(M_TRIM_THRESHOLD, kept);
     mallopt(M_ARENA_MAX, arenas);
+    // Fast bins defer the merging of freed blocks. After a worker has freed millions, the event loop's next malloc would merge them all.
+    mallopt(M_MXFAST, 0);
 }
+
+// malloc_trim(3): returns the free pages inside the heap to the kernel.
+static inline void atoll_release_free_pages(size_t kept) { malloc_trim(kept); }
