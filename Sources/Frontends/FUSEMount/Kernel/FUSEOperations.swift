@@ -150,9 +150,10 @@ enum FUSEOperations {
         }
         table.getxattr = { request, number, name, room in
             let name = FUSEOperations.bytes(name)
-            // The kernel asks for security labels before every write.
+            // The kernel asks for security labels before every write. `ls -l` queries the SELinux label of each file, until it learns
+            // that the file system supports none.
             if name.starts(with: "security.".utf8) {
-                fuse_reply_err(request, ENODATA)
+                fuse_reply_err(request, name.elementsEqual("security.selinux".utf8) ? EOPNOTSUPP : ENODATA)
                 return
             }
             // And for lists whenever somebody else than the owner comes by.
