@@ -1,6 +1,7 @@
 """A volume's mount answers from its cache and queues bursts of changes. Programs must see what they would on a local disk."""
 
 import contextlib
+import errno
 import hashlib
 import json
 import os
@@ -166,6 +167,13 @@ def test_reading_a_tree_costs_requests_per_directory(mount):
     assert node_requests(later, "lookup", "getattr", "open", "read", "flush", "release") < 30
 
 
+def test_selinux_labels_are_reported_as_unsupported(mount):
+    """After any other error, `ls -l` repeats the query for each file."""
+    point = mount()
+    assert outcome(lambda root: os.getxattr(root, "security.selinux"), point) == errno.EOPNOTSUPP
+    assert outcome(lambda root: os.getxattr(root, "security.capability"), point) == errno.ENODATA
+
+
 def test_a_reload_shows_changes_of_cached_names(cluster, mount):
     writer = mount()
     for name in ["kept", "changed", "removed", "open"]:
@@ -260,6 +268,22 @@ def test_queued_changes_survive_the_loss_of_the_node(cluster, mount):
         commit(point)
         assert {path.name: path.read_bytes() for path in published.iterdir()} == contents
     assert {path.name: path.read_bytes() for path in (mount() / "published").iterdir()} == contents
+
+
+def test_a_listing_during_a_failover_keeps_working_directories(cluster, mount):
+    point = mount("--commit-every", "0")
+    directory = point / "parent" / "child"
+    directory.mkdir(parents=True)
+    commit(point)
+    victim = serving_node(cluster, point)
+    with contextlib.ExitStack() as cleanup:
+        held = os.open(directory, os.O_PATH)
+        cleanup.callback(os.close, held)
+        cluster.cli("fault", "kill", victim)
+        cleanup.callback(cluster.cli, "fault", "restart", victim)
+        assert os.listdir(directory.parent) == ["child"]
+        # The kernel appends "(deleted)" if the listing gave the name to another object.
+        assert os.readlink(f"/proc/self/fd/{held}") == str(directory)
 
 
 def serving_node(cluster, point):

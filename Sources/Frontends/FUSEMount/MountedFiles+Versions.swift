@@ -44,10 +44,15 @@ struct Renewal {
 }
 
 extension MountedFiles.State {
-    /// Whether a reply stays valid until the next reload. A flush changes the times of a file that is being written. The root's
-    /// attributes expire so that paths fail with ENOTCONN soon after the mount's process has died.
-    func lasts(_ node: Node?, asked: UInt64) -> Bool {
-        asked > renewal.began && node?.number != NodeTable.root && node?.writer == nil && node?.pending == nil
+    /// Records a reply for the kernel. With `isLasting` it stays valid until the next reload, with two exceptions. A flush changes the
+    /// times of a file that is being written. The root's attributes expire so that paths fail with ENOTCONN soon after the mount's process
+    /// has died.
+    mutating func present(_ number: UInt64, _ attributes: FileAttributes, asked: UInt64, isLasting: Bool, timeout: Double) -> Entry {
+        let mayLast = isLasting && asked > renewal.began && number != NodeTable.root
+        let entry = nodes.present(number, attributes, asked: asked) { node in
+            mayLast && node.writer == nil && node.pending == nil ? Renewal.lifetime : timeout
+        }
+        return entry ?? Entry(number: number, attributes: attributes, seconds: timeout)
     }
 }
 
@@ -139,7 +144,7 @@ extension MountedFiles {
                     // `until` describes the attributes. A name that is cached until a reload may outlast them.
                     let mayBeCached = self.options.cachesUntilReload || until.map({ .now < $0 }) == true
                     for place in places where isServed && mayBeCached {
-                        let found = await self.attributes(at: place, expecting: inode)
+                        let found = await self.attributes(at: place)
                         if found?.inode != inode { await tell(place.parent, .name(place.name)) }
                         isCurrent = found.map { old?.looksLike($0) == true } ?? false
                     }
@@ -149,14 +154,6 @@ extension MountedFiles {
                 }
             }
         }
-    }
-
-    /// After a failover, an object that this mount created appears under its committed number until the old number is used once.
-    private func attributes(at place: Place, expecting inode: InodeID) async -> FileAttributes? {
-        let found = await attributes(at: place)
-        guard inode.committed != inode, found?.inode == inode.committed else { return found }
-        _ = try? await attributes(.stat(path: FilePath(base: inode, components: []), followLinks: false))
-        return await attributes(at: place)
     }
 
     private func attributes(at place: Place) async -> FileAttributes? {

@@ -162,12 +162,7 @@ package final class MountedFiles: Sendable {
             let number = state.nodes.give(attributes.inode, attributes.type, at: place)
             if asked == nil, let place { state.missing.remove(place) }
             let asked = asked ?? state.nodes.tick()
-            state.nodes.learn(number, attributes, asked: asked)
-            let node = state.nodes[number]
-            let newest = Self.told(attributes, node)
-            let seconds = isLasting && state.lasts(node, asked: asked) ? Renewal.lifetime : max(0, options.attributeSeconds - age)
-            state.nodes.update(number) { $0.wasTold(newest, for: seconds) }
-            return Entry(number: number, attributes: newest, seconds: seconds)
+            return state.present(number, attributes, asked: asked, isLasting: isLasting, timeout: max(0, options.attributeSeconds - age))
         }
     }
 
@@ -261,12 +256,7 @@ package final class MountedFiles: Sendable {
     private func tell(_ attributes: FileAttributes, of number: UInt64, asked: UInt64) -> FileAttributes {
         let isLasting = cachesUntilReload
         return state.withLock { state in
-            state.nodes.learn(number, attributes, asked: asked)
-            let node = state.nodes[number]
-            let newest = Self.told(attributes, node)
-            let seconds = isLasting && state.lasts(node, asked: asked) ? Renewal.lifetime : options.attributeSeconds
-            state.nodes.update(number) { $0.wasTold(newest, for: seconds) }
-            return newest
+            state.present(number, attributes, asked: asked, isLasting: isLasting, timeout: options.attributeSeconds).attributes
         }
     }
 

@@ -74,7 +74,7 @@ extension SessionEndpoint {
         let asked = try await translated(.stat(path: path, followLinks: false), link, end).operation
         do throws(FileFailure) {
             let value = try await call(asked, nil, link, end).outcome.value
-            guard let value = state.withLock({ $0.isPresent(link) ? $0.shown(value) : nil }) else {
+            guard let value = state.withLock({ $0.isPresent(link) ? $0.shown(value, place) : nil }) else {
                 throw FileFailure(.unavailable, operation: "stat", object: path.description, cause: "the session was replaced")
             }
             guard case .attributes(let found) = value else { return nil }

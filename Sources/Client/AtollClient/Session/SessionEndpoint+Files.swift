@@ -76,7 +76,7 @@ extension SessionEndpoint {
     ) -> FileValue? {
         state.withLock { state in
             guard state.isPresent(link) || !operation.isOfSession(value, isVolume) else { return nil }
-            let value = state.shown(value)
+            let value = state.shown(value, place)
             switch (operation, value) {
             case (.open(_, let mode), .opened(let real, let attributes)):
                 return state.opened(real, attributes, writes: mode != .read)
@@ -170,9 +170,9 @@ extension SessionEndpoint.State {
     }
 
     /// A value of the present session as the mount shows it.
-    mutating func shown(_ value: FileValue) -> FileValue {
+    mutating func shown(_ value: FileValue, _ place: (InodeID) -> FilePath?) -> FileValue {
         switch value {
-        case .attributes, .opened, .entries: numbers.areTheSame ? value : value.renumbered { numbers.show($0) }
+        case .attributes, .opened, .entries: numbers.areTheSame ? value : value.renumbered { numbers.show($0) { place($0) != nil } }
         default: value
         }
     }

@@ -1,3 +1,4 @@
+import FileAPI
 import Primitives
 
 /// The numbers by which a mount shows objects, and those by which its present session knows them. They are the same as
@@ -39,8 +40,15 @@ struct ShownNumbers {
         return isFirst || !Self.isSessionsOwn(number) ? number : nil
     }
 
-    mutating func show(_ real: InodeID) -> InodeID {
+    /// A successor knows an object that an earlier session created by its committed number. If the owner still uses the number from
+    /// before the commit, the object keeps it: the kernel would treat a second number as another file.
+    mutating func show(_ real: InodeID, isInUse: (InodeID) -> Bool) -> InodeID {
         if let known = shown[real] { return known }
+        let original = InodeID(real.rawValue | 1 << 63)
+        if original != real, original.committed == real, current[original] == nil, isInUse(original) {
+            learn(original, is: real)
+            return original
+        }
         guard !isFirst, Self.isSessionsOwn(real) else { return real }
         fresh += 1
         let number = InodeID(fresh)

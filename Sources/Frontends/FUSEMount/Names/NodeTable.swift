@@ -262,8 +262,8 @@ struct NodeTable {
 
     @discardableResult
     mutating func update<Result>(_ number: UInt64, _ body: (inout Node) -> Result) -> Result? {
-        guard nodes[number] != nil else { return nil }
-        return body(&nodes[number]!)
+        guard let index = nodes.index(forKey: number) else { return nil }
+        return body(&nodes.values[index])
     }
 
     mutating func tick() -> UInt64 {
@@ -274,6 +274,17 @@ struct NodeTable {
     mutating func learn(_ number: UInt64, _ attributes: FileAttributes, asked: UInt64) {
         let (now, order) = (tick(), order)
         update(number) { $0.learn(attributes, asked: asked, at: now, order) }
+    }
+
+    /// Takes a reply as `learn` does, and returns what the kernel is to cache, with the seconds that `lifetime` allows.
+    mutating func present(_ number: UInt64, _ attributes: FileAttributes, asked: UInt64, lifetime: (Node) -> Double) -> Entry? {
+        let (now, order) = (tick(), order)
+        return update(number) { node in
+            node.learn(attributes, asked: asked, at: now, order)
+            let entry = Entry(number: number, attributes: MountedFiles.told(attributes, node), seconds: lifetime(node))
+            node.wasTold(entry.attributes, for: entry.seconds)
+            return entry
+        }
     }
 
     mutating func hasChanged(_ number: UInt64, until end: UInt64 = 0) {
