@@ -7,6 +7,7 @@ import argparse
 import contextlib
 import json
 import os
+import re
 import subprocess
 import tempfile
 import time
@@ -17,6 +18,7 @@ from typing import Any
 
 FILES_PER_DIRECTORY = 100
 FILE_BYTES = 3000
+SETTLE_SECONDS = 15  # A node returns free memory to the kernel after 5 to 10 idle seconds.
 
 
 def run(*command: str | Path) -> float:
@@ -62,9 +64,17 @@ class Cluster:
     def nodes(self) -> list[dict[str, Any]]:
         return list(json.loads(subprocess.check_output([self.program, "status", "--json"]))["nodes"])
 
-    def resident_bytes(self) -> list[int]:
-        pages = [int(Path(f"/proc/{node['pid']}/statm").read_text().split()[1]) for node in self.nodes()]
-        return [count * os.sysconf("SC_PAGE_SIZE") for count in pages]
+    def memory(self, field: str) -> list[int]:
+        """A field of /proc/PID/status for each node, in bytes."""
+        texts = [Path(f"/proc/{node['pid']}/status").read_text() for node in self.nodes()]
+        return [int(text.split(f"{field}:")[1].split()[0]) * 1024 for text in texts]
+
+    def restart_with_smallest_cache(self) -> float:
+        """A chunk cache fills whatever the number of files, and would hide their cost. Returns the seconds that starting took."""
+        run(self.program, "down")
+        for config in self.directory.glob("nodes/*/config.yaml"):
+            config.write_text(re.sub(r"cache_bytes: \d+", f"cache_bytes: {16 << 20}", config.read_text()))
+        return run(self.program, "up", "--detach")
 
     def terms(self) -> int:
         """The sum of the Raft terms on the first node. Every election raises it."""
@@ -122,18 +132,22 @@ def git(program: str, scratch: Path, files: int) -> None:
 def scale(program: str, scratch: Path, files: int) -> None:
     tree, point = make_tree(scratch / "tree", files), scratch / "mount"
     with Cluster(program, scratch, "volume") as cluster:
+        cluster.restart_with_smallest_cache()
+        run(program, "volume", "ls", "bench")
         with cluster.mounted(point) as empty:
-            idle, terms = cluster.resident_bytes(), cluster.terms()
+            idle, idle_peak, terms = cluster.memory("RssAnon"), cluster.memory("VmHWM"), cluster.terms()
         put = run(program, "volume", "put", "bench", tree, "/tree", "--wait", "all")
         collect = run(program, "gc")
         with cluster.mounted(point) as full:
             print(f"put {put:.1f} s, gc {collect:.1f} s, elections {cluster.terms() - terms}", flush=True)
             print(f"mount: empty {empty:.3f} s, full {full:.3f} s", flush=True)
-        print("bytes per file after the upload:", per_file(cluster.resident_bytes(), idle, files), flush=True)
-        run(program, "down")
-        start = run(program, "up", "--detach")
+        time.sleep(SETTLE_SECONDS)
+        print("bytes per file at the peak:", per_file(cluster.memory("VmHWM"), idle_peak, files))
+        print("bytes per file afterwards:", per_file(cluster.memory("RssAnon"), idle, files), flush=True)
+        start = cluster.restart_with_smallest_cache()
         run(program, "volume", "ls", "bench", "/tree")
-        print(f"bytes per file after a restart of {start:.1f} s:", per_file(cluster.resident_bytes(), idle, files), flush=True)
+        time.sleep(SETTLE_SECONDS)
+        print(f"bytes per file after a restart of {start:.1f} s:", per_file(cluster.memory("RssAnon"), idle, files), flush=True)
 
 
 def per_file(used: list[int], idle: list[int], files: int) -> list[int]:
