@@ -256,18 +256,16 @@ def test_queued_changes_survive_the_loss_of_the_node(cluster, mount):
     start_burst(point)
     (published / "old").write_text("old")
     commit(point)
-    victim = serving_node(cluster, point)
     with contextlib.ExitStack() as cleanup:
         for number, (name, content) in enumerate(contents.items()):
             (published / "new").write_bytes(content)
             (published / "new").rename(published / name)
             if number == 150:
                 (published / "old").unlink()
-                cluster.cli("fault", "kill", victim)
-                cleanup.callback(cluster.cli, "fault", "restart", victim)
+                cleanup.enter_context(killed_server(cluster, point))
         commit(point)
         assert {path.name: path.read_bytes() for path in published.iterdir()} == contents
-    assert {path.name: path.read_bytes() for path in (mount() / "published").iterdir()} == contents
+    assert {path.name: path.read_bytes() for path in (mount_latest(cluster, mount) / "published").iterdir()} == contents
 
 
 def test_a_listing_during_a_failover_keeps_working_directories(cluster, mount):
@@ -275,15 +273,48 @@ def test_a_listing_during_a_failover_keeps_working_directories(cluster, mount):
     directory = point / "parent" / "child"
     directory.mkdir(parents=True)
     commit(point)
-    victim = serving_node(cluster, point)
     with contextlib.ExitStack() as cleanup:
         held = os.open(directory, os.O_PATH)
         cleanup.callback(os.close, held)
-        cluster.cli("fault", "kill", victim)
-        cleanup.callback(cluster.cli, "fault", "restart", victim)
+        cleanup.enter_context(killed_server(cluster, point))
         assert os.listdir(directory.parent) == ["child"]
         # The kernel appends "(deleted)" if the listing gave the name to another object.
         assert os.readlink(f"/proc/self/fd/{held}") == str(directory)
+
+
+def test_objects_keep_their_numbers_through_two_failovers(cluster, mount):
+    point = mount("--commit-every", "0")
+    directories = [point / "restaged", point / "between"]
+    with contextlib.ExitStack() as cleanup:
+        directories[0].mkdir()
+        with killed_server(cluster, point):
+            directories[1].mkdir()
+            commit(point)
+        held = [os.open(directory, os.O_PATH) for directory in directories]
+        for descriptor in held:
+            cleanup.callback(os.close, descriptor)
+        number = directories[1].stat().st_ino
+        with killed_server(cluster, point):
+            assert sorted(os.listdir(point)) == ["between", "restaged"]
+            assert [Path(f"/proc/self/fd/{descriptor}").readlink() for descriptor in held] == directories
+    assert (mount_latest(cluster, mount) / "between").stat().st_ino == number
+
+
+def mount_latest(cluster, mount):
+    """A node that has just restarted may open a session before it has found the leader."""
+    point = mount()
+    cluster.cli("volume", "reload", point)
+    return point
+
+
+@contextlib.contextmanager
+def killed_server(cluster, point):
+    victim = serving_node(cluster, point)
+    cluster.cli("fault", "kill", victim)
+    try:
+        yield
+    finally:
+        cluster.cli("fault", "restart", victim)
 
 
 def serving_node(cluster, point):

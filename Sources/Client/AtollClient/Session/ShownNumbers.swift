@@ -12,6 +12,8 @@ struct ShownNumbers {
 
     private var current: [InodeID: InodeID] = [:]
     private var shown: [InodeID: InodeID] = [:]
+    /// The shown numbers of objects that earlier sessions restaged, by the numbers that a commit would have given them.
+    private var restaged: [InodeID: InodeID] = [:]
     private var fresh = sessionsOwn
     private var isFirst = true
 
@@ -22,6 +24,8 @@ struct ShownNumbers {
 
     /// Another session begins: nothing is known of its numbers.
     mutating func beginAnew() {
+        if restaged.count >= Self.limit { restaged = [:] }
+        for (number, real) in current where real.committed != real && real != number { restaged[real.committed] = number }
         isFirst = false
         current = [:]
         shown = [:]
@@ -44,14 +48,16 @@ struct ShownNumbers {
     /// before the commit, the object keeps it: the kernel would treat a second number as another file.
     mutating func show(_ real: InodeID, isInUse: (InodeID) -> Bool) -> InodeID {
         if let known = shown[real] { return known }
-        let original = InodeID(real.rawValue | 1 << 63)
-        if original != real, original.committed == real, current[original] == nil, isInUse(original) {
+        let provisional = InodeID(real.rawValue | 1 << 63)
+        let original = restaged[real] ?? (provisional.committed == real ? provisional : nil)
+        if let original, current[original] == nil, isInUse(original) {
             learn(original, is: real)
             return original
         }
         guard !isFirst, Self.isSessionsOwn(real) else { return real }
         fresh += 1
-        let number = InodeID(fresh)
+        // Each session draws its chosen numbers from a random place, so they can be shown as they are.
+        let number = real.committed != real && current[real] == nil && !isInUse(real) ? real : InodeID(fresh)
         learn(number, is: real)
         return number
     }
