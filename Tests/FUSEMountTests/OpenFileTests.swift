@@ -164,6 +164,21 @@ import Testing
         #expect(file.state.withLock { $0.names } == ["a", "z"] && file.state.withLock { $0.renames } == 0)
     }
 
+    @Test func aRenameOnAVolumeWaitsForTheCloseBeforeIt() async throws {
+        var options = MountOptions(kind: .volume, source: "volume/test")
+        options.closingPatience = .seconds(3_600)
+        let mount = MountedFiles(endpoint: file, options: options)
+        let (from, to) = (Place(parent: NodeTable.root, name: Array("f".utf8)), Place(parent: NodeTable.root, name: Array("g".utf8)))
+        let open = try await mount.open(try await mount.lookup(from.parent, from.name).number, flags: O_RDWR).handle
+        mount.willRelease(open)
+        let rename = Task.immediate { try await mount.rename(from, to: to, flags: 0) }
+        for _ in 0..<1_000 { await Task.yield() }
+        #expect(file.state.withLock { $0.renames } == 0)
+        await mount.release(open)
+        try await rename.value
+        #expect(file.state.withLock { $0.renames } == 1)
+    }
+
     /// As `rm -rf` meets it: refused while the file is open, and done as soon as it is closed, whichever of the two takes the name away.
     @Test func aHiddenNameIsKept() async throws {
         let (_, open) = try await open()

@@ -32,9 +32,9 @@ extension Processes {
                     }
                     return seen.checkpoints.withLock { $0 }
                 }
-                // A busy machine needs more rounds until the reader has seen two checkpoints.
+                // A busy machine needs more and longer rounds until the reader has seen two checkpoints.
                 for round in 1...120 where round <= 8 || seen.checkpoints.withLock({ Set($0.compactMap(\.number)).count < 2 }) {
-                    let delay = Double.random(in: 0.05...0.8)
+                    let delay = Double.random(in: 0.05...min(5, 0.8 + 0.2 * Double(max(0, round - 8))))
                     _ = LiveMount.shell("timeout -s KILL \(delay) /bin/sh '\(try script(cluster, round))'", in: writer.path)
                     let left = Checkpoint(writer.at("model"))
                     // Its last rename may be under way yet.
