@@ -138,10 +138,10 @@ def scale(program: str, scratch: Path, files: int) -> None:
             idle, idle_peak, terms = cluster.memory("RssAnon"), cluster.memory("VmHWM"), cluster.terms()
         put = run(program, "volume", "put", "bench", tree, "/tree", "--wait", "all")
         collect = run(program, "gc")
+        time.sleep(SETTLE_SECONDS)
         with cluster.mounted(point) as full:
             print(f"put {put:.1f} s, gc {collect:.1f} s, elections {cluster.terms() - terms}", flush=True)
             print(f"mount: empty {empty:.3f} s, full {full:.3f} s", flush=True)
-        time.sleep(SETTLE_SECONDS)
         print("bytes per file at the peak:", per_file(cluster.memory("VmHWM"), idle_peak, files))
         print("bytes per file afterwards:", per_file(cluster.memory("RssAnon"), idle, files), flush=True)
         start = cluster.restart_with_smallest_cache()

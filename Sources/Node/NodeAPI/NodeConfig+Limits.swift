@@ -9,8 +9,8 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     /// Whether new chunks that stay in the node's cache and do not compress are written past the kernel's. Default yes. Advice: no on disks
     /// that take milliseconds for each request, where short writes would wait behind long ones.
     package var directWrites = true
-    /// Files and directories in the node's replicas and sessions, beyond which creating one fails with ENOSPC. Default (nil) one for
-    /// each KiB of the machine's or the cgroup's memory; 0 for no limit; at most 2^40.
+    /// Files and directories in the node's replicas and sessions, beyond which creating one fails with ENOSPC. Default (nil) derived
+    /// from the machine's or the cgroup's memory; 0 for no limit; at most 2^40.
     package var files: UInt64?
     /// Sessions open at once. Default 4,096, range 16 to 1,000,000.
     package var sessions = 4_096

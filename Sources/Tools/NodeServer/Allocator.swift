@@ -3,9 +3,8 @@ import Foundation
 
 /// How a node wants its memory from the C library (mallopt(3)).
 enum Allocator {
-    /// Requests, replies and frames of up to 4 MiB come and go all the time. As it comes, the library has the system map and unmap many of
-    /// them, and each of their pages is cleared and faulted in anew. What is kept for the next ones is
-    /// bounded for each arena, and there are as many of those as threads can run at once.
+    /// Keeps buffers of up to 4 MiB in the heap. By default the library maps and unmaps many of them, and the kernel clears each page
+    /// again. Each arena keeps a bounded amount for reuse, and there is one arena per processor.
     static func keepBuffers() {
         atoll_keep_buffers(8 << 20, 16 << 20, Int32(clamping: ProcessInfo.processInfo.activeProcessorCount))
     }

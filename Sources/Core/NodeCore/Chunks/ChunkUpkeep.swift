@@ -10,7 +10,8 @@ package struct UpkeepSettings: Hashable, Sendable {
     package var interval: Duration = .seconds(600)
     /// From the moment the node knows the cluster to its first round; default 5 s.
     package var firstRound: Duration = .seconds(5)
-    /// Records of the namespaces looked at in one turn, of which there are up to 50 a second; default 1,024.
+    /// Records of the namespaces looked at in one turn, of which there are up to 50 a second; default 1,024. Eight times as many
+    /// while `atoll gc` waits.
     package var slice = 1_024
     /// Bytes a second that are fetched to repair what is missing; default 32 MiB, range 64 KiB...10 GiB.
     package var repairBytesPerSecond: UInt64 = 32 << 20
@@ -114,7 +115,7 @@ struct ChunkUpkeep {
 
     /// Whether an operator requested the current round.
     var isRequested: Bool { serving != nil }
-    /// `atoll gc` waits for this round: it requested it, or its own round is next.
+    /// `atoll gc` waits for this round or for the next.
     var isAwaited: Bool { serving != nil || requested != nil }
 
     mutating func scheduleFirstRound(at time: Instant) { due = time }
