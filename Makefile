@@ -12,7 +12,7 @@ DEBUG_INFO ?= none
 BUILD_OPTIONS := -debug-info-format $(DEBUG_INFO)
 DEBUG := --scratch-path $(SCRATCH)/debug $(BUILD_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
-PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libfuse3-dev fuse3
+PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
 # And the programs that the tests of mounts use unchanged; one that is missing is named and left out.
 TEST_PACKAGES := user-mode-linux socat kmod nfs-common nfs4-acl-tools iproute2 libnfs-utils curl attr acl gcc git python3 python3-gdbm python3-flufl.lock python3-pip \
@@ -29,7 +29,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees \
-    install uninstall dist test-dist test-operator test-containers test-upgrade
+    install uninstall dist test-dist test-operator test-containers test-s3 test-upgrade
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -72,7 +72,7 @@ ifdef ATOLL_BINARY
 TESTED_ATOLL := $(ATOLL_BINARY)
 else
 TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
-docs docs-check test-python test-browser test-operator test-client test-containers test-upgrade: build test-packages
+docs docs-check test-python test-browser test-operator test-client test-containers test-s3 test-upgrade: build test-packages
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
@@ -108,6 +108,11 @@ test-client:
 test-containers: python-environment
 	./deploy/container/tools.sh $(SCRATCH)/container-tools
 	CONTAINER_TOOLS=$(SCRATCH)/container-tools $(PYTEST) Tests/OperatorTests/containers.py $(PYTEST_ARGS)
+
+# Atoll with real S3 servers and clients. Needs micromamba.
+test-s3: python-environment
+	./deploy/s3/tools.sh $(SCRATCH)/s3-tools
+	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
 # A rolling upgrade from the first release under writes. Builds that release unless OLD_ATOLL names its program.
 test-upgrade: python-environment
@@ -189,4 +194,5 @@ format-check:
 
 clean:
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \
-	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool dist $(DEMO_DIR)
+	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
+	    $(SCRATCH)/s3-tools dist $(DEMO_DIR)

@@ -73,6 +73,10 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
     commands = swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])
     waiting[1:1] = [make("test-python"), commands, make("test-browser"), make("test-operator")]
+    if shutil.which("micromamba"):
+        waiting.insert(2, make("test-s3"))
+    else:
+        print("Skipping test-s3: it needs micromamba to install the S3 servers and clients.")
     if shutil.which("micromamba") and os.geteuid() == 0:
         waiting.append(make("test-containers"))
     else:

@@ -1,0 +1,68 @@
+"""The tests run the program that ATOLL_BINARY names with the S3 servers and clients in S3_TOOLS."""
+
+import os
+import uuid
+
+import pytest
+
+from clusters import running_cluster
+from deployments import Deployment
+from servers import AWS_ISOLATION, Garage, MinIO, tool
+
+
+@pytest.fixture(scope="session", autouse=True)
+def isolated_environment(tmp_path_factory):
+    """Keeps the tests away from the developer's own clusters, buckets and proxies, and puts the tools on PATH."""
+    binary = os.environ.get("ATOLL_BINARY")
+    assert binary, "set ATOLL_BINARY to the atoll program, or run `make test-s3`"
+    with pytest.MonkeyPatch.context() as patch:
+        for name in list(os.environ):
+            if name.startswith(("ATOLL_", "AWS", "RCLONE_")) or name.lower().endswith("_proxy"):
+                patch.delenv(name)
+        for name, value in AWS_ISOLATION.items():
+            patch.setenv(name, value)
+        patch.setenv("RCLONE_CONFIG", os.devnull)
+        patch.setenv("PATH", str(tool("rclone").parent), prepend=os.pathsep)
+        patch.setenv("ATOLL_BINARY", os.path.abspath(binary))
+        patch.setenv("XDG_DATA_HOME", str(tmp_path_factory.mktemp("data-home")))
+        yield
+
+
+@pytest.fixture(scope="session")
+def minio(isolated_environment, tmp_path_factory):
+    """Shared. A test that injects faults starts its own: `with MinIO(directory) as server`."""
+    with MinIO(tmp_path_factory.mktemp("minio")) as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def garage(isolated_environment, tmp_path_factory):
+    with Garage(tmp_path_factory.mktemp("garage")) as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def cluster(isolated_environment, tmp_path_factory):
+    """Three regions without added latency. Tests share it, so none may inject faults. Pass `cluster.client()` to the SDK."""
+    with running_cluster(tmp_path_factory.mktemp("shared") / "cluster") as shared:
+        yield shared
+
+
+@pytest.fixture
+def name():
+    """A name that no other test uses."""
+    return f"test-{uuid.uuid4().hex[:12]}"
+
+
+@pytest.fixture
+def deploy(tmp_path_factory):
+    """Creates deployments, not yet started, and kills their nodes after the test."""
+    created = []
+
+    def create(nodes=1, **options):
+        created.append(Deployment(tmp_path_factory.mktemp("deployment"), nodes, **options))
+        return created[-1]
+
+    yield create
+    for deployment in created:
+        deployment.kill()
