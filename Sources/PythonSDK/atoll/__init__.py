@@ -7,11 +7,13 @@ from ._output import enable_output
 from ._runtime.context import is_local
 from .app import App, Stub
 from .client import Client
+from .cloud_bucket_mount import CloudBucketMount
 from .exception import Error
 from .functions import Function, FunctionCall
 from .network_file_system import NetworkFileSystem, SharedVolume
 from .records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version, VolumeInfo
 from .retries import Retries
+from .secret import Secret
 from .volume import Volume
 
 __version__ = "0.1.0"
@@ -20,6 +22,7 @@ __all__ = [
     "App",
     "Change",
     "Client",
+    "CloudBucketMount",
     "Conflict",
     "Error",
     "FileEntry",
@@ -29,6 +32,7 @@ __all__ = [
     "NetworkFileSystem",
     "Receipt",
     "Retries",
+    "Secret",
     "SharedVolume",
     "Stub",
     "Version",

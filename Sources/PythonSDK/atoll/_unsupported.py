@@ -17,7 +17,7 @@ _ADVICE = {
     "schedule": "run the program from cron or a systemd timer",
 }
 _MODULE_NAMES = frozenset(
-    "CloudBucketMount Cls Cron Dict Image Mount Period Proxy Queue Sandbox Secret asgi_app batched concurrent enter exit "  # noqa: SIM905
+    "Cls Cron Dict Image Mount Period Proxy Queue Sandbox asgi_app batched concurrent enter exit "  # noqa: SIM905
     "fastapi_endpoint gpu method parameter web_endpoint web_server wsgi_app".split()
 )
 _warned_hints: set[str] = set()

@@ -14,6 +14,7 @@ from ._runtime import context
 from ._runtime.options import Mounts, Options
 from ._runtime.run import AppRun
 from .client import Client
+from .cloud_bucket_mount import CloudBucketMount
 from .exception import ExecutionError, InvalidError
 from .functions import Function
 from .network_file_system import NetworkFileSystem
@@ -56,7 +57,7 @@ class _Decorator:
 class App:
     """Groups functions. `volumes` are mounted for all of them."""
 
-    def __init__(self, name: str | None = None, *, volumes: Mounts[Volume] | None = None, **other: object) -> None:
+    def __init__(self, name: str | None = None, *, volumes: Mounts[Volume | CloudBucketMount] | None = None, **other: object) -> None:
         _unsupported.check_arguments("App()", other)
         self.name = None if name is None else _names.check_name(name, "App")
         self._defaults = Options().updated(volumes=volumes)
@@ -77,7 +78,7 @@ class App:
         _without_parentheses: None = None,
         *,
         network_file_systems: Mounts[NetworkFileSystem] | None = None,
-        volumes: Mounts[Volume] | None = None,
+        volumes: Mounts[Volume | CloudBucketMount] | None = None,
         region: str | Sequence[str] | None = None,
         timeout: float | None = None,
         retries: int | Retries | None = None,
@@ -183,7 +184,7 @@ class App:
 class Stub(App):
     """Deprecated: the old name of `App`."""
 
-    def __init__(self, name: str | None = None, *, volumes: Mounts[Volume] | None = None, **other: object) -> None:
+    def __init__(self, name: str | None = None, *, volumes: Mounts[Volume | CloudBucketMount] | None = None, **other: object) -> None:
         _unsupported.deprecated("Stub", "App")
         super().__init__(name, volumes=volumes, **other)
 

@@ -17,6 +17,7 @@ from ._runtime.options import Mounts, Options, check_distinct
 from ._runtime.pickling import dumps
 from ._runtime.protocol import Outcome, Settings
 from .client import Client
+from .cloud_bucket_mount import CloudBucketMount
 from .exception import ExecutionError, InvalidError
 from .network_file_system import NetworkFileSystem
 from .retries import Retries
@@ -173,7 +174,7 @@ class Function(Generic[P, R]):
         self,
         *,
         network_file_systems: Mounts[NetworkFileSystem] | None = None,
-        volumes: Mounts[Volume] | None = None,
+        volumes: Mounts[Volume | CloudBucketMount] | None = None,
         region: str | Sequence[str] | None = None,
         timeout: float | None = None,
         retries: int | Retries | None = None,
@@ -235,7 +236,7 @@ class Function(Generic[P, R]):
         mounts = tuple((path, _mounts.Source(handle._record(), handle._options)) for path, handle in options.mounts.items())
         check_distinct({path: source.record.id for path, source in mounts})
         limits = (options.timeout, options.retries, options.max_workers, options.idle_timeout)
-        return Settings(self._tag, self.name, mounts, options.regions, *limits)
+        return Settings(self._tag, self.name, mounts, tuple(options.buckets.items()), options.regions, *limits)
 
 
 def _import(module: str, file: str, name: str) -> Function[..., Any]:

@@ -14,11 +14,12 @@ from ..client import Client
 from ..exception import ExecutionError
 from ..functions import Function
 from . import context
+from .buckets import BucketMounts
 from .parent_link import ParentLink
 from .protocol import Call, Channel, Outcome, Setup, Started
 
 
-def serve(descriptor: int) -> None:
+def serve(descriptor: int, scratch: str) -> None:
     link = context.parent = ParentLink(Channel(descriptor))
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
@@ -31,14 +32,16 @@ def serve(descriptor: int) -> None:
     sys.argv = setup.argv
     Client._default = setup.client
     _mounts.active.update(setup.settings.mounts)
+    buckets = BucketMounts(setup.settings.buckets, scratch)
     function: Function[..., Any] | None = None
     while isinstance(call := link.inbox.get(), Call):
         try:
-            # Loaded here so that an import error is the outcome of a call.
-            function = function or pickle.loads(setup.function)
-            args, kwargs = pickle.loads(call.arguments)
-            result = function.local(*args, **kwargs)
-            outcome = Outcome.of_result(_event_loop().run_until_complete(result) if inspect.isawaitable(result) else result)
+            with buckets.during_call():
+                # Loaded here so that an import error is the outcome of a call.
+                function = function or pickle.loads(setup.function)
+                args, kwargs = pickle.loads(call.arguments)
+                result = function.local(*args, **kwargs)
+                outcome = Outcome.of_result(_event_loop().run_until_complete(result) if inspect.isawaitable(result) else result)
         except BaseException as error:
             outcome = Outcome.of_error(_for_caller(error, setup.settings.name))
         for stream in (sys.stdout, sys.stderr):

@@ -23,10 +23,13 @@ def check(path: str) -> None:
         raise InvalidError(f"cannot mount on {path}: {existing} is not a directory; choose another mount path")
 
 
-def command_prefix(paths: Iterable[str]) -> list[str]:
-    """Runs a command with those mount points that this user cannot create on the real disk."""
+def command_prefix(paths: Iterable[str], *, needs_namespace: bool) -> list[str]:
+    """Runs a command with those mount points that this user cannot create on the real disk.
+
+    With `needs_namespace`, the command gets a mount namespace even if there are none.
+    """
     missing = [path for path in paths if shadow.is_needed(path)]
-    if not missing:
+    if not missing and not needs_namespace:
         return []
     user = [] if os.geteuid() == 0 else ["--user", "--map-current-user", "--keep-caps"]
     return ["unshare", *user, "--mount", "--propagation=slave", "--", sys.executable, "-I", "-S", shadow.__file__, *missing, "--"]

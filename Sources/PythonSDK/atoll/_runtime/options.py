@@ -8,18 +8,20 @@ from typing import TypeAlias, TypeVar
 
 from .. import _names
 from .._handle import Handle
+from ..cloud_bucket_mount import CloudBucketMount
 from ..exception import InvalidError
 from ..network_file_system import NetworkFileSystem
 from ..retries import Retries
 from ..volume import Volume
 
-H = TypeVar("H", bound=Handle)
+H = TypeVar("H", bound=Handle | CloudBucketMount)
 Mounts: TypeAlias = Mapping[str, H] | Mapping[PurePosixPath, H] | Mapping[str | PurePosixPath, H]
 
 
 @dataclass(frozen=True)
 class Options:
     mounts: dict[str, Handle] = field(default_factory=dict)
+    buckets: dict[str, CloudBucketMount] = field(default_factory=dict)
     regions: tuple[str, ...] = ()
     timeout: float = 300
     retries: Retries = field(default_factory=lambda: Retries(max_retries=0))
@@ -30,7 +32,7 @@ class Options:
         self,
         *,
         network_file_systems: Mounts[NetworkFileSystem] | None = None,
-        volumes: Mounts[Volume] | None = None,
+        volumes: Mounts[Volume | CloudBucketMount] | None = None,
         region: str | Sequence[str] | None = None,
         timeout: float | None = None,
         retries: int | Retries | None = None,
@@ -42,8 +44,13 @@ class Options:
         paths = [path for path, _ in added]
         if repeated := [path for path in paths if paths.count(path) > 1]:
             raise InvalidError(f"two file systems have the mount path {repeated[0]}")
-        options = replace(self, mounts={**self.mounts, **dict(added)})
-        _check_together(options.mounts)
+        merged = self.mounts | self.buckets | dict(added)
+        _check_together(merged)
+        options = replace(
+            self,
+            mounts={path: each for path, each in merged.items() if isinstance(each, Handle)},
+            buckets={path: each for path, each in merged.items() if isinstance(each, CloudBucketMount)},
+        )
         if region is not None:
             regions = (region,) if isinstance(region, str) or not isinstance(region, Sequence) else tuple(region)
             if not regions or not all(isinstance(name, str) and name for name in regions):
@@ -71,24 +78,26 @@ def check_distinct(identities: Mapping[str, object]) -> None:
             raise InvalidError(f"the same file system cannot be mounted on both {seen[identity]} and {path}")
 
 
-def _checked(mounts: Mounts[H] | None, expected: type[H], parameter: str) -> list[tuple[str, Handle]]:
+def _checked(mounts: Mounts[H] | None, expected: type[Handle], parameter: str) -> list[tuple[str, Handle | CloudBucketMount]]:
     if mounts is None:
         return []
     if not isinstance(mounts, Mapping):
         raise InvalidError(f"invalid {parameter}: expected a dict from mount path to {expected.__name__}")
     for path, handle in mounts.items():
-        if not isinstance(handle, expected):
-            other = "volumes" if isinstance(handle, Volume) else "network_file_systems" if isinstance(handle, Handle) else None
-            advice = f"pass it in {other}= instead" if other else f"use {expected.__name__}.from_name()"
+        proper = (
+            "volumes" if isinstance(handle, Volume | CloudBucketMount) else "network_file_systems" if isinstance(handle, Handle) else None
+        )
+        if proper != parameter:
+            advice = f"pass it in {proper}= instead" if proper else f"use {expected.__name__}.from_name()"
             raise InvalidError(f"{parameter}[{str(path)!r}] is a {type(handle).__name__}, not a {expected.__name__}; {advice}")
     return [(_names.check_mount_path(path), handle) for path, handle in mounts.items()]
 
 
-def _check_together(mounts: dict[str, Handle]) -> None:
+def _check_together(mounts: Mapping[str, Handle | CloudBucketMount]) -> None:
     for path in mounts:
         if inner := [other for other in mounts if other.startswith(f"{path}/")]:
             raise InvalidError(f"the mount path {inner[0]} is below the mount path {path}")
-    bindings = {path: handle._binding for path, handle in mounts.items()}
+    bindings = {path: handle._binding for path, handle in mounts.items() if isinstance(handle, Handle)}
     check_distinct({path: (each.name, each.environment, id(each.client)) if each.name else id(each) for path, each in bindings.items()})
 
 

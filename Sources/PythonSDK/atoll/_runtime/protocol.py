@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 from .._api.catalog import Record
 from .._mounts import Source
 from ..client import Client
+from ..cloud_bucket_mount import CloudBucketMount
 from ..exception import ExecutionError, RemoteError
 from ..retries import Retries
 from .pickling import drop_columns, dumps, dumps_error
@@ -22,11 +23,16 @@ class Settings:
     tag: str
     name: str
     mounts: tuple[tuple[str, Source], ...]
+    buckets: tuple[tuple[str, CloudBucketMount], ...]
     regions: tuple[str, ...]
     timeout: float
     retries: Retries
     max_workers: int | None
     idle_timeout: float
+
+    @property
+    def mount_paths(self) -> list[str]:
+        return [path for path, _ in (*self.mounts, *self.buckets)]
 
 
 # The functions whose calls led to a call, outermost first.

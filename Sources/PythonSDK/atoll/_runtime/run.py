@@ -93,7 +93,7 @@ class AppRun:
 
     def _check(self, function: "Function[..., Any]") -> None:
         self._regions.matching(function._options.regions)
-        for path in function._options.mounts:
+        for path in (*function._options.mounts, *function._options.buckets):
             mount_points.check(path)
         function._check_mounts(self.client)
 
@@ -138,7 +138,7 @@ class AppRun:
         variables.update(ATOLL_REGION=region, ATOLL_ENVIRONMENT=self._environment, ATOLL_APP=self.lease.app_id)
         situation = (region, *(source.record.id for _, source in settings.mounts if source.record.kind == "nfs"))
         _output.status(f"starting a worker for {settings.name} in {region}")
-        held = self._mount_points.create(path for path, _ in settings.mounts)
+        held = self._mount_points.create(settings.mount_paths)
         worker = Worker(setup, region, variables, held, self._submit_nested, lambda text: self._warn(situation, text))
         self._count_workers(1)
         return worker

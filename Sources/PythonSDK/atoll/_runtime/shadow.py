@@ -11,6 +11,7 @@ import ctypes
 import os
 import sys
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 # From <sys/mount.h>.
@@ -27,6 +28,20 @@ def nearest_existing(path: str) -> str:
 def is_needed(path: str) -> bool:
     existing = nearest_existing(path)
     return existing != path and not os.access(existing, os.W_OK | os.X_OK)
+
+
+@contextlib.contextmanager
+def tmpfs(directory: str) -> Iterator[None]:
+    """Covers the directory with an empty one that this user owns."""
+    _mount("tmpfs", directory, 0, b"tmpfs", b"mode=755")
+    try:
+        yield
+    finally:
+        detach(directory)
+
+
+def detach(mount_point: str) -> None:
+    _libc.umount2(os.fsencode(mount_point), _DETACH)
 
 
 def _check(result: int, target: str) -> None:
@@ -73,7 +88,7 @@ def _cover(directory: str, mount_points: list[str]) -> None:
         else:
             _mount(copy, directory, _MOVE)
     finally:
-        _libc.umount2(os.fsencode(copy), _DETACH)
+        detach(copy)
         os.rmdir(copy)
 
 

@@ -7,8 +7,10 @@ It runs no user code, so this works even while a function holds the GIL.
 import contextlib
 import ctypes
 import os
+import shutil
 import signal
 import sys
+import tempfile
 import threading
 import time
 from pathlib import Path
@@ -28,19 +30,21 @@ def main() -> None:
     channel, lifeline, *held = map(int, sys.argv[1:])
     os.set_inheritable(channel, False)
     _prctl(_PR_SET_CHILD_SUBREAPER, 1)
+    # The child creates this directory only if it mounts a bucket.
+    scratch = os.path.join(tempfile.gettempdir(), f"atoll-worker-{os.urandom(8).hex()}")
     child = os.fork()
     if child == 0:
         os.setpgid(0, 0)
         _prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
         for descriptor in (lifeline, *held):
             os.close(descriptor)
-        executor.serve(channel)
+        executor.serve(channel, scratch)
         return
     os.close(channel)
-    _supervise(child, lifeline)
+    _supervise(child, lifeline, scratch)
 
 
-def _supervise(child: int, lifeline: int) -> NoReturn:
+def _supervise(child: int, lifeline: int, scratch: str) -> NoReturn:
     def kill(*signal_arguments: object) -> None:
         with contextlib.suppress(ProcessLookupError, PermissionError):
             os.killpg(child, signal.SIGKILL)
@@ -62,6 +66,7 @@ def _supervise(child: int, lifeline: int) -> NoReturn:
     kill()
     _end_orphans(child)
     os.waitpid(child, 0)
+    shutil.rmtree(scratch, ignore_errors=True)
     os._exit(ended.si_status if ended.si_code == os.CLD_EXITED else 128 + ended.si_status)
 
 

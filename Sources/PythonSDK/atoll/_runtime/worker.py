@@ -53,10 +53,9 @@ class Worker:
         self._nested: dict[int, Future[Outcome]] = {}
         self._stderr = ""
         self._has_started = False
-        prefix: list[str] = []
+        prefix = mount_points.command_prefix(setup.settings.mount_paths, needs_namespace=bool(setup.settings.buckets))
         if setup.settings.mounts:
             mounts = [f"--mount={source.run_argument(path)}" for path, source in setup.settings.mounts]
-            prefix = mount_points.command_prefix(path for path, _ in setup.settings.mounts)
             prefix += [_program.find("mount file systems for a function"), "run", f"--region={region}", *mounts, "--"]
         ours, theirs = socket.socketpair()
         self._lifeline = Lifeline()
