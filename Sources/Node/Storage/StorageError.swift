@@ -28,11 +28,15 @@ package enum StorageError: Error, Hashable, Sendable {
     case closed(path: String)
     /// An earlier failure left this object unusable until the process starts again.
     case failed(path: String, cause: String)
+    /// A request to the bucket failed, after retries.
+    case objectStore(String)
+    /// The local cache is full of packs that are not uploaded yet. Nothing was changed.
+    case backlogFull(cause: String)
 
     /// Whether the same call may succeed later without anybody changing it.
     package var isRetryable: Bool {
         switch self {
-        case .noSpace, .lostBeforeSync, .locked: true
+        case .noSpace, .lostBeforeSync, .locked, .objectStore, .backlogFull: true
         case .io, .corrupt, .corruptChunk, .missingChunk, .newerFormat, .foreign, .index, .tooLarge, .invalid, .closed, .failed: false
         }
     }
@@ -60,6 +64,8 @@ extension StorageError: CustomStringConvertible {
         case .lostBeforeSync(let path): "\(path): the disk failed before the data was synced; write it again"
         case .tooLarge(let what, let size, let limit): "\(what) of \(size) bytes is too large, at most \(limit) are allowed"
         case .invalid(let operation, let what): "\(operation): \(what)"
+        case .objectStore(let message): "object store: \(message)"
+        case .backlogFull(let cause): "the local cache is full of data that is not uploaded yet (\(cause))"
         case .closed(let path): "\(path) is closed"
         case .failed(let path, let cause): "\(path) is unusable after an earlier failure (\(cause)); restart the node"
         }

@@ -23,4 +23,8 @@ package enum StorageMutant: String, CaseIterable, Sendable {
     case packNumberReused = "pack-number-reused"
     /// A pack goes before the index that names the copies of its chunks is durable.
     case packRetiredEarly = "pack-retired-early"
+    /// A pack becomes evictable although its upload failed.
+    case uploadNotConfirmed = "upload-not-confirmed"
+    /// A compacted pack leaves the bucket before the copies of its chunks are there.
+    case objectDeletedEarly = "object-deleted-early"
 }

@@ -12,7 +12,11 @@ final class Monitor: @unchecked Sendable {
         condition = .allocate(capacity: 1)
         condition.initialize(to: pthread_cond_t())
         precondition(pthread_mutex_init(mutex, nil) == 0, "pthread_mutex_init")
-        precondition(pthread_cond_init(condition, nil) == 0, "pthread_cond_init")
+        var attributes = pthread_condattr_t()
+        pthread_condattr_init(&attributes)
+        defer { pthread_condattr_destroy(&attributes) }
+        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
+        precondition(pthread_cond_init(condition, &attributes) == 0, "pthread_cond_init")
     }
 
     deinit {
@@ -26,6 +30,15 @@ final class Monitor: @unchecked Sendable {
     func unlock() { precondition(pthread_mutex_unlock(mutex) == 0, "pthread_mutex_unlock") }
     /// Waits for a signal; the mutex must be held, and is held again afterwards.
     func wait() { precondition(pthread_cond_wait(condition, mutex) == 0, "pthread_cond_wait") }
+    /// As `wait`, but returns after `timeout` at the latest.
+    func wait(timeout: Duration) {
+        var end = timespec()
+        clock_gettime(CLOCK_MONOTONIC, &end)
+        let nanoseconds = end.tv_nsec + Int(timeout.components.attoseconds / 1_000_000_000)
+        end.tv_sec += Int(timeout.components.seconds) + nanoseconds / 1_000_000_000
+        end.tv_nsec = nanoseconds % 1_000_000_000
+        pthread_cond_timedwait(condition, mutex, &end)
+    }
     func signal() { pthread_cond_signal(condition) }
     func broadcast() { pthread_cond_broadcast(condition) }
 

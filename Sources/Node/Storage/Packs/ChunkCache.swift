@@ -30,6 +30,8 @@ final class ChunkCache: @unchecked Sendable {
         return adopt(id, parts)
     }
 
+    func contains(_ id: ChunkID) -> Bool { monitor.withLock { chunks.contains(id) || lent[id] != nil } }
+
     /// Where too much is lent already it is copied at once.
     func lend(_ id: ChunkID, _ parts: [SharedBytes]) {
         let count = parts.byteCount

@@ -43,7 +43,7 @@ extension ChunkStore {
         defer { compactor.unlock() }
         var step = CompactionStep()
         while step.copiedBytes < budget {
-            guard let number = try packToCompact(thoroughUpTo), let file = try files.reader(number) else {
+            guard let number = try packToCompact(thoroughUpTo), let file = try reader(number) else {
                 compaction = nil
                 step.isIdle = true
                 return step
@@ -57,7 +57,8 @@ extension ChunkStore {
             if let current = compaction.take() {
                 cursor = current
             } else {
-                let entries = try PackScanner.entries(file)
+                let stub = bucket?[number] == nil ? nil : try bucket?.stubs.read(number)
+                let entries = if let stub { stub.entries } else { try PackScanner.entries(file) }
                 cursor = CompactionCursor(
                     pack: number, frames: entries.map { (id: $0.id, location: ChunkLocation(pack: number, entry: $0)) })
             }
@@ -82,6 +83,8 @@ extension ChunkStore {
         for row in try index.packs() where row.number != current && row.number < next {
             let share = Double(row.liveBytes) / Double(max(row.length, 1))
             var isFragmented = share < options.fragmentationThreshold
+            // A pack that was sealed for its age can be mostly header and footer, and so would its copy be.
+            if bucket != nil, !Self.hasDeadBytes(row, length: row.length) { isFragmented = false }
             if let thoroughUpTo { isFragmented = row.number <= thoroughUpTo && Self.hasDeadBytes(row, length: row.length) }
             if row.liveBytes == 0 || isFragmented, share < best?.share ?? .infinity { best = (row.number, share) }
         }
@@ -114,9 +117,9 @@ extension ChunkStore {
     }
 
     /// Bytes that may be copied now, if the pack's live chunks need more; nil if they fit. Half of the free space is left to the
-    /// log and the index. A store without a reserve does not watch free space.
+    /// log and the index. A store without a reserve does not watch free space, and one with a bucket evicts instead.
     private func limitedRoom(forCopying number: UInt64) throws(StorageError) -> Int? {
-        guard options.reserveBytes > 0 else { return nil }
+        guard options.reserveBytes > 0, bucket == nil else { return nil }
         let room = try system.space(directory).free / 2
         guard room < options.packSize, let row = try index.packs().first(where: { $0.number == number }), row.liveBytes > room
         else { return nil }
@@ -155,7 +158,7 @@ extension ChunkStore {
 
     /// Copies live frames as they are, verified, and moves their rows.
     private func copy(_ cursor: inout CompactionCursor, budget: Int) throws(StorageError) -> Int {
-        guard let file = try files.reader(cursor.pack) else { return 0 }
+        guard var file = try reader(cursor.pack) else { return 0 }
         var moves: [(id: ChunkID, from: ChunkLocation, to: ChunkLocation)] = []
         var last = StageTicket.durable
         var copied = 0
@@ -163,21 +166,16 @@ extension ChunkStore {
             let (id, from) = cursor.frames[cursor.next]
             cursor.next += 1
             guard let row = try index.lookup(id), row.isSame(as: from) else { continue }
-            guard let bytes = try file.readIfReadable(at: from.offset, count: ChunkFrame.headerSize + Int(from.storedLength)) else {
-                try setApart(id, at: from, because: Self.unreadable)
-                continue
-            }
-            guard bytes.withUnsafeBytes({ (try? ChunkFrame(verifying: $0)) != nil }) else {
-                try setApart(id, at: from, because: "its frame does not match its checksum")
-                continue
-            }
+            guard let bytes = try verifiedFrame(id, at: from, in: &file) else { continue }
             let ticket = try bytes.withBytes { buffer throws(StorageError) in
                 let frame = NewFrame(
                     id: id, head: Array(bytes[..<ChunkFrame.headerSize]),
                     payload: buffer.part(ChunkFrame.headerSize, Int(from.storedLength)))
-                writer.lock()
-                defer { writer.unlock() }
-                return try write([frame], usingReserve: true) { moved, to in moves.append((moved, from, to)) }
+                return try withBacklogSpace(for: [frame]) { () throws(StorageError) in
+                    writer.lock()
+                    defer { writer.unlock() }
+                    return try write([frame], usingReserve: true) { moved, to in moves.append((moved, from, to)) }
+                }
             }
             last = try last.merged(with: ticket)
             copied += from.frameSize
@@ -188,13 +186,27 @@ extension ChunkStore {
         return copied
     }
 
+    /// Reads a frame, or quarantines its chunk and returns nil. If a cached copy is corrupt, `file` becomes the one in the bucket.
+    private func verifiedFrame(_ id: ChunkID, at place: ChunkLocation, in file: inout File, mayBeCached: Bool = true)
+        throws(StorageError) -> [UInt8]?
+    {
+        let bytes = try file.readIfReadable(at: place.offset, count: ChunkFrame.headerSize + Int(place.storedLength))
+        if let bytes, bytes.withUnsafeBytes({ (try? ChunkFrame(verifying: $0)) != nil }) { return bytes }
+        if mayBeCached, let original = uncachedReader(place.pack) {
+            file = original
+            return try verifiedFrame(id, at: place, in: &file, mayBeCached: false)
+        }
+        try setApart(id, at: place, because: bytes == nil ? Self.unreadable : "its frame does not match its checksum")
+        return nil
+    }
+
     /// Removes a pack in which nothing lives; false where something still does.
     private func retire(_ number: UInt64, _ step: inout CompactionStep) throws(StorageError) -> Bool {
         guard !state.withLock({ unindexed.contains { $0.location.pack == number } }) else { return false }
         guard let row = try index.packs().first(where: { $0.number == number }), row.liveChunks == 0 else { return false }
         if options.mutant != .packRetiredEarly { try index.checkpoint() }
-        let size = try files.reader(number)?.size() ?? 0
-        try files.remove(number)
+        let size = try reader(number)?.size() ?? 0
+        try removePack(number)
         _ = try index.drop(pack: number, scanningRows: false)
         step.freedBytes += size
         state.withLock { freedBytes += size }

@@ -50,7 +50,7 @@ extension ChunkStore {
                 if let bytes = try? readAgain(id, pack: place.pack, offset: place.offset) { return bytes }
                 throw .corruptChunk(id, path: files.path(place.pack), offset: place.offset, what: "its data is corrupt")
             }
-            guard let file = try files.reader(location.pack) else { continue }
+            guard let file = try reader(location.pack) else { continue }
             do throws(StorageError) {
                 return try read(id, at: location, in: file)
             } catch {
@@ -64,7 +64,8 @@ extension ChunkStore {
     /// Reads a quarantined chunk at its old place and stores it again if it is intact. A read error can be transient, and this
     /// may be the only copy.
     private func readAgain(_ id: ChunkID, pack: UInt64, offset: UInt64) throws(StorageError) -> [UInt8]? {
-        guard let file = try files.reader(pack) else { return nil }
+        if let uploaded = bucket?[pack] { bucket?.cache.evict(uploaded) }
+        guard let file = try reader(pack) else { return nil }
         let head = try file.read(at: offset, count: ChunkFrame.headerSize)
         guard let frame = head.withUnsafeBytes({ try? ChunkFrame(header: $0) }), frame.id == id else { return nil }
         let payload = try file.read(at: offset + UInt64(ChunkFrame.headerSize), count: Int(frame.storedLength))
@@ -78,7 +79,7 @@ extension ChunkStore {
     static let unreadable = "the disk cannot read it"
 
     /// Reads the payload and proves it by its hash; what fails is set apart, so that a good copy can be put.
-    private func read(_ id: ChunkID, at location: ChunkLocation, in file: File) throws(StorageError) -> [UInt8] {
+    private func read(_ id: ChunkID, at location: ChunkLocation, in file: File, mayBeCached: Bool = true) throws(StorageError) -> [UInt8] {
         let start = location.offset + UInt64(ChunkFrame.headerSize)
         var problem: String?
         var raw: [UInt8] = []
@@ -104,6 +105,7 @@ extension ChunkStore {
         }
         if problem == nil, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id { problem = "its data does not match its hash" }
         guard let problem else { return raw }
+        if mayBeCached, let original = uncachedReader(location.pack) { return try read(id, at: location, in: original, mayBeCached: false) }
         try setApart(id, at: location, because: problem)
         throw .corruptChunk(id, path: file.path, offset: location.offset, what: problem)
     }
@@ -112,7 +114,8 @@ extension ChunkStore {
         cache.remove(id)
         try? flush()
         guard try index.quarantine(id, at: location) else { return }
-        report(.quarantined(StorageFinding(path: files.path(location.pack), offset: location.offset, what: "chunk \(id.hex): \(problem)")))
+        let path = bucket?.open(location.pack)?.path ?? files.path(location.pack)
+        report(.quarantined(StorageFinding(path: path, offset: location.offset, what: "chunk \(id.hex): \(problem)")))
     }
 
     /// Whoever is told "yes" counts on it, so what is staged is made durable first. Throws `.lostBeforeSync` or what the
@@ -165,7 +168,8 @@ extension ChunkStore {
                 step.chunks += 1
                 step.bytes += Int(location.rawLength)
                 do throws(StorageError) {
-                    _ = try load(id)
+                    // A bucket scrubs its own objects, and downloads cost money.
+                    if bucket?[location.pack] == nil { _ = try load(id) }
                 } catch {
                     guard case .corruptChunk(_, let path, let offset, let what) = error else {
                         if case .missingChunk = error { continue }

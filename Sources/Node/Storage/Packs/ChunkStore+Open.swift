@@ -4,16 +4,20 @@ import Primitives
 extension ChunkStore {
     static func indexPath(_ directory: String) -> String { directory + "/index.sqlite" }
 
-    /// Reads `store.json`, or writes it where the directory is new.
-    static func openIdentity(_ directory: String, system: any FileSystem) throws(StorageError) -> (high: UInt64, low: UInt64) {
+    /// Reads `store.json`, or writes it if the directory is new. Raises its format to `minimumFormat`, which older versions then refuse.
+    static func openIdentity(_ directory: String, minimumFormat: UInt64 = 1, system: any FileSystem) throws(StorageError) -> (
+        high: UInt64, low: UInt64
+    ) {
         let path = directory + "/store.json"
+        func write(_ id: ClusterID) throws(StorageError) {
+            try system.replace(path, with: FlatJSON([("format", .number(minimumFormat)), ("store", .text(id.description))]).bytes)
+        }
         guard system.exists(path) else {
             guard try system.names(directory + "/packs").isEmpty else {
                 throw .corrupt(path: path, offset: 0, what: "it is missing, but there are packs")
             }
             let id = ClusterID.random()
-            let json = FlatJSON([("format", .number(format)), ("store", .text(id.description))])
-            try system.replace(path, with: json.bytes)
+            try write(id)
             return (id.high, id.low)
         }
         // Its maker may have been killed, or have failed, before the name was durable.
@@ -26,6 +30,7 @@ extension ChunkStore {
         guard let id = json.text("store").flatMap({ ClusterID($0) }) else {
             throw .corrupt(path: path, offset: 0, what: "it has no store id")
         }
+        if found < minimumFormat { try write(id) }
         return (id.high, id.low)
     }
 
@@ -76,20 +81,27 @@ extension ChunkStore {
         try system.syncDirectory(directory + "/packs")
         var numbers = try files.numbers()
         let rows = try index.packs()
-        for row in rows where !numbers.contains(row.number) {
+        let uploaded = try loadStubs()
+        let present = Set(numbers).union(uploaded.keys)
+        for row in rows where !present.contains(row.number) {
             let lost = try index.drop(pack: row.number, scanningRows: row.liveChunks > 0)
             guard lost > 0 else { continue }
             note(files.path(row.number), 0, "the pack is missing with \(lost) chunks")
         }
-        nextPack = (max(numbers.last ?? 0, rows.last?.number ?? 0)) + 1
+        nextPack = max(present.max() ?? 0, rows.last?.number ?? 0) + 1
         // A pack shorter than its header was being made; nothing in it was acknowledged.
         while let last = numbers.last, let file = try files.reader(last), try file.size() < UInt64(PackHeader.size) {
             try files.remove(last)
             numbers.removeLast()
         }
-        for number in numbers {
-            let row = rows.first { $0.number == number }
-            try recover(pack: number, row: row, isLast: number == numbers.last)
+        let rowOfPack = Dictionary(uniqueKeysWithValues: rows.map { ($0.number, $0) })
+        for number in present.sorted() {
+            let row = rowOfPack[number]
+            if uploaded[number] == nil {
+                try recover(pack: number, row: row, isLast: number == numbers.last)
+            } else if row?.isSealed != true, let stub = try bucket?.stubs.read(number) {
+                try addToIndex(stub.pack, stub.entries, replacing: number > rows.last?.number ?? 0)
+            }
         }
     }
 

@@ -107,6 +107,10 @@ extension ChunkStore {
     /// Appends the frames of different chunks to the active pack, but for those with which another thread was faster.
     func append(_ frames: [NewFrame], isDirect: Bool = false) throws(StorageError) -> [(ticket: StageTicket, isNew: Bool)] {
         guard !frames.isEmpty else { return [] }
+        return try withBacklogSpace(for: frames) { () throws(StorageError) in try appendNew(frames, isDirect: isDirect) }
+    }
+
+    private func appendNew(_ frames: [NewFrame], isDirect: Bool) throws(StorageError) -> [(ticket: StageTicket, isNew: Bool)] {
         writer.lock()
         defer {
             let due = active?.takeWriteback()
@@ -140,6 +144,7 @@ extension ChunkStore {
             throw .noSpace(operation: "put", path: directory)
         }
         let pack = try packForAppending(size)
+        defer { bucket?.cache.record(pack.number, size: pack.tail + UInt64(PackFooter.size(entries: pack.entries.count))) }
         // The headers, and zeros for padding behind them.
         try (new.flatMap(\.head) + repeatElement(0, count: ChunkFrame.alignment)).withBytes { small throws(StorageError) in
             let parts = zip(new, frames).enumerated().flatMap { place, one in
@@ -173,19 +178,14 @@ extension ChunkStore {
     private func packForAppending(_ frameSize: Int) throws(StorageError) -> ActivePack {
         if let pack = active {
             if state.withLock({ pack.isBroken }) {
-                try? pack.file.truncate(to: pack.syncedTail)
-                active = nil
+                abandon(pack)
             } else if pack.tail + UInt64(frameSize) <= options.packSize || pack.tail <= UInt64(PackHeader.size) {
                 return pack
             } else {
                 try seal(pack)
             }
         }
-        // A pack of this number may have been removed before this start. The index must not fall back to what it said of it.
-        if !isIndexSettled, options.mutant != .packNumberReused {
-            try index.checkpoint()
-            isIndexSettled = true
-        }
+        try settlePackNumbers()
         let header = PackHeader(number: nextPack, storeHigh: identity.high, storeLow: identity.low)
         let file = try files.create(header)
         nextPack += 1
@@ -195,12 +195,33 @@ extension ChunkStore {
         return pack
     }
 
+    /// A pack with the next number may have been removed before this start. The index must not fall back to its rows after a crash.
+    private func settlePackNumbers() throws(StorageError) {
+        guard !isIndexSettled, options.mutant != .packNumberReused else { return }
+        try index.checkpoint()
+        isIndexSettled = true
+    }
+
+    /// A number for a pack that is not written here. The writer lock must be held.
+    func takePackNumber() throws(StorageError) -> UInt64 {
+        try settlePackNumbers()
+        nextPack += 1
+        return nextPack - 1
+    }
+
+    /// Stops using a broken active pack. The writer lock must be held.
+    func abandon(_ pack: ActivePack) {
+        try? pack.file.truncate(to: pack.syncedTail)
+        active = nil
+    }
+
     /// Closes the active pack: syncs it, writes its footer and leaves it. The writer lock must be held.
     func seal(_ pack: ActivePack) throws(StorageError) {
         try sync(through: state.withLock { StageTicket(epoch: epoch, sequence: appended) })
         // Compaction takes chunks that the index does not know for dead ones.
         settleIndex()
         let footer = PackFooter.bytes(at: pack.tail, entries: pack.entries)
+        bucket?.cache.record(pack.number, size: pack.tail + UInt64(footer.count))
         do throws(StorageError) {
             try pack.cutPadding()
             try pack.file.write(footer, at: pack.tail)
@@ -214,5 +235,6 @@ extension ChunkStore {
         }
         active = nil
         state.withLock { syncingPack = nil }
+        bucket?.notify()
     }
 }

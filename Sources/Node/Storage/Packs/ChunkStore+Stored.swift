@@ -35,7 +35,7 @@ extension ChunkStore {
     package func getStored(_ id: ChunkID) throws(StorageError) -> StoredChunk {
         for _ in 0..<4 {
             guard let location = try locate(id), location.codec == .zstd, options.mutant != .packChecksumIgnored else { break }
-            guard let file = try files.reader(location.pack) else { continue }
+            guard let file = try reader(location.pack) else { continue }
             guard let bytes = try file.readIfReadable(at: location.offset, count: ChunkFrame.headerSize + Int(location.storedLength)) else {
                 break
             }

@@ -26,10 +26,13 @@ import Primitives
 /// *Garbage* is chosen by others (`ChunkStore+Sweep.swift`); the store knows which chunks were touched of
 /// late, and never lets go of those.
 ///
+/// *With a bucket*, sealed packs are uploaded and the disk is a cache (`PackBucket`). Puts are still acknowledged after the local sync.
+///
 /// Locks, in the order in which they are taken: `compactor`, `writer` (the active pack's tail), `touchGuard`,
 /// `state` (everything else here), then the locks inside the index, the cache and the file table.
 package final class ChunkStore: @unchecked Sendable {
-    package static let format: UInt64 = 1
+    /// Format 2 adds stubs of packs that are in a bucket. A store stays at format 1 until it is opened with a bucket.
+    package static let format: UInt64 = 2
     /// Rows that may wait for a failing index before puts are refused.
     static let unindexedLimit = 65_536
     /// Rows from which on whoever syncs writes them too, and does not leave that to others.
@@ -46,6 +49,7 @@ package final class ChunkStore: @unchecked Sendable {
     let lock: any DirectoryHold
     let identity: (high: UInt64, low: UInt64)
     let files: PackFiles
+    let bucket: PackBucket?
     /// Assigned while opening only.
     var index: ChunkIndex
     let cache: ChunkCache
@@ -67,7 +71,8 @@ package final class ChunkStore: @unchecked Sendable {
     }
 
     let writer = Monitor()
-    var active: ActivePack?
+    var active: ActivePack? { didSet { activeSince = options.now() } }
+    private(set) var activeSince = Instant.zero
     let blocks = DirectBlocks()
     var nextPack: UInt64 = 1
     /// Whether all that the index said when the store was opened is durable.
@@ -116,8 +121,10 @@ package final class ChunkStore: @unchecked Sendable {
         touches = RecentTouches(span: options.touchSpan, now: options.now())
         try system.makeDirectories(directory + "/packs")
         lock = try system.lock(directory)
-        identity = try Self.openIdentity(directory, system: system)
-        files = PackFiles(directory + "/packs", system: system, mutant: options.mutant)
+        identity = try Self.openIdentity(directory, minimumFormat: options.bucket == nil ? 1 : 2, system: system)
+        let files = PackFiles(directory + "/packs", system: system, mutant: options.mutant)
+        self.files = files
+        bucket = options.bucket.map { PackBucket(directory, $0, store: options, files: files, system: system) }
         var findings: [StorageFinding] = []
         index = try Self.openIndex(directory, identity: identity, findings: &findings, system: system)
         cache = ChunkCache(capacity: options.cacheBytes)
@@ -131,12 +138,16 @@ package final class ChunkStore: @unchecked Sendable {
             watchIndex()
             try recover()
         }
+        if let bucket { try bucket.cache.load(uploaded: bucket.uploaded) }
         hadPacksAtOpen = nextPack > 1
     }
 
     /// Makes everything staged durable, seals nothing, and refuses what comes later.
     package func close() throws(StorageError) {
         defer {
+            bucket?.cache.stalled("the node is stopping")
+            // Waits for a stub that is being written.
+            bucket?.ledger.withLock {}
             workers.stop()
             keeper.stop()
             lock.release()

@@ -25,6 +25,8 @@ package struct ChunkStoreOptions: Sendable {
     package var fragmentationThreshold = 0.5
     package var hollowBytes: UInt64 = 4 << 20
     package var touchSpan: Duration = .seconds(450)
+    /// Nil keeps all packs on the local disk.
+    package var bucket: BucketOptions?
     /// The clock by which ages are told; it never steps.
     package var now: @Sendable () -> Instant = { MonotonicClock.now }
     /// A fault built in on purpose; tests only.

@@ -3,7 +3,7 @@ package import Primitives
 extension ChunkStore {
     /// Assembles `out.count` bytes of a file from `offset` on. `extents` must be sorted by offset and must not
     /// overlap; where none covers a byte the file has a hole and the byte is zero. Returns the chunks
-    /// that are missing or decayed, each once, in file order; their bytes in `out` are zero. Fetch them and
+    /// that are missing, corrupt or in an unreachable bucket, each once, in file order; their bytes in `out` are zero. Fetch them and
     /// read again: a non-empty answer must not be served.
     package func read(
         _ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer
@@ -43,7 +43,7 @@ extension ChunkStore {
                 try read(extent.chunk.id, Int(UInt64(extent.chunkOffset) + (start - extent.offset)), target)
             } catch {
                 switch error {
-                case .missingChunk, .corruptChunk:
+                case .missingChunk, .corruptChunk, .objectStore:
                     zero(out, from: start - offset, to: stop - offset)
                     if !missing.contains(extent.chunk) { missing.append(extent.chunk) }
                 default: throw error

@@ -16,10 +16,12 @@ final class PackFiles: @unchecked Sendable {
         self.system = system
     }
 
-    func path(_ number: UInt64) -> String {
+    static func digits(_ number: UInt64) -> String {
         let digits = String(number)
-        return "\(directory)/\(String(repeating: "0", count: max(0, 10 - digits.count)))\(digits).pack"
+        return String(repeating: "0", count: max(0, 10 - digits.count)) + digits
     }
+
+    func path(_ number: UInt64) -> String { "\(directory)/\(Self.digits(number)).pack" }
 
     /// The numbers of the packs in the directory, rising.
     func numbers() throws(StorageError) -> [UInt64] {
@@ -44,11 +46,18 @@ final class PackFiles: @unchecked Sendable {
     }
 
     func remove(_ number: UInt64) throws(StorageError) {
-        monitor.lock()
-        open.removeAll { $0.number == number }
-        monitor.unlock()
-        try system.remove(path(number))
+        try unlink(number)
         try system.syncDirectory(directory)
+    }
+
+    /// As `remove`, but the pack may be back after a crash.
+    func unlink(_ number: UInt64) throws(StorageError) {
+        monitor.lock()
+        let closing = open.filter { $0.number == number }
+        // The last close frees the blocks, which can be slow.
+        defer { withExtendedLifetime(closing) { monitor.unlock() } }
+        open.removeAll { $0.number == number }
+        try system.remove(path(number))
     }
 
     /// What a newer program has written is no damage: throws `.newerFormat` for it.

@@ -4,6 +4,8 @@ package import Primitives
 /// What a check of a chunk store found.
 package struct StoreCheckResult: Hashable, Sendable {
     package var packs = 0
+    /// Packs in a bucket. Their stubs are verified, but not their content.
+    package var uploadedPacks = 0
     /// Sound frames, copies included.
     package var frames = 0
     package var bytes: UInt64 = 0
@@ -84,7 +86,8 @@ package struct StoreCheck {
     }
 
     private mutating func readPacks(_ progress: Progress) throws(StorageError) {
-        let numbers = try files.numbers()
+        let uploaded = try readStubs()
+        let numbers = try files.numbers().filter { !uploaded.contains($0) }
         var total: UInt64 = 0
         for number in numbers { total += try files.reader(number)?.size() ?? 0 }
         var done: UInt64 = 0
@@ -95,6 +98,23 @@ package struct StoreCheck {
             done += try file.size()
             progress(done, total)
         }
+    }
+
+    /// Returns the numbers of the packs that are in a bucket.
+    private mutating func readStubs() throws(StorageError) -> Set<UInt64> {
+        let stubs = PackStubs(directory: directory + "/packs", system: system)
+        var numbers: Set<UInt64> = []
+        for number in try stubs.numbers() {
+            guard let (pack, entries) = try stubs.read(number) else {
+                find(stubs.path(number), 0, "the stub is corrupt; the node recreates it from the bucket after its next start")
+                continue
+            }
+            for entry in entries { sound[entry.id, default: []].append(ChunkLocation(pack: number, entry: entry)) }
+            tails[number] = pack.size
+            numbers.insert(number)
+        }
+        result.uploadedPacks = numbers.count
+        return numbers
     }
 
     private mutating func readPack(_ file: File, _ number: UInt64, isLast: Bool, progress: (UInt64) -> Void) throws(StorageError) {
@@ -193,7 +213,8 @@ package struct StoreCheck {
         try ChunkStore.removeIndex(directory, system: system)
         let index = try ChunkIndex(ChunkStore.indexPath(directory), system: system)
         _ = try index.bind(storeHigh: identity.high, storeLow: identity.low)
-        try index.add(sound.map { ($0.key, $0.value[0]) }, lengths: tails)
+        // Copies in a bucket are not verified, and a later one may have replaced a corrupt one.
+        try index.add(sound.map { ($0.key, $0.value[result.uploadedPacks > 0 ? $0.value.count - 1 : 0]) }, lengths: tails)
         try index.checkpoint()
         result.indexedChunks = sound.count
         result.wasRepaired = true

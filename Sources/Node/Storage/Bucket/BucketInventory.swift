@@ -1,0 +1,89 @@
+import Chunks
+import Primitives
+
+/// Compares a store with its bucket, and takes over packs that no store owns.
+///
+/// An unknown pack is never just deleted. It may be the remainder of a crash, but also the only copy in the region after a lost disk.
+/// It is adopted, and garbage collection decides. Adoption copies the object, so two stores may safely adopt the same one.
+package struct BucketInventory: Sendable {
+    private let store: ChunkStore
+    private let bucket: PackBucket
+    private var objects: any ObjectStore { bucket.options.store }
+
+    /// Nil if the store has no bucket.
+    package init?(_ store: ChunkStore) {
+        guard let bucket = store.bucket else { return nil }
+        self.store = store
+        self.bucket = bucket
+    }
+
+    /// Finds uploaded packs that the bucket has lost. They are uploaded again if they are cached; otherwise their chunks count as missing.
+    package func dropMissing() throws(StorageError) -> [StorageFinding] {
+        let expected = bucket.uploaded.values.sorted { $0.number < $1.number }
+        let listed = Set(try objects.list(prefix: bucket.options.prefix))
+        var findings: [StorageFinding] = []
+        for pack in expected where !listed.contains(StoredObject(key: bucket.key(pack), size: pack.size)) {
+            // Some stores list new objects late.
+            guard try objects.get(bucket.key(pack), range: pack.size - 1..<pack.size)?.count != 1, let what = try drop(pack) else {
+                continue
+            }
+            findings.append(StorageFinding(path: objects.location + bucket.key(pack), offset: 0, what: what))
+        }
+        return findings
+    }
+
+    private func drop(_ pack: RemotePack) throws(StorageError) -> String? {
+        store.compactor.lock()
+        defer { store.compactor.unlock() }
+        bucket.ledger.lock()
+        defer { bucket.ledger.unlock() }
+        try store.requireOpen()
+        guard bucket[pack.number] == pack else { return nil }
+        let isCached = bucket.cache.requeue(pack.number)
+        let lost = isCached ? 0 : try store.index.drop(pack: pack.number, scanningRows: true)
+        try bucket.remove(pack.number)
+        bucket.forget(bucket.key(pack))
+        return isCached ? "the object is missing and will be uploaded again" : "the object is missing with \(lost) chunks"
+    }
+
+    /// The packs below `prefix` that this store does not know, oldest first. No other running store may own the prefix.
+    package func orphans(in prefix: String) throws(StorageError) -> [StoredObject] {
+        try objects.list(prefix: prefix).filter { $0.key.hasSuffix(".pack") && !bucket.knows($0.key) }
+    }
+
+    /// Adds an orphan's chunks to the store without downloading them. Throws `.corrupt`, and leaves it alone, if it is not a pack.
+    package func adopt(_ orphan: StoredObject) throws(StorageError) {
+        try store.requireOpen()
+        guard let (footer, entries) = try footer(of: orphan) else { return }
+        let ids = entries.map(\.id)
+        if try store.index.lookup(ids).contains(nil) {
+            let number = try store.writer.withLock { () throws(StorageError) in try store.takePackNumber() }
+            let copy = try bucket.create(number, size: orphan.size) { key throws(StorageError) in try objects.copy(orphan.key, to: key) }
+            guard let copy else { return }
+            store.touch(ids)
+            try bucket.ledger.withLock { () throws(StorageError) in
+                try store.requireOpen()
+                try bucket.stubs.write(copy, footer: footer)
+                bucket.insert(copy)
+                try store.addToIndex(copy, entries, replacing: false)
+            }
+            bucket.count { $0.adoptedPacks += 1 }
+        }
+        // The rows that make the orphan redundant must survive a crash.
+        try store.index.checkpoint()
+        bucket.schedule(.init(key: orphan.key, barrier: store.newestPack))
+    }
+
+    /// Nil if the object is gone.
+    private func footer(of object: StoredObject) throws(StorageError) -> ([UInt8], [PackEntry])? {
+        let invalid = StorageError.corrupt(path: objects.location + object.key, offset: 0, what: "the object has no valid pack footer")
+        guard object.size >= PackFooter.trailerSize else { throw invalid }
+        guard let trailer = try objects.get(object.key, range: object.size - UInt64(PackFooter.trailerSize)..<object.size) else {
+            return nil
+        }
+        guard let place = trailer.withMemory({ try? PackFooter.locate(trailer: $0, fileSize: object.size) }) else { throw invalid }
+        guard let footer = try objects.get(object.key, range: place.offset..<object.size) else { return nil }
+        guard let entries = footer.withMemory({ try? PackFooter.entries($0, at: place.offset) }) else { throw invalid }
+        return (footer.array, entries)
+    }
+}

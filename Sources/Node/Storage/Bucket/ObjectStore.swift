@@ -1,0 +1,72 @@
+/// A bucket, as the chunk store uses it. Calls block for a bounded time and throw `.objectStore`.
+///
+/// A change that returns is durable. One that throws may have taken effect, or may take effect later.
+package protocol ObjectStore: Sendable {
+    /// A URL for messages, ending in a slash.
+    var location: String { get }
+
+    /// Returns only after the store has verified a checksum of the bytes.
+    func put(_ bytes: [UInt8], to key: String) throws(StorageError)
+    /// Returns nil if there is no such object, and fewer bytes if it ends early.
+    func get(_ key: String, range: Range<UInt64>) throws(StorageError) -> SharedBytes?
+    /// Copies within the store. Returns false if there is no such source.
+    func copy(_ source: String, to key: String) throws(StorageError) -> Bool
+    /// Idempotent.
+    func delete(_ key: String) throws(StorageError)
+    /// All objects with the prefix, in key order.
+    func list(prefix: String) throws(StorageError) -> [StoredObject]
+}
+
+package struct StoredObject: Hashable, Sendable {
+    package let key: String
+    package let size: UInt64
+
+    package init(key: String, size: UInt64) {
+        self.key = key
+        self.size = size
+    }
+}
+
+/// Settings of a chunk store that keeps its sealed packs in a bucket.
+package struct BucketOptions: Sendable {
+    package let store: any ObjectStore
+    /// Starts the key of every pack. No other chunk store may write below it.
+    package let prefix: String
+    /// Bound of the packs and fetched blocks on the local disk.
+    package let cacheBytes: UInt64
+    /// Size of a ranged read.
+    package var blockBytes: UInt64 = 4 << 20
+    /// Blocks fetched ahead of a sequential reader.
+    package var readaheadBlocks = 4
+    /// Age at which the active pack is sealed although it is not full.
+    package var sealAfter: Duration = .seconds(60)
+    /// How long a write waits for an upload to free space.
+    package var backlogTimeout: Duration = .seconds(20)
+    /// How long cold reads fail without a request after one has failed.
+    package var readBackoff: Duration = .seconds(2)
+    /// Makes keys unique. The simulator seeds it.
+    package var nonce: @Sendable () -> UInt64 = { SystemCall.random() }
+
+    package init(store: any ObjectStore, prefix: String, cacheBytes: UInt64) {
+        self.store = store
+        self.prefix = prefix
+        self.cacheBytes = cacheBytes
+    }
+}
+
+package struct BucketStatistics: Hashable, Sendable {
+    /// Bytes of the packs in the bucket.
+    package var storedBytes: UInt64 = 0
+    /// Bytes on the local disk, including the backlog.
+    package var localBytes: UInt64 = 0
+    /// Bytes of the packs that are not uploaded yet, and the value at which writes stop.
+    package var backlogBytes: UInt64 = 0
+    package var backlogLimit: UInt64 = 0
+    package var pendingDeletions = 0
+    package var uploadedBytes: UInt64 = 0
+    package var downloadedBytes: UInt64 = 0
+    package var adoptedPacks: UInt64 = 0
+    /// The error of the last upload and of the last cold read; nil after a success.
+    package var uploadFailure: StorageError?
+    package var readFailure: StorageError?
+}
