@@ -100,6 +100,8 @@ package struct FilePath: Hashable, Comparable, Sendable, CustomStringConvertible
     package let base: InodeID
     package let components: [[UInt8]]
     package static let root = FilePath(components: [])
+    /// The directory of unfinished S3 uploads. Listings omit it.
+    package static let s3Staging = FilePath(components: [Array(".atoll-s3".utf8)])
 
     package init(base: InodeID = .root, components: [[UInt8]]) {
         self.base = base

@@ -24,7 +24,7 @@ extension FileRequest {
     /// Whether the request can be made conditional on a `FileVersion`.
     package var mayBeConditional: Bool {
         switch self {
-        case .replace, .remove: true
+        case .replace, .remove, .rename: true
         default: false
         }
     }

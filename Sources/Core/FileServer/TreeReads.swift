@@ -45,10 +45,12 @@ extension NamespaceTree {
         let page = try told { () throws(NamespaceError) in try readDirectory(directory, after: cookie, limit: limit) }
         var entries: [FileEntry] = []
         entries.reserveCapacity(page.entries.count)
-        for entry in page.entries {
+        for entry in page.entries where directory != .root || entry.name != FilePath.s3Staging.name {
             guard let inode = inode(entry.inode) else { continue }
             entries.append(FileEntry(name: entry.name, attributes: FileAttributes(entry.inode, inode), cookie: entry.cookie))
         }
+        // Clients take an empty page for the end.
+        if entries.isEmpty, !page.atEnd, let last = page.entries.last { return try list(directory, after: last.cookie, limit: limit) }
         return (entries, page.atEnd ? nil : page.entries.last?.cookie)
     }
 

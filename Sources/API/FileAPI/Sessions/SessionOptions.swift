@@ -52,7 +52,7 @@ package struct SessionOptions: Hashable, Sendable {
     package var succeeds: SessionPredecessor?
     /// The credential that opens the session; it becomes part of the session's id. Set by the API server, never by its clients.
     package var owner: SessionOwner?
-    /// Network file systems: a replacement or removal fails with `conflict` unless this file is still in this version. For the
+    /// Network file systems: a replacement, rename or removal fails with `conflict` unless this file is still in this version. For the
     /// session of one conditional request.
     package var expectedFile: FileVersion?
     /// Network file systems: the front end's clients look names up themselves, so that an operation is not preceded by the

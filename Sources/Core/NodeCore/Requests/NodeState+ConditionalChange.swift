@@ -6,7 +6,7 @@ import Primitives
 // Replacing or removing a file of a network file system only if it is unchanged (`SessionOptions.expectedFile`).
 
 extension NodeState {
-    /// As `compound`. If the session expects a file version, a replacement or removal fails with `conflict` unless the file has it.
+    /// As `compound`. If the session expects a file version, a replacement, rename or removal fails with `conflict` unless the file has it.
     mutating func conditionalCompound(
         _ place: Step, _ requests: [FileRequest], _ session: SessionContext, payload: Payload?, change: Bool,
         _ progress: inout RequestProgress
