@@ -11,6 +11,8 @@ package enum StorageRun {
         log.run(&record)
         var packs = PackRun(seed: seed, mutant: mutant, onCall: sink)
         packs.run(&record)
+        var bucket = BucketRun(seed: seed, mutant: mutant)
+        bucket.run(&record)
         return StorageRunResult(
             seed: seed, traceHash: record.hash, violations: record.violations, operations: record.operations, calls: record.calls,
             crashes: record.crashes, kills: record.kills, refusals: record.refusals)
