@@ -107,6 +107,7 @@ let package = Package(
         system("CISAL"),
         system("CLinux"),
         system("CFuse"),
+        system("CExpat"),
         // Optimised in debug builds too, like the cores that call it.
         .target(
             name: "CVector", path: "Sources/Base/CVector", cSettings: [.unsafeFlags(["-O2"])], linkerSettings: [.linkedLibrary("crypto")]),
@@ -122,6 +123,7 @@ let package = Package(
         core(.api, "APISchema", ["Primitives", "FileAPI"]),
         module(.api, "FileService", ["Primitives", "FileAPI", nioCore]),
         core(.api, "FileTrace", ["Primitives", "FileAPI"]),
+        core(.api, "S3Protocol", ["CExpat", "CISAL", "COpenSSL", "Primitives", "Chunks", "APISchema"]),
 
         core(.core, "Catalog", ["Primitives"]),
         core(.core, "Consensus", ["Primitives"]),
@@ -147,6 +149,7 @@ let package = Package(
             .client, "APIClient",
             ["Primitives", "Framing", "FileAPI", "APISchema", "FileService", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
         module(.client, "AtollClient", ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", nioCore]),
+        module(.client, "S3Client", ["Primitives", "APISchema", "S3Protocol", "Storage", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
 
         .target(name: "DashboardAssets", path: "Sources/Frontends/DashboardAssets", exclude: ["static", "templates"]),
         module(.frontends, "Dashboard", ["DashboardAssets", mustache]),
@@ -156,6 +159,12 @@ let package = Package(
             [
                 "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "Transport", "APIClient",
                 "Dashboard", httpClient, httpTypes, hummingbird, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1, nioPosix,
+            ]),
+        module(
+            .frontends, "S3Gateway",
+            [
+                "Primitives", "FileAPI", "APISchema", "FileService", "S3Protocol", "Catalog", "NodeAPI", "Transport", "APIClient",
+                "HTTPAPI", httpClient, httpTypes, hummingbirdCore, lifecycle, logging, nioCore, nioHTTP1, nioPosix,
             ]),
         module(.frontends, "NFSProtocol", ["Primitives", "FileAPI"]),
         module(
@@ -189,13 +198,17 @@ let package = Package(
             "LocalCluster",
             [
                 "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console",
-                "PacketRouter", yams,
+                "PacketRouter", "S3Client", yams,
             ]),
         tool(
             "FileCommands",
             ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", nioCore]),
         tool(
-            "Backup", ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog", "APIClient", "Console", "LocalCluster", nioCore]),
+            "Backup",
+            [
+                "Primitives", "FileAPI", "APISchema", "FileService", "Catalog", "APIClient", "S3Client", "Console", "LocalCluster", nioCore,
+                nioPosix,
+            ]),
         tool(
             "MountHost",
             [
@@ -218,7 +231,7 @@ let package = Package(
             "NodeServer",
             [
                 "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
-                "Workloads", "Comparison", "Console", "LocalCluster", logging, yams,
+                "Storage", "S3Client", "S3Gateway", "Workloads", "Comparison", "Console", "LocalCluster", logging, yams,
             ]),
         tool(
             "Diagnostics",
@@ -253,7 +266,8 @@ let package = Package(
                 "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NFSProtocol",
                 "Simulation",
             ]),
-        tests("Storage", ["Primitives", "Chunks"]),
+        tests("S3Protocol", ["Primitives"]),
+        tests("Storage", ["Primitives", "Chunks", "S3Client", "StorageSimulation"]),
         tests("Transport", ["Primitives", "Framing", logging, nioCore, nioPosix, nioSSL]),
         tests(
             "NodeRuntime",

@@ -93,7 +93,7 @@ def test_the_tarball_needs_only_glibc(scratch, dist):
 
 def test_the_debian_package_declares_its_libraries_and_ships_no_configuration(debian_root):
     depends = re.search(r"^Depends: (.*)", (debian_root / "DEBIAN/control").read_text(), re.MULTILINE)[1]
-    for library in ("libc6", "libfuse3", "libisal", "libsqlite3", "libssl", "libzstd"):
+    for library in ("libc6", "libexpat", "libfuse3", "libisal", "libsqlite3", "libssl", "libzstd"):
         assert library in depends
     for path in loaded_from(debian_root / "usr/bin/atoll").values():
         assert debian_root in path.parents or "swift" not in str(path)

@@ -2,15 +2,19 @@ import Primitives
 import Storage
 import Testing
 
-/// The basic operations of `ChunkStore`, with and without its cache.
+/// The basic operations of `ChunkStore`, with and without its memory cache, on a disk and in a bucket.
 @Suite struct ChunkStoreContractTests {
-    enum Kind: CaseIterable { case disk, diskWithCache }
+    enum Kind: CaseIterable { case disk, diskWithCache, bucket }
 
     private func with(_ kind: Kind, _ body: (ChunkStore) throws -> Void) throws {
         let scratch = try Scratch()
         var options = Sample.smallStore
         if kind == .diskWithCache { options.cacheBytes = 32 << 10 }
+        // A cache of one byte evicts every pack as soon as it is uploaded.
+        if kind == .bucket { options = Sample.store(in: try TestBucket.make(), cacheBytes: 1) }
         let store = try ChunkStore(scratch.path, options: options)
+        let uploads = PackUploader(store).map(BackgroundUploads.init)
+        defer { uploads?.stop() }
         try body(store)
         try store.close()
     }
@@ -25,6 +29,7 @@ import Testing
                 let reference = try store.put(bytes)
                 #expect(reference == ChunkReference(id: SHA256.hash(bytes), length: UInt32(bytes.count)))
             }
+            try store.uploadAll()
             for _ in 0..<2 {
                 for bytes in samples { #expect(try store.get(SHA256.hash(bytes)) == bytes) }
             }
@@ -38,6 +43,7 @@ import Testing
         try with(kind) { store in
             let bytes = Sample.random(1, 5_000)
             try store.put([bytes, bytes])
+            try store.uploadAll()
             let before = try store.statistics()
             try store.put(bytes)
             let staged = try bytes.withUnsafeBytes { try store.stage($0) }
@@ -67,6 +73,7 @@ import Testing
         try with(kind) { store in
             let kept = try store.put(Sample.text(1, 500))
             let gone = try store.put(Sample.text(2, 500))
+            try store.uploadAll()
             _ = try store.get(gone.id)
             #expect(try store.delete([gone.id, .zero]) == 1)
             #expect(try store.delete([gone.id]) == 0)
@@ -78,10 +85,25 @@ import Testing
         }
     }
 
+    @Test(arguments: Kind.allCases) func compactionFreesDeletedChunks(_ kind: Kind) throws {
+        try with(kind) { store in
+            let samples = (0..<12).map { Sample.random($0, 3_000) }
+            let staged = try store.stage(samples.map { SharedBytes($0) }, mayBeDirect: false)
+            try store.delete(staged.dropFirst(2).map(\.reference.id))
+            try store.uploadAll()
+            #expect(try store.compact(budget: .max, thoroughUpTo: store.newestPack).isIdle)
+            try store.uploadAll()
+            #expect(try store.statistics().packBytes < 7_000)
+            #expect(try store.options.bucket?.store.list(prefix: "").reduce(0) { $0 + $1.size } ?? 0 < 7_000)
+            for bytes in samples.prefix(2) { #expect(try store.get(SHA256.hash(bytes)) == bytes) }
+        }
+    }
+
     @Test(arguments: Kind.allCases) func partsAreReadWithinTheChunk(_ kind: Kind) throws {
         try with(kind) { store in
             let bytes = Sample.random(1, 1_000)
             let id = try store.put(bytes).id
+            try store.uploadAll()
             var out = [UInt8](repeating: 0, count: 300)
             try out.withUnsafeMutableBytes { try store.read(id, at: 700, into: $0) }
             #expect(out == Array(bytes[700...]))
@@ -115,6 +137,7 @@ import Testing
                 Extent(offset: 200, length: 50, chunk: lost, chunkOffset: 0),
             ]
             let file = a + [UInt8](repeating: 0, count: 50) + b[30...] + [UInt8](repeating: 0, count: 100)
+            try store.uploadAll()
             var generator = SeededGenerator(seed: 1)
             for _ in 0..<300 {
                 let start = generator.below(290)

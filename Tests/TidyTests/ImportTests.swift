@@ -13,6 +13,7 @@ import Testing
         "APISchema": ["Primitives", "FileAPI"],
         "FileService": ["Primitives", "FileAPI"],
         "FileTrace": ["Primitives", "FileAPI"],
+        "S3Protocol": ["CExpat", "CISAL", "COpenSSL", "Primitives", "Chunks", "APISchema"],
         "Catalog": ["Primitives"],
         "Consensus": ["Primitives"],
         "Namespace": ["Primitives"],
@@ -30,11 +31,15 @@ import Testing
         ],
         "APIClient": ["Primitives", "Framing", "FileAPI", "APISchema", "FileService"],
         "AtollClient": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient"],
+        "S3Client": ["Primitives", "APISchema", "S3Protocol", "Storage"],
         "Dashboard": ["DashboardAssets"],
         "FUSEMount": ["CFuse", "Primitives", "FileAPI", "FileService", "FileTrace"],
         "HTTPAPI": [
             "Primitives", "Framing", "FileAPI", "APISchema", "FileService", "Catalog", "Placement", "NodeAPI", "Transport", "APIClient",
             "Dashboard",
+        ],
+        "S3Gateway": [
+            "Primitives", "FileAPI", "APISchema", "FileService", "S3Protocol", "Catalog", "NodeAPI", "Transport", "APIClient", "HTTPAPI",
         ],
         "NFSProtocol": ["Primitives", "FileAPI"],
         "NFSServer": ["Primitives", "FileAPI", "FileService", "Catalog", "NodeAPI", "Storage", "Transport", "NFSProtocol"],
@@ -50,6 +55,7 @@ import Testing
         "PacketRouter": ["CLinux", "Primitives", "Transport"],
         "LocalCluster": [
             "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console", "PacketRouter",
+            "S3Client",
         ],
         "FileCommands": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster"],
         "MountHost": [
@@ -64,11 +70,10 @@ import Testing
             "CZstd", "CLinux", "Primitives", "Chunks", "FileAPI", "APISchema", "Namespace", "NodeAPI", "Storage", "NodeRuntime",
             "APIClient", "FUSEMount", "Workloads", "Simulation", "Console", "LocalCluster", "MountHost", "Experiments",
         ],
-        "Backup": ["APIClient", "APISchema", "Catalog", "Console", "FileAPI", "FileService", "LocalCluster", "Primitives"],
+        "Backup": ["APIClient", "APISchema", "Catalog", "Console", "FileAPI", "FileService", "LocalCluster", "Primitives", "S3Client"],
         "NodeServer": [
             "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
-            "Workloads",
-            "Comparison", "Console", "LocalCluster",
+            "Storage", "S3Client", "S3Gateway", "Workloads", "Comparison", "Console", "LocalCluster",
         ],
         "Diagnostics": [
             "Primitives", "Chunks", "FileAPI", "APISchema", "Catalog", "Consensus", "Namespace", "NodeCore", "NodeAPI", "Storage",

@@ -29,15 +29,32 @@ extension APIClient {
     package func createToken(about: String, scopes: [TokenScope], expiresIn: Duration? = nil) async throws(FileFailure)
         -> (id: UInt64, secret: String)
     {
-        let call = Call(.POST, "/v1/tokens", object: about).with { writer in
+        let json = try await json(Self.tokenCall(about, scopes, expiresIn, s3: false))
+        return (try json.unsigned("id"), try json.string("token"))
+    }
+
+    /// A token for the S3 API only.
+    package func createS3Token(about: String, scopes: [TokenScope], expiresIn: Duration?) async throws(FileFailure)
+        -> (id: UInt64, accessKeyID: String, secret: String)
+    {
+        let json = try await json(Self.tokenCall(about, scopes, expiresIn, s3: true))
+        guard let key = json["access_key_id"]?.text else {
+            // The first release ignores the field and creates a bearer token.
+            try await revokeToken(json.unsigned("id"))
+            throw FileFailure(.notSupported, operation: "token create", object: about, cause: "the node has no S3 API", hint: "upgrade it")
+        }
+        return (try json.unsigned("id"), key, try json.string("secret_access_key"))
+    }
+
+    private static func tokenCall(_ about: String, _ scopes: [TokenScope], _ expiresIn: Duration?, s3: Bool) -> Call {
+        Call(.POST, "/v1/tokens", object: about).with { writer in
             writer.object { writer in
                 writer.field("description", about)
+                if s3 { writer.field("s3", true) }
                 if let expiresIn { writer.field("expires_in_s", expiresIn.components.seconds) }
                 writer.key("scopes")
                 writer.array { writer in for scope in scopes { scope.write(to: &writer) } }
             }
         }
-        let json = try await json(call)
-        return (try json.unsigned("id"), try json.string("token"))
     }
 }

@@ -1,5 +1,5 @@
-internal import Catalog
-internal import FileAPI
+package import Catalog
+package import FileAPI
 internal import HTTPTypes
 internal import Hummingbird
 internal import NodeAPI
@@ -7,7 +7,7 @@ internal import Primitives
 
 extension FileFailure {
     /// The catalog's refusal in the words of this API.
-    init(_ error: CatalogError) {
+    package init(_ error: CatalogError) {
         let code: Code =
             switch error.code {
             case .notFound: .notFound

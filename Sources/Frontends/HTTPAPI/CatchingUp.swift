@@ -1,14 +1,14 @@
-internal import Catalog
+package import Catalog
 internal import FileAPI
 internal import FileService
-internal import NodeAPI
+package import NodeAPI
 internal import Primitives
 
 /// Reads for clients that move between nodes. A node applies a change up to a round trip after another node acknowledged it, so
 /// something that is missing here may exist.
 extension NodeService {
     /// The catalog with every change that any node has acknowledged. Without a majority, this node's copy after two seconds.
-    func freshCatalog() async -> CatalogState {
+    package func freshCatalog() async -> CatalogState {
         _ = await catchUpWithCatalog(within: .seconds(2))
         return await catalog()
     }
@@ -25,7 +25,7 @@ extension NodeService {
     }
 
     /// This node's catalog if it passes `isRecent`, otherwise a fresh one.
-    func catalog(where isRecent: (CatalogState) -> Bool) async -> CatalogState {
+    package func catalog(where isRecent: (CatalogState) -> Bool) async -> CatalogState {
         let known = await catalog()
         return isRecent(known) ? known : await freshCatalog()
     }

@@ -139,14 +139,15 @@ enum OpenAPISchemas {
             "detail": {"type": "string"}}}}}},
         "Environments": {"type": "object", "properties": {"environments": {"type": "array", "items": {"type": "object", "properties": {
             "name": {"type": "string"}, "created_at": {"type": "string"}, "created_by": {"type": "string"}}}}}},
-        "TokenRequest": {"type": "object", "required": ["scopes"], "properties": {"description": {"type": "string"},
+        "TokenRequest": {"type": "object", "required": ["scopes"], "properties": {"s3": {"type": "boolean"}, "description": {"type": "string"},
             "expires_in_s": {"type": "integer"}, "scopes": {"type": "array", "items": {"type": "object", "properties": {
             "filesystem": {"type": "string"}, "environment": {"type": "string"}, "cluster": {"const": "admin"}, "write": {"type": "boolean"}}}}}},
-        "NewToken": {"type": "object", "properties": {"id": {"type": "integer"}, "token": {"type": "string"}}},
+        "NewToken": {"type": "object", "properties": {"id": {"type": "integer"}, "token": {"type": "string"},
+            "access_key_id": {"type": "string"}, "secret_access_key": {"type": "string"}}},
         "Tokens": {"type": "object", "properties": {"tokens": {"type": "array", "items": {"type": "object", "properties": {
             "id": {"type": "integer"}, "description": {"type": "string"}, "scopes": {"type": "array", "items": {"type": "string"}},
             "created_at": {"type": "string"}, "created_by": {"type": "string"}, "expires_at_ns": {"type": ["integer", "null"]},
-            "revoked_at_ns": {"type": ["integer", "null"]}}}}}},
+            "access_key_id": {"type": ["string", "null"]}, "revoked_at_ns": {"type": ["integer", "null"]}}}}}},
         "SessionOptions": {"type": "object", "properties": {"read_only": {"type": "boolean"}, "version": {"type": "integer"},
             "user_id": {"type": "integer"}, "group_id": {"type": "integer"}, "idle_limit_ms": {"type": "integer", "default": 600000},
             "attribute_cache_ms": {"type": "integer", "default": 3000},

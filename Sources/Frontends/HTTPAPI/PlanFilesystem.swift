@@ -1,13 +1,13 @@
-internal import Catalog
-internal import FileAPI
-internal import NodeAPI
+package import Catalog
+package import FileAPI
+package import NodeAPI
 internal import Placement
-internal import Primitives
+package import Primitives
 
 /// Chooses the replicas of a file system to be created, from the nodes of the catalog and the round
 /// trips and liveness that this node has measured.
-enum PlanFilesystem {
-    static func table(_ catalog: CatalogState, _ status: NodeStatus) -> RegionTable {
+package enum PlanFilesystem {
+    package static func table(_ catalog: CatalogState, _ status: NodeStatus) -> RegionTable {
         var table = RegionTable(
             nodes: catalog.nodes.values.filter { $0.state != .removed }.map {
                 RegionTable.Node(id: $0.id, region: $0.region, weight: $0.weight, acceptsData: $0.state == .active)
@@ -17,7 +17,7 @@ enum PlanFilesystem {
         return table
     }
 
-    static func plan(
+    package static func plan(
         _ kind: FilesystemKind, name: String, home: RegionID, policy: ReplicationPolicy, group: GroupID, table: RegionTable
     ) throws(FileFailure) -> ReplicaPlan {
         guard table.regions.contains(home) else {

@@ -107,6 +107,10 @@ package struct NodeConfig: Sendable, Hashable, Codable {
     package var http = HTTPSettings()
     /// Nil: NFS is not served.
     package var nfs: NFSSettings?
+    /// Nil: S3 is not served.
+    package var s3: S3Settings?
+    /// Nil: all packs stay on the local disk.
+    package var objectStore: ObjectStoreSettings?
     package var limits = NodeLimits()
 
     package init(
@@ -124,7 +128,8 @@ package struct NodeConfig: Sendable, Hashable, Codable {
     package var advertisedHost: String { advertisedHost(for: nil) }
 
     package enum CodingKeys: String, CodingKey, CaseIterable {
-        case node, cluster, listen, seeds, bootstrap, http, nfs, limits
+        case node, cluster, listen, seeds, bootstrap, http, nfs, s3, limits
+        case objectStore = "object_store"
         case dataDirectory = "data_dir"
         case advertiseHost = "advertise_host"
         case tlsDirectory = "tls_dir"
@@ -150,6 +155,8 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         leaseReads = try values.decodeIfPresent(Bool.self, forKey: .leaseReads)
         http = try values.decodeIfPresent(HTTPSettings.self, forKey: .http) ?? HTTPSettings()
         nfs = try values.decodeIfPresent(NFSSettings.self, forKey: .nfs)
+        s3 = try values.decodeIfPresent(S3Settings.self, forKey: .s3)
+        objectStore = try values.decodeIfPresent(ObjectStoreSettings.self, forKey: .objectStore)
         limits = try values.decodeIfPresent(NodeLimits.self, forKey: .limits) ?? NodeLimits()
     }
 }

@@ -17,6 +17,7 @@ extension LiveNode {
         let chunks: ChunkStatistics?
         /// Nil if the disk could not be measured.
         let disk: DiskSpace?
+        let bucket: [NodeStatus.Metric]
     }
 
     func metrics(_ view: NodeView) async -> [NodeStatus.Metric] {
@@ -30,7 +31,7 @@ extension LiveNode {
         let (files, fileLimit) = await loop.read { ($0.fileCount, $0.settings.fileLimit) }
         out.append(gauge("files", "Files and directories in this node's replicas and sessions.", files))
         out.append(gauge("files_limit", "The value of atoll_files at which the node refuses to create more; 0 for no limit.", fileLimit))
-        if let value = sample.value { out += storage(value) }
+        if let value = sample.value { out += storage(value) + value.bucket }
         out += process()
         out += await loop.read { $0.health }.metrics
         out += latencies.metrics

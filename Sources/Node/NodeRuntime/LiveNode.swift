@@ -7,7 +7,7 @@ import NIOPosix
 package import NodeAPI
 import NodeCore
 import Primitives
-import Storage
+package import Storage
 import Synchronization
 import Transport
 
@@ -43,6 +43,7 @@ package final class LiveNode: Sendable {
     let certificates: CertificateMonitor
     private let removedPeers = RemovedPeers()
     private let maintenance: Maintenance
+    private let bucket: BucketMaintenance?
     private let started: Instant
     let life = Mutex(Life())
 
@@ -60,10 +61,12 @@ package final class LiveNode: Sendable {
     }
 
     /// Opens the data directory, restores what it holds, binds the ports and begins. `httpPort` is
-    /// told to the other nodes.
-    package static func start(config: NodeConfig, logger: Logger) async throws(NodeStartError) -> LiveNode {
+    /// told to the other nodes. `objects` is the bucket that `config.objectStore` names.
+    package static func start(config: NodeConfig, objects: (any ObjectStore)? = nil, logger: Logger) async throws(NodeStartError)
+        -> LiveNode
+    {
         let parts: NodeParts
-        do { parts = try NodeParts.open(config, logger: logger) } catch {
+        do { parts = try NodeParts.open(config, objects: objects, logger: logger) } catch {
             throw error as? NodeStartError ?? NodeStartError("start node \(config.node.name)", error)
         }
         let node = LiveNode(parts, config: config, logger: logger)
@@ -88,9 +91,11 @@ package final class LiveNode: Sendable {
         loop = parts.loop
         data = parts.data
         receiver = parts.receiver
+        let bucket = BucketMaintenance(config: config, store: parts.data.store, loop: parts.loop, logger: logger)
+        self.bucket = bucket
         storageSampler = BlockingSampler<StorageSample>(label: "atoll.statistics", timeoutMilliseconds: 500) {
             [log = parts.log, store = parts.data.store] in
-            StorageSample(log: log.statistics(), chunks: try? store.statistics(), disk: try? store.space())
+            StorageSample(log: log.statistics(), chunks: try? store.statistics(), disk: try? store.space(), bucket: bucket?.metrics ?? [])
         }
         certificates = CertificateMonitor(directory: config.tlsDirectory, network: parts.network, clock: parts.clock, logger: logger)
         maintenance = Maintenance(
@@ -131,6 +136,7 @@ package final class LiveNode: Sendable {
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
         removedPeers.start(loop: loop, network: network, clock: clock, logger: logger)
+        bucket?.start(directory: directory.store)
         addMetrics { [certificates] in certificates.metrics }
     }
 
@@ -201,6 +207,7 @@ package final class LiveNode: Sendable {
 
     private func closeFiles() async {
         await removedPeers.stop()
+        await bucket?.stop()
         certificates.stop()
         maintenance.stop()
         log.close()

@@ -29,7 +29,7 @@ struct NodeParts {
     let syncs: SyncExchange
     let receiver: PeerReceiver
 
-    static func open(_ config: NodeConfig, logger: Logger) throws -> NodeParts {
+    static func open(_ config: NodeConfig, objects: (any ObjectStore)?, logger: Logger) throws -> NodeParts {
         guard let bits = Base62.decode(config.cluster.id[...]) else {
             throw NodeStartError("cluster id \(config.cluster.id): not 22 characters of base 62")
         }
@@ -48,6 +48,7 @@ struct NodeParts {
         options.reserveBytes = config.limits.diskReserveBytes
         if !config.limits.directWrites { options.directBytes = nil }
         options.touchSpan = config.limits.touchSpan
+        if let objects { BucketMaintenance.configure(&options, config, objects: objects) }
         let store = try ChunkStore(directory.chunks, options: options)
         let snapshotStore = try SnapshotStore(directory.snapshots)
         let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity)
@@ -65,7 +66,7 @@ struct NodeParts {
         )
         let gossip = try GossipSocket(cluster: config.cluster.id, keys: keys, group: group, shaper: shaper, logger: logger)
 
-        let member = try memberRecord(config, id, region, incarnation: incarnation, disk: store.space())
+        let member = try memberRecord(config, id, region, incarnation: incarnation, disk: store.contentSpace())
         let seeds = (config.seeds + config.bootstrap.map(\.peer)).compactMap { Endpoint($0) }.filter { $0 != member.peer }
         let founders = config.bootstrap.sorted { $0.id < $1.id }.map { founder in
             NodeIntroduction(
@@ -147,6 +148,9 @@ struct NodeParts {
         }
         if let port = config.nfs?.port, port != 0, let nfs = endpoint(nil, config.nfs?.host, port) {
             named.append(NamedEndpoint("nfs", nfs))
+        }
+        if let port = config.s3?.port, port != 0, let s3 = endpoint(nil, config.s3?.host, port) {
+            named.append(NamedEndpoint("s3", s3))
         }
         return MemberRecord(
             id: id, region: region, endpoints: named, incarnation: incarnation / 1_000_000_000, run: incarnation,

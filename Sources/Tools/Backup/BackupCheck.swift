@@ -73,7 +73,7 @@ package enum BackupInspection {
 
     /// Lists the readable backups, and then fails if a manifest is damaged.
     package static func list(_ directory: String, json: Bool) async throws {
-        let store: any BackupStore = try DirectoryStore(reading: directory, operation)
+        let store = try await openStore(directory, operation)
         var manifests: [Manifest] = []
         var failure: (any Error)?
         for id in try await store.backups() {
@@ -93,7 +93,7 @@ package enum BackupInspection {
 
     /// Verifies one backup, by default all from the newest to the oldest.
     package static func verify(_ directory: String, backup: UInt64?, json: Bool) async throws {
-        let store: any BackupStore = try DirectoryStore(reading: directory, operation)
+        let store = try await openStore(directory, operation)
         let first = try await Manifest.load(backup, from: store, operation).id
         let ids = backup == nil ? Array(try await store.backups().reversed()) : [first]
         var check = BackupCheck(store, operation)

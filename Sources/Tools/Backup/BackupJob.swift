@@ -64,7 +64,7 @@ package struct BackupJob: Sendable {
     private func run(_ client: APIClient) async throws {
         let sources = try await sources(client)
         let cluster = try await client.status().cluster
-        let store: any BackupStore = try DirectoryStore.writing(directory, operation)
+        let store = try await openStore(directory, writing: true, operation)
         let id = (try await store.backups().last ?? 0) + 1
         let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e9))
         var manifest = Manifest(id: id, created: now, cluster: cluster, filesystems: [])

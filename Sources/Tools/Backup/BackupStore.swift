@@ -1,5 +1,6 @@
 import Console
 import Primitives
+import S3Client
 
 /// Where backups are kept: content-addressed objects and numbered manifests (docs/formats/backup.md).
 protocol BackupStore: Sendable {
@@ -14,6 +15,16 @@ protocol BackupStore: Sendable {
     func write(_ bytes: [UInt8], to key: StoreKey) async throws
     /// The numbers of the manifests, ascending.
     func backups() async throws -> [UInt64]
+    /// Whether a new backup may refer to the object without writing it.
+    func holds(_ digest: Digest) async throws -> Bool
+    /// Excludes other restores of one backup, which would write to the same staging file systems.
+    func lockForRestore(_ backup: UInt64) throws
+}
+
+/// Opens the store in a directory or at an `s3://` URL.
+func openStore(_ location: String, writing: Bool = false, _ operation: String) async throws -> any BackupStore {
+    if location.hasPrefix(BucketAddress.scheme) { return try await BucketStore(location, writing: writing, operation) }
+    return try writing ? DirectoryStore.writing(location, operation) : DirectoryStore(reading: location, operation)
 }
 
 enum StoreKey: Sendable {

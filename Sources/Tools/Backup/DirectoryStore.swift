@@ -1,12 +1,10 @@
-import APISchema
 import Console
 import Foundation
 import Primitives
 
 /// A backup store in a local directory. Its locks last until the process ends.
 struct DirectoryStore: BackupStore {
-    static let version: UInt64 = 1
-    private static let marker = "atoll-backup.json"
+    private static let marker = StoreMarker.name
 
     let location: String
     let id: String
@@ -21,17 +19,8 @@ struct DirectoryStore: BackupStore {
             throw CommandFailure(
                 operation, path, "it is not an Atoll backup: \(Self.marker) is missing", hint: "name a directory that `atoll backup` wrote")
         }
-        let json = try? JSONParser.parse(bytes)
-        let version = json?["format"]?.text == "atoll-backup" ? json?["version"]?.uint64 : nil
-        if let version, version > Self.version {
-            throw CommandFailure(
-                operation, path, "it has backup format \(version), and this program supports format \(Self.version)", hint: "upgrade atoll")
-        }
-        guard version == Self.version, let id = json?["id"]?.text, id.utf8.count == 16, UInt64(id, radix: 16) != nil else {
-            throw CommandFailure(operation, path, "\(Self.marker) is damaged", hint: "use another copy of that file")
-        }
         location = path
-        self.id = id
+        id = try StoreMarker.id(in: bytes, of: path, operation)
         self.operation = operation
     }
 
@@ -53,8 +42,7 @@ struct DirectoryStore: BackupStore {
         try LocalFiles.makeDirectory("\(path)/incoming", mode: 0o700)
         for name in try LocalFiles.names("\(path)/incoming", operation) where name.hasSuffix(".part") { unlink("\(path)/incoming/\(name)") }
         if !LocalFiles.exists("\(path)/\(marker)") {
-            let text = #"{"format": "atoll-backup", "version": \#(version), "id": "\#(randomName())"}"# + "\n"
-            try replace(marker, in: path, with: Array(text.utf8))
+            try replace(marker, in: path, with: StoreMarker.make())
             try sync(path)
             // The parent may be unreadable; its entry then becomes durable with the file system's next commit.
             try? sync("\(path)/..")
@@ -62,7 +50,6 @@ struct DirectoryStore: BackupStore {
         return try DirectoryStore(reading: path, operation)
     }
 
-    /// Excludes other restores of one backup, which would write to the same staging file systems.
     func lockForRestore(_ backup: UInt64) throws {
         let file = open("\(location)/\(StoreKey.manifest(backup).path)", O_RDONLY | O_CLOEXEC)
         // Some file systems cannot lock a file that is open read-only. That must not prevent a restore.

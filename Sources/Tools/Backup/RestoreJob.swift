@@ -35,7 +35,7 @@ package struct RestoreJob: Sendable {
     }
 
     package func run(on cluster: any ClusterSelection, region: String?) async throws {
-        let store = try DirectoryStore(reading: directory, operation)
+        let store = try await openStore(directory, operation)
         let manifest = try await Manifest.load(backup, from: store, operation)
         let items = try plan(manifest)
         try store.lockForRestore(manifest.id)

@@ -13,6 +13,7 @@ package enum Examination {
                 let members = try await ClusterNodes.find(cluster, "doctor")
                 findings += await ClusterExamination(cluster: members).findings()
                 findings += await ExportExamination(cluster: members).findings()
+                findings += await BucketExamination(cluster: members).findings()
             } catch let failure as CommandFailure where isRemote {
                 findings.append(Finding(.wrong, "cluster", "\(failure.object): \(failure.cause); \(failure.hint)"))
             }

@@ -3,6 +3,7 @@ import Console
 import Foundation
 package import NodeAPI
 import NodeRuntime
+import S3Client
 import Workloads
 import Yams
 
@@ -37,6 +38,12 @@ package enum ReadConfig {
         config.linkRulesFile = config.linkRulesFile.map { LocalFiles.absolute($0, from: base) }
         config.http.certificateFile = config.http.certificateFile.map { LocalFiles.absolute($0, from: base) }
         config.http.keyFile = config.http.keyFile.map { LocalFiles.absolute($0, from: base) }
+        if var store = config.objectStore {
+            store.credentialsFile = store.credentialsFile.map { LocalFiles.absolute($0, from: base) }
+            store.caFile = store.caFile.map { LocalFiles.absolute($0, from: base) }
+            do { _ = try BucketAddress(store) } catch { throw ConfigError(file: path, key: "object_store", reason: error.description) }
+            config.objectStore = store
+        }
         try config.check(file: path)
         return config
     }
@@ -47,6 +54,7 @@ package enum ReadConfig {
         "cluster": ["id", "name"],
         "listen": NodeConfig.Listen.CodingKeys.allCases.map(\.rawValue), "http": HTTPSettings.CodingKeys.allCases.map(\.rawValue),
         "nfs": NFSSettings.CodingKeys.allCases.map(\.rawValue), "nfs.rules": NFSSettings.Rule.CodingKeys.allCases.map(\.rawValue),
+        "s3": S3Settings.CodingKeys.allCases.map(\.rawValue), "object_store": ObjectStoreSettings.CodingKeys.allCases.map(\.rawValue),
         "limits": NodeLimits.CodingKeys.allCases.map(\.rawValue), "bootstrap": ["id", "name", "region", "peer", "gossip", "http"],
     ]
 
@@ -91,5 +99,11 @@ package enum ReadConfig {
         case is String.Type: "text"
         default: "a mapping or list"
         }
+    }
+}
+
+extension BucketAddress {
+    init(_ settings: ObjectStoreSettings) throws(BucketFailure) {
+        try self.init(url: settings.url, endpoint: settings.endpoint, region: settings.region, caFile: settings.caFile)
     }
 }

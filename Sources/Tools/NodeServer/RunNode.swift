@@ -8,6 +8,9 @@ import NFSServer
 import NodeAPI
 import NodeRuntime
 import Primitives
+import S3Client
+import S3Gateway
+import Storage
 import Transport
 
 /// Runs the node that a configuration file describes, and logs to standard error. Call it once in a process.
@@ -19,6 +22,8 @@ package func runNode(configurationFile: String, readyFile: String?, endsWithInpu
         try await runNode(try ReadConfig.read(configurationFile), readyFile: readyFile, endsWithInput: endsWithInput)
     } catch let error as ConfigError {
         throw CommandFailure("node", "", error.description, exitCode: 2)
+    } catch let error as BucketFailure {
+        throw CommandFailure("node", "object_store", error.description, exitCode: 2)
     }
 }
 
@@ -33,7 +38,8 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     let tokens = try AdminTokenFile.follow(config.adminTokenFile, logger: logger)
     let https = try httpsSettings(config)
     let stop = StopRequest(endsWithInput: endsWithInput)
-    let node = try await LiveNode.start(config: config, logger: logger)
+    let objects = try config.objectStore.map { try S3ObjectStore(BucketAddress($0), credentialsFile: $0.credentialsFile) }
+    let node = try await LiveNode.start(config: config, objects: objects, logger: logger)
     if let https, config.http.certificateFile != nil { node.reportExpiry(of: https.certificate) }
     let server: HTTPServer
     do {
@@ -51,9 +57,12 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
         node.announce("https", address: HostPort(host: config.advertisedHost(for: listen.httpsHost), port: port).description)
     }
     let nfs: NFSServer?
+    var s3: S3Server?
     do {
+        s3 = try await startS3(node, config, certificate: https?.certificate, logger)
         nfs = try await startNFS(node, config, logger)
     } catch {
+        await s3?.stop(within: .milliseconds(100))
         await server.stop(within: .milliseconds(100))
         await node.shutdown()
         throw error
@@ -82,12 +91,14 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
         let first = await group.next() ?? .success("")
         group.cancelAll()
         if case .success = first {
+            await s3?.stop(within: .seconds(2))
             await nfs?.stop()
             // Requests in progress need the node; it is drained while the server takes no more.
             await node.drain(within: .seconds(3))
             await server.stop(within: .seconds(3))
             await node.shutdown()
         } else {
+            await s3?.stop(within: .milliseconds(100))
             await server.stop(within: .milliseconds(100))
         }
         running.cancel()
@@ -120,6 +131,16 @@ private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) 
     node.addMetrics { server.metrics }
     if let tls = configuration.tls { try node.followCertificate { try tls.use($0) } }
     node.announce("nfs", address: HostPort(host: config.advertisedHost(for: settings.host), port: server.port).description)
+    return server
+}
+
+/// Nil if the configuration has no S3 listener.
+private func startS3(_ node: LiveNode, _ config: NodeConfig, certificate: ServerCertificate?, _ logger: Logger) async throws -> S3Server? {
+    guard let settings = config.s3 else { return nil }
+    let server = try await S3Server.start(
+        service: node, config: config, settings: settings, certificate: settings.tls ? certificate : nil, logger: logger)
+    node.addMetrics { server.metrics }
+    node.announce("s3", address: HostPort(host: config.advertisedHost(for: settings.host), port: server.port).description)
     return server
 }
 

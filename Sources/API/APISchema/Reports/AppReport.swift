@@ -104,6 +104,8 @@ package struct TokenReport: Sendable, Hashable, JSONEncodable {
     package var createdBy: String
     package var expires: WallTime?
     package var revoked: WallTime?
+    /// Nil for a bearer token.
+    package var accessKeyID: String?
     package init(id: UInt64, about: String, scopes: [String], created: WallTime, createdBy: String, expires: WallTime?, revoked: WallTime?)
     {
         self.id = id
@@ -125,6 +127,7 @@ package struct TokenReport: Sendable, Hashable, JSONEncodable {
             $0.field("created_by", createdBy)
             $0.field("expires_at_ns", expires?.nanoseconds)
             $0.field("revoked_at_ns", revoked?.nanoseconds)
+            $0.field("access_key_id", accessKeyID)
         }
     }
 
@@ -134,5 +137,6 @@ package struct TokenReport: Sendable, Hashable, JSONEncodable {
             created: WallTime(nanoseconds: try json.signed("created_at_ns")), createdBy: try json.string("created_by"),
             expires: json["expires_at_ns"]?.int64.map { WallTime(nanoseconds: $0) },
             revoked: json["revoked_at_ns"]?.int64.map { WallTime(nanoseconds: $0) })
+        accessKeyID = json["access_key_id"]?.text
     }
 }

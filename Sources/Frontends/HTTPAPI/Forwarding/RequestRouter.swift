@@ -3,8 +3,8 @@ internal import Catalog
 internal import FileAPI
 internal import HTTPTypes
 internal import Hummingbird
-internal import NodeAPI
-internal import Primitives
+package import NodeAPI
+package import Primitives
 internal import Synchronization
 
 /// Decides which node serves a request: the one that the client names, the one that holds its session, one with a replica of its
@@ -48,7 +48,7 @@ final class RequestRouter: Sendable {
 
     /// Fails if the request arrived over TLS and none of the live nodes has an HTTPS listener.
     private func addresses(of nodes: [NodeID], for request: APIRequest) async throws(FileFailure) -> [String] {
-        let members = Self.live(nodes, await service.status())
+        let members = await service.status().liveMembers(among: nodes)
         let addresses = members.compactMap { $0.apiAddress(httpsOnly: request.isSecure) }
         guard request.isSecure, addresses.isEmpty, !members.isEmpty else { return addresses }
         let records = await service.catalog().nodes.values
@@ -69,7 +69,7 @@ final class RequestRouter: Sendable {
     func hasLostSession(of request: APIRequest) async -> Bool {
         guard let session = try? request.namedSession(), let holder = sessions.holder(of: session) else { return false }
         let status = await service.status()
-        return !Self.live(status.members.map(\.id), status).contains { $0.apiAddress(httpsOnly: false) == holder.address }
+        return !status.liveMembers(among: status.members.map(\.id)).contains { $0.apiAddress(httpsOnly: false) == holder.address }
     }
 
     private func ownID() async -> NodeID {
@@ -78,13 +78,15 @@ final class RequestRouter: Sendable {
         knownID.withLock { $0 = id }
         return id
     }
+}
 
+extension NodeStatus {
     /// Nearest first. Nodes that gossip has declared dead are left out, and suspects come last.
-    private static func live(_ nodes: [NodeID], _ status: NodeStatus) -> [NodeStatus.Member] {
+    package func liveMembers(among nodes: [NodeID]) -> [NodeStatus.Member] {
         func rank(_ member: NodeStatus.Member) -> (Int, Int, Duration) {
-            (member.status == "alive" ? 0 : 1, member.region == status.region ? 0 : 1, member.roundTrip ?? .seconds(1))
+            (member.status == "alive" ? 0 : 1, member.region == region ? 0 : 1, member.roundTrip ?? .seconds(1))
         }
-        return status.members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
+        return members.filter { nodes.contains($0.id) && ["alive", "suspect"].contains($0.status) }
             .sorted { rank($0) < rank($1) }
     }
 }

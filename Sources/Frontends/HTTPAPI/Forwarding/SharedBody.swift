@@ -1,15 +1,15 @@
-internal import Hummingbird
-internal import NIOCore
+package import HummingbirdCore
+package import NIOCore
 internal import Synchronization
 
 /// A request body that the HTTP client reads from a task of its own.
 ///
 /// The server discards the rest of a body once the handler returns, and two concurrent reads of one connection trap. A handler
 /// therefore calls `close` before it returns.
-final class SharedBody: AsyncSequence, @unchecked Sendable {
-    struct AsyncIterator: AsyncIteratorProtocol {
+package final class SharedBody: AsyncSequence, @unchecked Sendable {
+    package struct AsyncIterator: AsyncIteratorProtocol {
         let body: SharedBody
-        func next() async throws -> ByteBuffer? { try await body.read() }
+        package func next() async throws -> ByteBuffer? { try await body.read() }
     }
 
     private struct State {
@@ -22,12 +22,12 @@ final class SharedBody: AsyncSequence, @unchecked Sendable {
     private var iterator: RequestBody.AsyncIterator
     private let state = Mutex(State())
 
-    init(_ body: RequestBody) { iterator = body.makeAsyncIterator() }
+    package init(_ body: RequestBody) { iterator = body.makeAsyncIterator() }
 
-    func makeAsyncIterator() -> AsyncIterator { AsyncIterator(body: self) }
+    package func makeAsyncIterator() -> AsyncIterator { AsyncIterator(body: self) }
 
     /// Refuses further reads and waits for the one in flight, which the connection's idle timeout bounds.
-    func close() async {
+    package func close() async {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             state.withLock { state in
                 state.isClosed = true

@@ -1,4 +1,4 @@
-internal import FileAPI
+package import FileAPI
 internal import HTTPTypes
 internal import Hummingbird
 internal import HummingbirdCore
@@ -49,21 +49,7 @@ struct APIListener: Sendable {
             try await group.run()
         }
         for await port in ports { return APIListener(port: port, group: group, running: running) }
-        throw await failure(of: running, at: "\(address.host):\(address.port)", name: certificate == nil ? "http" : "https")
-    }
-
-    private static func failure(of running: Task<Void, any Error>, at place: String, name: String) async -> FileFailure {
-        do {
-            try await running.value
-            return FileFailure(.ioError, operation: "listen", object: place, cause: "the server exited immediately")
-        } catch let error as IOError where error.errnoCode == 98 {
-            return FileFailure(
-                .busy, operation: "listen", object: place, cause: "the port is in use",
-                hint: "stop the other program or choose another \(name) port")
-        } catch {
-            return FileFailure(
-                .ioError, operation: "listen", object: place, cause: "\(error)", hint: "check the \(name) address in the configuration")
-        }
+        throw await .ofListener(running, at: "\(address.host):\(address.port)", name: certificate == nil ? "http" : "https")
     }
 
     /// Takes no new connections, and waits at most `within` for the requests in progress.
@@ -110,5 +96,22 @@ private struct ListenerResponder: HTTPResponder {
         head.headerFields[.atollTLS] = isSecure ? "1" : nil
         if isSecure { head.headerFields[.forwardedProtocol] = "https" }
         return try await api.respond(to: Request(head: head, body: request.body), context: context)
+    }
+}
+
+extension FileFailure {
+    /// Why a server ended before its port was bound.
+    package static func ofListener(_ running: Task<Void, any Error>, at place: String, name: String) async -> FileFailure {
+        do {
+            try await running.value
+            return FileFailure(.ioError, operation: "listen", object: place, cause: "the server exited immediately")
+        } catch let error as IOError where error.errnoCode == 98 {
+            return FileFailure(
+                .busy, operation: "listen", object: place, cause: "the port is in use",
+                hint: "stop the other program or choose another \(name) port")
+        } catch {
+            return FileFailure(
+                .ioError, operation: "listen", object: place, cause: "\(error)", hint: "check the \(name) address in the configuration")
+        }
     }
 }

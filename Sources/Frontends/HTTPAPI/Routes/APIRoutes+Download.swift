@@ -145,12 +145,12 @@ extension APIRoutes {
 }
 
 /// One byte range of RFC 9110 §14. Several ranges, other units and nonsense count as none, as the RFC allows.
-enum ByteRange: Equatable {
+package enum ByteRange: Equatable {
     case whole
     case part(Range<UInt64>)
     case unsatisfiable
 
-    static func parse(_ header: String?, size: UInt64) -> ByteRange {
+    package static func parse(_ header: String?, size: UInt64) -> ByteRange {
         guard let header, header.hasPrefix("bytes="), !header.contains(",") else { return .whole }
         let ends = header.dropFirst("bytes=".count).split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
         guard ends.count == 2 else { return .whole }

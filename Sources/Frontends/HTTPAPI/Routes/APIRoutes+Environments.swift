@@ -39,7 +39,8 @@ extension APIRoutes {
         [
             APIRoute(
                 method: .post, path: "/v1/tokens", name: "createToken",
-                about: "Creates a scoped token. The secret is shown once; the catalog keeps its SHA-256.", access: .admin,
+                about: "Creates a scoped token. The secret is shown once; the catalog keeps only the SHA-256 of a bearer token.",
+                access: .admin,
                 takes: .json,
                 takesSchema: "TokenRequest", givesSchema: "NewToken", status: 201
             ) { try await createToken($0) },
@@ -62,7 +63,7 @@ extension APIRoutes {
     }
 
     private func createToken(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json(knownFields: ["scopes", "description", "expires_in_s"])
+        let json = try await request.json(knownFields: ["scopes", "description", "expires_in_s", "s3"])
         var scopes: [AccessScope] = []
         for scope in try json.array("scopes") {
             try scope.requireKnownFields(["filesystem", "environment", "cluster", "write"], in: "scopes[\(scopes.count)]")
@@ -77,15 +78,18 @@ extension APIRoutes {
         }
         var generator = SystemRandomNumberGenerator()
         let secret = "at-" + Hex.encode((0..<32).map { _ in UInt8.random(in: .min ... .max, using: &generator) })
+        let stored = try json.bool("s3") ? S3Credential.generate() : SHA256.hash(Array(secret.utf8))
         let action = CatalogAction.createToken(
-            secretHash: SHA256.hash(Array(secret.utf8)), scopes: scopes, about: try json.string("description", default: ""), expiry: expiry)
+            secretHash: stored, scopes: scopes, about: try json.string("description", default: ""), expiry: expiry)
         guard case .token(let id) = try await change(action, request) else {
             throw FileFailure(.ioError, operation: "token create", object: "", cause: "unexpected response from the catalog")
         }
         return .json(status: .created) { writer in
             writer.object {
                 $0.field("id", id.rawValue)
-                $0.field("token", secret)
+                guard let keys = S3Credential(id, stored: stored) else { return $0.field("token", secret) }
+                $0.field("access_key_id", keys.accessKeyID)
+                $0.field("secret_access_key", keys.secretAccessKey)
             }
         }
     }
@@ -114,5 +118,6 @@ extension TokenReport {
         self.init(
             id: token.id.rawValue, about: token.about, scopes: token.scopes.map(\.description), created: token.created,
             createdBy: token.createdBy, expires: token.expiry, revoked: token.revoked)
+        accessKeyID = S3Credential(token.id, stored: token.secretHash)?.accessKeyID
     }
 }

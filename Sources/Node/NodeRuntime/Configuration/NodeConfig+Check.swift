@@ -35,7 +35,7 @@ extension NodeConfig {
         ] where path.isEmpty { throw fail(key, "must not be empty") }
         for (key, host) in [
             ("listen.host", listen.host), ("listen.peer_host", listen.peerHost), ("listen.gossip_host", listen.gossipHost),
-            ("listen.http_host", listen.httpHost), ("listen.https_host", listen.httpsHost), ("nfs.host", nfs?.host),
+            ("listen.http_host", listen.httpHost), ("listen.https_host", listen.httpsHost), ("nfs.host", nfs?.host), ("s3.host", s3?.host),
         ] where host == "" {
             throw fail(key, "must not be empty; 127.0.0.1 for this machine only, 0.0.0.0 for all interfaces")
         }
@@ -64,6 +64,19 @@ extension NodeConfig {
             guard !nfs.requireCertificate || nfs.tls == "required" else {
                 throw fail("nfs.require_certificate", "needs nfs.tls: required; clients without TLS present no certificate")
             }
+        }
+        if let s3 {
+            try range("s3.port", s3.port, 0...65_535)
+            try range("s3.upload_expiry_s", s3.uploadExpirySeconds, 1...31_536_000)
+            let others: [(String, Int?)] = [
+                ("listen.http", listen.http), ("listen.https", listen.https), ("listen.peer", listen.peer), ("nfs.port", nfs?.port),
+            ]
+            for (key, other) in others where s3.port != 0 && s3.port == other { throw fail("s3.port", "is the same port as \(key)") }
+            guard !s3.tls || listen.https != nil else { throw fail("s3.tls", "needs listen.https, whose certificate it uses") }
+        }
+        if let objectStore {
+            try range("object_store.cache_bytes", objectStore.cacheBytes, ObjectStoreSettings.cacheRange)
+            try range("object_store.upload_after_s", objectStore.uploadAfterSeconds, 1...86_400)
         }
         try range("http.request_limit", http.requestLimit, 16...65_536)
         try range("http.window_bytes", http.windowBytes, 65_536...4_194_304)

@@ -113,7 +113,7 @@ struct ContentReader: Sendable {
         for (group, failure) in zip(groups, failures.withLock { $0 }) {
             guard let failure else { continue }
             switch failure {
-            case .missingChunk, .corruptChunk: missing.append(group[0].chunk)
+            case .missingChunk, .corruptChunk, .objectStore: missing.append(group[0].chunk)
             default: throw failure
             }
         }

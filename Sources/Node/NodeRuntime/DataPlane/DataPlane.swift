@@ -20,6 +20,8 @@ final class DataPlane: Sendable {
     private let content: ContentReader
     /// Reads of what is here, which never wait behind what comes in or goes out.
     private let readers = BoundedExecutor(label: "atoll.read", width: 4)
+    /// Reads that wait for the bucket, so that a slow one does not delay cached reads.
+    private let coldReaders = BoundedExecutor(label: "atoll.cold", width: 16)
     /// Upkeep, one thing after the other, so that it never takes a reader's place.
     let upkeep = BoundedExecutor(label: "atoll.upkeep", width: 1)
     /// Stages by id; each has a queue of its own, so that its writes stay in order.
@@ -141,7 +143,7 @@ final class DataPlane: Sendable {
 
     func read(_ extents: [Extent], under: [UInt8], offset: UInt64, length: UInt32, _ token: WaitToken) {
         if let kept = kept(extents, under: under, offset: offset, length: length) { return post(.bytesRead(token, payload(kept))) }
-        readers.run { [self] in
+        @Sendable func read(with content: ContentReader) {
             do throws(StorageError) {
                 switch try content.read(extents, under: under, at: offset, length) {
                 case .bytes(let buffer): post(.bytesRead(token, payload(buffer)))
@@ -150,6 +152,11 @@ final class DataPlane: Sendable {
             } catch {
                 post(.stageFailed(token, error.failure(operation: "read")))
             }
+        }
+        readers.run { [self] in
+            guard store.isCold(extents.lazy.map(\.chunk.id)) else { return read(with: content) }
+            // A parallel read would block threads of the cooperative pool.
+            coldReaders.run { [store] in read(with: ContentReader(store: store, threads: 1)) }
         }
     }
 
@@ -196,6 +203,10 @@ extension StorageError {
             FileFailure(
                 .noSpace, operation: operation, object: "node", cause: "the node's disk is full",
                 hint: "free some space; reads still work")
+        case .backlogFull:
+            FileFailure(
+                .noSpace, operation: operation, object: "node", cause: description,
+                hint: "check the object store; writes resume when uploads do")
         case .corruptChunk, .corrupt: FileFailure(.corrupt, operation: operation, object: "node", cause: "\(self)")
         default: FileFailure(.ioError, operation: operation, object: "node", cause: "\(self)")
         }

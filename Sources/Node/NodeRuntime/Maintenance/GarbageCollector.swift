@@ -192,8 +192,17 @@ final class GarbageCollector: Sendable {
             }
             if step.isIdle || step.isOutOfSpace || (step.copiedBytes == 0 && step.freedBytes == 0) { break }
         }
-        let space = try await onStore { store throws(StorageError) in try store.space() }
+        try await awaitBucketDeletions()
+        let space = try await onStore { store throws(StorageError) in try store.contentSpace() }
         loop.post(.disk(capacity: space.capacity, free: space.free))
+    }
+
+    /// A compacted pack leaves the bucket only after the copies of its chunks are uploaded.
+    private func awaitBucketDeletions() async throws(Failure) {
+        guard let uploader = PackUploader(store), store.bucketStatistics?.pendingDeletions != 0 else { return }
+        try await onStore { _ throws(StorageError) in try uploader.sealActive() }
+        guard await !pollUntil(within: .seconds(30), { [store] in store.bucketStatistics?.pendingDeletions == 0 }) else { return }
+        warn("some of the freed packs are still in the bucket; the node deletes them in the background")
     }
 
     /// Runs a blocking call of the store off the cooperative pool.

@@ -35,7 +35,7 @@ final class Maintenance: Sendable {
             count += 1
             // Each task runs even if another fails.
             Self.attempt("measure the disk", logger) { () throws(StorageError) in
-                if count % Self.measuring == 0 { measured(try store.space()) }
+                if count % Self.measuring == 0 { measured(try store.contentSpace()) }
             }
             Self.attempt("compact", logger) { () throws(StorageError) in
                 let reclaimed = try store.compact(budget: Self.compactionBytes)

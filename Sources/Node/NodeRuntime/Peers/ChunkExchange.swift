@@ -28,6 +28,8 @@ final class ChunkExchange: Sendable {
     private let store: ChunkStore
     private let network: PeerNetwork
     private let workers: BoundedExecutor
+    /// Answers the fetches that wait for the bucket.
+    private let coldWorkers = BoundedExecutor(label: "atoll.data.cold", width: 4)
     private let logger: Logger
     private let post: @Sendable (Event) -> Void
     private struct State {
@@ -272,7 +274,7 @@ final class ChunkExchange: Sendable {
 
     private func answerFetch(_ token: UInt64, _ chunks: [ChunkReference], to node: NodeID) {
         let traffic: BulkTraffic = token & DataMessage.backgroundBit == 0 ? .awaited : .repair
-        workers.run { [self] in
+        @Sendable func answer() {
             var batch: [ChunkReference] = []
             var frame = ChunkAttachment()
             var frames: UInt32 = 1
@@ -288,6 +290,9 @@ final class ChunkExchange: Sendable {
                 frame.append(stored)
             }
             _ = sendPatiently(.fetched(token: token, batch, frames: frames), to: node, frame.encoded(), traffic)
+        }
+        workers.run { [self] in
+            if store.isCold(chunks.lazy.map(\.id), usingMemory: false) { coldWorkers.run(answer) } else { answer() }
         }
     }
 

@@ -10,6 +10,8 @@ package struct NewToken: Sendable {
     package struct Created: Sendable {
         package let id: UInt64
         package let secret: String
+        /// Nil for a bearer token.
+        package let accessKeyID: String?
         /// Such as `read access to volume 'data'`.
         package let access: String
     }
@@ -23,6 +25,7 @@ package struct NewToken: Sendable {
     package var environments: [String] = []
     package var write = false
     package var admin = false
+    package var s3 = false
     private let lifetime: Duration?
 
     package init(name: String, expires: String?) throws {
@@ -46,8 +49,14 @@ package struct NewToken: Sendable {
         let client = connection.client
         if let holder = TokenList.valid(named: name, in: try await client.tokens()).first { throw taken(by: holder) }
         let created: (id: UInt64, secret: String)
+        var accessKeyID: String?
         do throws(FileFailure) {
-            created = try await client.createToken(about: name, scopes: scopes, expiresIn: lifetime)
+            if s3 {
+                let keys = try await client.createS3Token(about: name, scopes: scopes, expiresIn: lifetime)
+                (created, accessKeyID) = ((keys.id, keys.secret), keys.accessKeyID)
+            } else {
+                created = try await client.createToken(about: name, scopes: scopes, expiresIn: lifetime)
+            }
         } catch {
             throw error.naming("'\(name)'")
         }
@@ -57,7 +66,7 @@ package struct NewToken: Sendable {
             try await client.revokeToken(created.id)
             throw taken(by: holder)
         }
-        return Created(id: created.id, secret: created.secret, access: access)
+        return Created(id: created.id, secret: created.secret, accessKeyID: accessKeyID, access: access)
     }
 
     private func taken(by holder: TokenReport) -> CommandFailure {

@@ -19,7 +19,8 @@ package enum TokenList {
         for row in rows {
             let token = row.token
             table.add(
-                "\(token.id)", token.about.isEmpty ? "-" : token.about, token.state.rawValue, row.scopes.joined(separator: ", "),
+                "\(token.id)", token.about.isEmpty ? "-" : token.about, token.state.rawValue,
+                row.scopes.joined(separator: ", ") + (token.accessKeyID == nil ? "" : " (S3)"),
                 token.expires?.rfc3339 ?? "never", token.created.rfc3339)
         }
         table.show()
@@ -72,6 +73,7 @@ package enum TokenList {
                 $0.field("created_by", token.createdBy)
                 $0.field("expires_at", token.expires?.rfc3339)
                 $0.field("revoked_at", token.revoked?.rfc3339)
+                $0.field("access_key_id", token.accessKeyID)
             }
         }
     }

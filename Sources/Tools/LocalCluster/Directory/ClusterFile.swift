@@ -14,6 +14,8 @@ package struct ClusterFile: Sendable {
         package var gossip: String
         package var http: String
         package var nfs: String
+        /// Nil for a node that an older version created.
+        package var s3: String?
     }
 
     /// Where the nodes listen, and who makes their links long.
@@ -68,6 +70,7 @@ package struct ClusterFile: Sendable {
                             $0.field("gossip", node.gossip)
                             $0.field("http", node.http)
                             $0.field("nfs", node.nfs)
+                            $0.field("s3", node.s3)
                         }
                     }
                 }
@@ -96,7 +99,7 @@ package struct ClusterFile: Sendable {
                     Node(
                         id: try node.unsigned("id"), name: try node.string("name"), region: try node.string("region"),
                         peer: try node.string("peer"),
-                        gossip: try node.string("gossip"), http: try node.string("http"), nfs: try node.string("nfs"))
+                        gossip: try node.string("gossip"), http: try node.string("http"), nfs: try node.string("nfs"), s3: node["s3"]?.text)
                 }, nextNode: try json.unsigned("next_node"))
         } catch let error as JSONError {
             throw CommandFailure(operation, path, "it is damaged: \(error)", hint: "restore it from a backup")

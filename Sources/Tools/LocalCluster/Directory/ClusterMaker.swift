@@ -81,11 +81,11 @@ package struct ClusterMaker {
         var nodes: [ClusterFile.Node] = []
         for index in 1...nodesPerRegion {
             for (place, region) in regions.enumerated() {
-                let (peer, gossip, http, nfs) = try addresses.next(region: place, node: index)
+                let (peer, gossip, http, nfs, s3) = try addresses.next(region: place, node: index)
                 nodes.append(
                     ClusterFile.Node(
                         id: UInt64(nodes.count) + 1, name: "\(region)-\(index)", region: region, peer: peer, gossip: gossip, http: http,
-                        nfs: nfs))
+                        nfs: nfs, s3: s3))
             }
         }
         return nodes
@@ -112,6 +112,7 @@ package struct ClusterMaker {
         // Only this machine reaches it, and mounting takes its root: its users are believed.
         config.nfs = NFSSettings(port: HostPort(node.nfs)?.port ?? 0)
         config.nfs?.squash = "none"
+        config.s3 = node.s3.flatMap { HostPort($0) }.map { S3Settings(port: $0.port) }
         // Between namespaces links are the router's, and nodes shape nothing on top.
         if cluster.network == .loopback {
             config.linkRulesFile = directory.linkRules

@@ -11,6 +11,7 @@ package struct ClusterRequest: Sendable {
     /// A name, a path, or `none`.
     private let map: String?
     private let network: NetworkKind?
+    package var objectStores = ObjectStoreRequest()
 
     package init(regions: String?, nodesPerRegion: Int?, map: String?, network: NetworkKind?) {
         self.regions = regions
@@ -24,12 +25,19 @@ package struct ClusterRequest: Sendable {
         if try network == .namespaces || ClusterFile.read(directory, "up")?.network.name == "namespaces" { try LiveNetwork.check("up") }
         guard !LocalFiles.exists(directory.clusterFile) else { return }
         try maker(directory).check()
+        try objectStores.check(regions: maker(directory).regions)
         try refuseForeign(directory)
         try LocalFiles.makeDirectory(directory.path, mode: 0o700)
     }
 
     /// Creates the cluster's files, or adds those of missing nodes. The caller holds the directory's lock.
     func apply(to directory: ClusterDirectory) async throws -> ClusterFile {
+        let file = try await addNodes(to: directory)
+        try objectStores.apply(to: file, in: directory)
+        return file
+    }
+
+    private func addNodes(to directory: ClusterDirectory) async throws -> ClusterFile {
         guard let known = try existing(directory) else { return try maker(directory).make() }
         guard let grown = try growth(of: known, directory)?.make() else { return known }
         // Running nodes need the link rules of new regions.

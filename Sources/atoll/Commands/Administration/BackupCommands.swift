@@ -3,7 +3,8 @@ import Backup
 
 /// The arguments that `backup` and `restore` share.
 struct BackupOptions: ParsableArguments {
-    @Argument(help: ArgumentHelp("Backup directory.", valueName: "dir"))
+    @Argument(
+        help: ArgumentHelp("Backup directory, or s3://BUCKET/PREFIX with the endpoint and keys in the AWS_* variables.", valueName: "dir"))
     var directory: String
 
     @Argument(help: ArgumentHelp("File systems, as NAME or ENVIRONMENT/NAME (default: all, or all of --env).", valueName: "name"))
@@ -27,7 +28,7 @@ struct BackupOptions: ParsableArguments {
 
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Back up file systems to a directory, or list or verify its backups.",
+        commandName: "backup", abstract: "Back up file systems to a directory or a bucket, or list or verify its backups.",
         discussion: """
             Each file system is saved at one point in time while clients keep writing. Only chunks that the directory lacks are \
             transferred. To resume an interrupted backup, run it again.

@@ -27,6 +27,7 @@ struct TokenCreate: AsyncParsableCommand {
     var environment: [String] = []
     @Flag(help: "Grant write access as well as read access.") var write = false
     @Flag(help: "Grant full access to the cluster, including nodes and tokens.") var admin = false
+    @Flag(name: .customLong("s3"), help: "Create an access key and a secret key for the S3 API instead of a bearer token.") var s3 = false
     @Option(help: ArgumentHelp("Expire after this time, such as 12h or 30d (default: never).", valueName: "duration"))
     var expires: String?
     @OptionGroup var current: EnvironmentOptions
@@ -41,18 +42,23 @@ struct TokenCreate: AsyncParsableCommand {
 
     func run() async throws {
         var token = try NewToken(name: name, expires: expires)
-        (token.volumes, token.shares, token.write, token.admin) = (volume, nfs, write, admin)
+        (token.volumes, token.shares, token.write, token.admin, token.s3) = (volume, nfs, write, admin, s3)
         token.environments = environment.map(current.workspace.qualified)
         let target = ClientTarget(cluster: cluster, environment: current.name, region: nil, limit: nil)
         let created = try await Connection.run(cluster, .any, "token create") { try await token.create(target, $0) }
         let expiry = expires.map { "It expires in \($0)." } ?? "It does not expire."
         Terminal.error("Created token '\(name)' (id \(created.id)) with \(created.access). \(expiry) The secret is shown only once.")
-        guard output.json else { return Terminal.line(created.secret) }
+        guard output.json else {
+            guard let key = created.accessKeyID else { return Terminal.line(created.secret) }
+            return Terminal.line("AWS_ACCESS_KEY_ID=\(key)\nAWS_SECRET_ACCESS_KEY=\(created.secret)")
+        }
         Show.json { writer in
             writer.object {
                 $0.field("id", created.id)
                 $0.field("name", name)
-                $0.field("token", created.secret)
+                guard let key = created.accessKeyID else { return $0.field("token", created.secret) }
+                $0.field("access_key_id", key)
+                $0.field("secret_access_key", created.secret)
             }
         }
     }

@@ -30,6 +30,15 @@ struct Up: AsyncParsableCommand {
     @Option(help: "Network mode: loopback (default; nodes shape the links) or namespaces (one network namespace per region; needs root).")
     var network: ClusterRequest.NetworkKind?
 
+    @Option(
+        help: ArgumentHelp(
+            "Keep file content in a bucket: [REGION=]s3://BUCKET[/PREFIX] (repeatable). The AWS_* variables give the endpoint and keys.",
+            valueName: "url"))
+    var objectStore: [String] = []
+
+    @Option(help: ArgumentHelp("With --object-store: local cache per node, such as 512MiB (default 10GiB).", valueName: "size"))
+    var objectCache: String?
+
     @OptionGroup var cluster: ClusterOptions
     @OptionGroup var output: OutputOptions
 
@@ -38,10 +47,11 @@ struct Up: AsyncParsableCommand {
 
     func run() async throws {
         let directory = ClusterDirectory(cluster.dataDirectory, isCreating: true)
+        var request = ClusterRequest(regions: regions, nodesPerRegion: nodesPerRegion, map: map, network: network)
+        request.objectStores = try ObjectStoreRequest(objectStore, cache: objectCache)
         let began = ContinuousClock.now
         // From here on a signal is a wish: whatever was started is ended first.
         let stop = StopRequest()
-        let request = ClusterRequest(regions: regions, nodesPerRegion: nodesPerRegion, map: map, network: network)
         let started = try await StartedCluster.start(request, in: directory, leash: detach ? .none : .hold, stop: stop)
         let took = ContinuousClock.now - began
         if output.json {
@@ -71,12 +81,13 @@ struct Up: AsyncParsableCommand {
                 "The cluster is up: \(started) of \(file.nodes.count) nodes started in \(seconds) s. Links are \(file.linkWords)."
             )
         }
-        var table = Table("Region", "Node", "HTTP", "NFS")
+        var table = Table("Region", "Node", "HTTP", "NFS", "S3")
         for region in file.regions {
             for node in file.nodes where node.region == region {
                 // Somebody else may listen at the address of one that did not start.
                 let isThere = directory.state(of: node) != .gone
-                table.add(region, node.name, isThere ? "http://\(node.http)" : "did not start", isThere ? node.nfs : "-")
+                let s3 = isThere ? node.s3.map { "http://\($0)" } : nil
+                table.add(region, node.name, isThere ? "http://\(node.http)" : "did not start", isThere ? node.nfs : "-", s3 ?? "-")
             }
         }
         table.show()

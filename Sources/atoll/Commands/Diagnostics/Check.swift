@@ -40,6 +40,7 @@ struct CheckStore: AsyncParsableCommand {
             Show.json { writer in
                 writer.object {
                     $0.field("packs", result.packs)
+                    $0.field("uploaded_packs", result.uploadedPacks)
                     $0.field("frames", result.frames)
                     $0.field("bytes", result.bytes)
                     $0.field("indexed_chunks", result.indexedChunks)
@@ -54,6 +55,7 @@ struct CheckStore: AsyncParsableCommand {
             Terminal.line(
                 "\(result.packs) packs, \(result.frames) valid frames, \(Show.bytes(result.bytes)), \(result.indexedChunks) chunks indexed."
             )
+            if result.uploadedPacks > 0 { Terminal.line("\(result.uploadedPacks) more packs are in a bucket; their content was not read.") }
             for finding in result.findings { Terminal.line(Terminal.escaped("\(finding)")) }
             for chunk in result.lostChunks { Terminal.line("lost: \(chunk.hex)") }
             if result.wasRepaired {

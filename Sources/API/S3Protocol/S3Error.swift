@@ -1,0 +1,39 @@
+/// An error response of S3.
+package struct S3Error: Error, Hashable, Sendable {
+    package enum Code: String, Sendable {
+        case accessDenied, authorizationHeaderMalformed, authorizationQueryParametersError, badDigest, bucketNotEmpty
+        case conditionalRequestConflict, entityTooLarge, entityTooSmall, incompleteBody, insufficientStorage, internalError
+        case invalidAccessKeyId, invalidArgument, invalidBucketName, invalidDigest, invalidPart, invalidPartOrder, invalidRange
+        case invalidRequest, invalidURI, keyTooLongError, malformedXML, maxMessageLengthExceeded, metadataTooLarge, methodNotAllowed
+        case missingContentLength, noSuchBucket, noSuchKey, noSuchUpload, notImplemented, preconditionFailed, quotaExceeded
+        case requestHeaderSectionTooLarge, requestTimeTooSkewed, serviceUnavailable, signatureDoesNotMatch, slowDown
+        case xAmzContentSHA256Mismatch
+
+        package var name: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
+
+        package var status: Int {
+            switch self {
+            case .accessDenied, .invalidAccessKeyId, .quotaExceeded, .requestTimeTooSkewed, .signatureDoesNotMatch: 403
+            case .noSuchBucket, .noSuchKey, .noSuchUpload: 404
+            case .methodNotAllowed: 405
+            case .bucketNotEmpty, .conditionalRequestConflict: 409
+            case .missingContentLength: 411
+            case .preconditionFailed: 412
+            case .invalidRange: 416
+            case .internalError: 500
+            case .notImplemented: 501
+            case .serviceUnavailable, .slowDown: 503
+            case .insufficientStorage: 507
+            default: 400
+            }
+        }
+    }
+
+    package let code: Code
+    package let message: String
+
+    package init(_ code: Code, _ message: String) {
+        self.code = code
+        self.message = message
+    }
+}

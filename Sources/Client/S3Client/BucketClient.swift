@@ -1,0 +1,93 @@
+internal import APISchema
+package import NIOCore
+internal import NIOHTTP1
+internal import S3Protocol
+
+/// The operations on a bucket that nodes and backups need. Keys are relative to the address's prefix. Calls block.
+package struct BucketClient: Sendable {
+    package struct Retry: Sendable {
+        /// For callers that have another replica, or that try again by themselves.
+        package static let brief = Retry(attempts: 5, time: .seconds(5))
+        package static let persistent = Retry(attempts: 10, time: .seconds(90))
+
+        let attempts: Int
+        /// No attempt starts after this time.
+        let time: Duration
+    }
+
+    private typealias Call = BucketConnection.Call
+
+    package let address: BucketAddress
+    private let connection: BucketConnection
+
+    /// Checks that there are credentials, but sends nothing.
+    package init(_ address: BucketAddress, credentialsFile: String? = nil, retry: Retry) throws(BucketFailure) {
+        self.address = address
+        connection = try BucketConnection(address, credentialsFile: credentialsFile, retry: retry)
+    }
+
+    /// The server verifies the SHA-256 of the bytes.
+    package func put(_ bytes: [UInt8], to key: String) throws(BucketFailure) {
+        _ = try connection.send(Call(method: .PUT, key: key, body: bytes))
+    }
+
+    /// Returns false if the key has other content. Atomic only on servers that support `If-None-Match`.
+    package func create(_ bytes: [UInt8], at key: String) throws(BucketFailure) -> Bool {
+        do throws(BucketFailure) {
+            if try !exists(key) { _ = try connection.send(Call(method: .PUT, key: key, headers: ["if-none-match": "*"], body: bytes)) }
+        } catch {
+            if error.status == 501 { try put(bytes, to: key) } else if error.status != 412 { throw error }
+        }
+        // A retry may have been refused because of its own first attempt.
+        return try get(key) == ByteBuffer(bytes: bytes)
+    }
+
+    /// Nil if there is no such object. A range must not be empty; it is cut at the end of the object.
+    package func get(_ key: String, range: Range<UInt64>? = nil) throws(BucketFailure) -> ByteBuffer? {
+        var call = Call(method: .GET, key: key, responseLimit: max(range?.count ?? 1 << 30, 64 << 10))
+        call.headers["range"] = range.map { "bytes=\($0.lowerBound)-\($0.upperBound - 1)" }
+        do throws(BucketFailure) { return try sendUnlessMissing(call) } catch {
+            guard error.status == 416 else { throw error }
+            return ByteBuffer()
+        }
+    }
+
+    package func exists(_ key: String) throws(BucketFailure) -> Bool { try sendUnlessMissing(Call(method: .HEAD, key: key)) != nil }
+
+    /// Returns false if there is no such source.
+    package func copy(_ source: String, to key: String) throws(BucketFailure) -> Bool {
+        let origin = PercentCoding.encode("/\(address.bucket)/\(address.prefix)\(source)".utf8, keepSlash: true)
+        return try sendUnlessMissing(Call(method: .PUT, key: key, headers: ["x-amz-copy-source": origin])) != nil
+    }
+
+    package func delete(_ key: String) throws(BucketFailure) { _ = try sendUnlessMissing(Call(method: .DELETE, key: key)) }
+
+    /// In key order. Stops after the page that reaches `limit`.
+    package func list(prefix: String, limit: Int = .max) throws(BucketFailure) -> [(key: String, size: UInt64)] {
+        let invalid = BucketFailure("\(address.origin) returned an invalid listing; check that it is an S3 endpoint")
+        var objects: [(key: String, size: UInt64)] = []
+        var token: String?
+        while objects.count < limit {
+            var call = Call(method: .GET, key: nil, query: [("list-type", "2"), ("prefix", address.prefix + prefix)])
+            if let token { call.query.append(("continuation-token", token)) }
+            guard let page = XML(parsing: Array(buffer: try connection.send(call))), page.name == "ListBucketResult" else { throw invalid }
+            for entry in page.all("Contents") {
+                guard let key = entry["Key"], key.utf8.starts(with: (address.prefix + prefix).utf8), let size = UInt64(entry["Size"] ?? "")
+                else { throw invalid }
+                objects.append((String(decoding: key.utf8.dropFirst(address.prefix.utf8.count), as: UTF8.self), size))
+            }
+            guard page["IsTruncated"] == "true" else { break }
+            guard let next = page["NextContinuationToken"], next != token else { throw invalid }
+            token = next
+        }
+        return objects
+    }
+
+    /// A 404 for a missing bucket, or from a proxy, says nothing about the object. The response to HEAD has no code.
+    private func sendUnlessMissing(_ call: Call) throws(BucketFailure) -> ByteBuffer? {
+        do throws(BucketFailure) { return try connection.send(call) } catch {
+            guard error.code == "NoSuchKey" || (call.method == .HEAD && error.status == 404) else { throw error }
+            return nil
+        }
+    }
+}

@@ -1,0 +1,166 @@
+internal import AsyncHTTPClient
+internal import Foundation
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOPosix
+internal import NIOSSL
+internal import Primitives
+internal import S3Protocol
+
+/// Signs and sends requests to one bucket, and retries transient failures with exponential backoff and jitter. Calls block.
+final class BucketConnection: Sendable {
+    struct Call {
+        let method: HTTPMethod
+        let key: String?
+        var query: [(name: String, value: String)] = []
+        var headers: [String: String] = [:]
+        var body: [UInt8] = []
+        var responseLimit = 16 << 20
+    }
+
+    private static let transientCodes: Set<String> = [
+        "RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable", "OperationAborted", "ConditionalRequestConflict",
+        "XAmzContentSHA256Mismatch", "IncompleteBody",
+    ]
+
+    private let address: BucketAddress
+    private let credentialsFile: String?
+    private let retry: BucketClient.Retry
+    /// Reads of objects have a short idle timeout, so that a node turns to another replica within a request's deadline.
+    private let reads: HTTPClient
+    private let others: HTTPClient
+
+    init(_ address: BucketAddress, credentialsFile: String?, retry: BucketClient.Retry) throws(BucketFailure) {
+        _ = try BucketCredentials.load(file: credentialsFile)
+        var tls = TLSConfiguration.makeClientConfiguration()
+        if let file = address.caFile {
+            guard let roots = try? NIOSSLCertificate.fromPEMFile(file) else { throw BucketFailure("cannot read certificates from \(file)") }
+            tls.trustRoots = .certificates(roots)
+        }
+        func client(idleSeconds: Int64) -> HTTPClient {
+            var configuration = HTTPClient.Configuration(tlsConfiguration: tls, redirectConfiguration: .disallow)
+            configuration.timeout = .init(connect: .seconds(5), read: .seconds(idleSeconds), write: .seconds(idleSeconds))
+            configuration.connectionPool = .init(idleTimeout: .seconds(5), concurrentHTTP1ConnectionsPerHostSoftLimit: 256)
+            configuration.connectionPool.retryConnectionEstablishment = false
+            configuration.httpVersion = .http1Only
+            configuration.http1_1ConnectionDebugInitializer = {
+                $0.setOption(.recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 4_096, initial: 16_384, maximum: 256 << 10))
+            }
+            return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        }
+        (self.address, self.credentialsFile, self.retry) = (address, credentialsFile, retry)
+        (reads, others) = (client(idleSeconds: 8), client(idleSeconds: 30))
+    }
+
+    deinit {
+        for client in [reads, others] { client.shutdown { _ in withExtendedLifetime(client) {} } }
+    }
+
+    /// Returns the body of a successful response.
+    func send(_ call: Call) throws(BucketFailure) -> ByteBuffer {
+        let payload = SHA256.hash(call.body).hex
+        let deadline = ContinuousClock.now + retry.time
+        var attempt = 1
+        while true {
+            do throws(BucketFailure) { return try sendOnce(call, payload: payload) } catch {
+                guard error.isTransient, attempt < retry.attempts, ContinuousClock.now < deadline else { throw error }
+            }
+            Thread.sleep(forTimeInterval: 0.1 * Double(1 << min(attempt - 1, 6)) * .random(in: 0.5...1.5))
+            attempt += 1
+        }
+    }
+
+    private func sendOnce(_ call: Call, payload: String) throws(BucketFailure) -> ByteBuffer {
+        let headers = try signedHeaders(call, payload: payload)
+        let url = address.origin + address.path(call.key) + (call.query.isEmpty ? "" : "?" + SignatureV4.canonicalQuery(call.query))
+        let (status, body): (HTTPResponseStatus, ByteBuffer)
+        do {
+            let request = try HTTPClient.Request(
+                url: url, method: call.method, headers: headers, body: call.body.isEmpty ? nil : .bytes(call.body))
+            let client = call.method == .GET && call.key != nil ? reads : others
+            let collector = BodyCollector(limit: call.responseLimit, hasBody: call.method != .HEAD)
+            (status, body) = try client.execute(request: request, delegate: collector, deadline: .now() + .minutes(10)).wait()
+        } catch {
+            throw error as? BucketFailure ?? unreachable(error)
+        }
+        let isSuccess = (200..<300).contains(status.code)
+        if isSuccess, call.headers["range"] != nil, status != .partialContent, call.headers["range"]?.hasPrefix("bytes=0-") != true {
+            throw BucketFailure("\(address.origin) does not support ranged reads")
+        }
+        // A copy can fail after its status has been sent.
+        if isSuccess, call.headers["x-amz-copy-source"] == nil { return body }
+        let document = XML(parsing: Array(body.readableBytesView.drop { $0 <= 32 }))
+        if isSuccess, document?.name == "CopyObjectResult" { return body }
+        let code = document?["Code"] ?? ""
+        let message = document?["Message"].map { ": \($0.prefix(300))" } ?? ""
+        var failure = BucketFailure("\(address.origin) returned \(status.code) \(code.isEmpty ? status.reasonPhrase : code)\(message)")
+        (failure.status, failure.code) = (status.code, code)
+        failure.isTransient = isSuccess || [408, 429, 500, 502, 503, 504].contains(status.code) || Self.transientCodes.contains(code)
+        throw failure
+    }
+
+    private func unreachable(_ error: any Error) -> BucketFailure {
+        var cause = "\(error)"
+        let connection = error as? NIOConnectionError
+        if let system = (connection?.connectionErrors.first?.error ?? error) as? IOError {
+            cause = String(cString: strerror(system.errnoCode))
+        } else if connection?.connectionErrors.isEmpty == true {
+            cause = "the host name does not resolve"
+        } else if let http = error as? HTTPClientError {
+            cause = http.shortDescription
+        }
+        let isUntrusted = cause.contains("CERTIFICATE_VERIFY_FAILED") || cause.contains("failedToValidateHostname")
+        var failure = BucketFailure("cannot reach \(address.origin): \(isUntrusted ? "its certificate is not trusted" : cause)")
+        failure.isTransient = !isUntrusted
+        return failure
+    }
+
+    /// Loads the credentials for every request, so that their file can be replaced at any time.
+    private func signedHeaders(_ call: Call, payload: String) throws(BucketFailure) -> HTTPHeaders {
+        let credentials = try BucketCredentials.load(file: credentialsFile)
+        let now = WallTime(nanoseconds: Int64(time(nil)) * 1_000_000_000)
+        var fields = call.headers
+        fields["host"] = address.host
+        fields["x-amz-date"] = now.amzDate
+        fields["x-amz-content-sha256"] = payload
+        fields["x-amz-security-token"] = credentials.sessionToken
+        let sorted = fields.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value) }
+        let signer = SignatureV4(secret: credentials.secretKey, time: now, region: address.region)
+        let signature = signer.sign(
+            method: call.method.rawValue, path: address.path(call.key), query: call.query, headers: sorted, payload: payload)
+        let authorization =
+            "\(SignatureV4.algorithm) Credential=\(credentials.accessKey)/\(signer.scope), "
+            + "SignedHeaders=\(sorted.map(\.name).joined(separator: ";")), Signature=\(signature)"
+        return HTTPHeaders(sorted.map { ($0.name, $0.value) } + [("authorization", authorization)])
+    }
+}
+
+/// Collects a body in one allocation. Only the connection's event loop calls it.
+private final class BodyCollector: HTTPClientResponseDelegate, @unchecked Sendable {
+    typealias Response = (HTTPResponseStatus, ByteBuffer)
+
+    private let limit: Int
+    private let hasBody: Bool
+    private var status = HTTPResponseStatus.badGateway
+    private var body = ByteBuffer()
+
+    init(limit: Int, hasBody: Bool) { (self.limit, self.hasBody) = (limit, hasBody) }
+
+    func didReceiveHead(task: HTTPClient.Task<Response>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
+        status = head.status
+        if hasBody, let length = head.headers.first(name: "content-length").flatMap({ Int($0) }), length <= limit {
+            body.reserveCapacity(length)
+        }
+        return task.eventLoop.makeSucceededVoidFuture()
+    }
+
+    func didReceiveBodyPart(task: HTTPClient.Task<Response>, _ buffer: ByteBuffer) -> EventLoopFuture<Void> {
+        guard body.readableBytes + buffer.readableBytes <= limit else {
+            return task.eventLoop.makeFailedFuture(BucketFailure("the response exceeds \(limit) bytes"))
+        }
+        body.writeImmutableBuffer(buffer)
+        return task.eventLoop.makeSucceededVoidFuture()
+    }
+
+    func didFinishRequest(task: HTTPClient.Task<Response>) -> Response { (status, body) }
+}

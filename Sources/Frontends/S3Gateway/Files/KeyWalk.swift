@@ -1,0 +1,94 @@
+import APISchema
+import FileAPI
+import S3Protocol
+
+/// The parameters that all listings of keys share.
+struct KeyFilter: Sendable {
+    let prefix: [UInt8]
+    let delimiter: [UInt8]
+    private let isURLEncoded: Bool
+
+    init(_ request: S3Request) throws {
+        (prefix, delimiter) = (Array((request.query("prefix") ?? "").utf8), Array((request.query("delimiter") ?? "").utf8))
+        isURLEncoded = request.query("encoding-type") != nil
+        guard request.query("encoding-type") ?? "url" == "url" else { throw S3Error(.invalidArgument, "encoding-type must be url.") }
+    }
+
+    /// The key up to the first delimiter after the prefix; nil if there is none.
+    func commonPrefix(of key: [UInt8]) -> [UInt8]? {
+        guard !delimiter.isEmpty else { return nil }
+        return key.indices.dropFirst(prefix.count).first { key[$0...].starts(with: delimiter) }.map {
+            Array(key[..<($0 + delimiter.count)])
+        }
+    }
+
+    func element(_ name: String, _ key: some Collection<UInt8>) -> XML {
+        XML(name, text: isURLEncoded ? PercentCoding.encode(key, keepSlash: true) : String(decoding: key, as: UTF8.self))
+    }
+
+    /// The parameters, as a response repeats them.
+    var elements: [XML?] {
+        [
+            element("Prefix", prefix), delimiter.isEmpty ? nil : element("Delimiter", delimiter),
+            isURLEncoded ? XML("EncodingType", text: "url") : nil,
+        ]
+    }
+}
+
+/// Walks a tree in the byte order of its keys.
+struct KeyWalk {
+    struct Item: Sendable {
+        let key: [UInt8]
+        /// Nil for a common prefix.
+        let path: FilePath?
+    }
+
+    let tree: Tree
+    let directories: SortedDirectories
+    let filter: KeyFilter
+    /// Only greater keys and prefixes are returned.
+    let marker: [UInt8]
+    let limit: Int
+
+    func run() async throws -> [Item] {
+        let base = Array(filter.prefix[..<(filter.prefix.lastIndex(of: .slash).map { $0 + 1 } ?? 0)])
+        guard let path = base.isEmpty ? .root : try? ObjectKey(String(decoding: base, as: UTF8.self)).path else { return [] }
+        var items: [Item] = []
+        try await visit(path, key: base, &items)
+        return items
+    }
+
+    private func visit(_ path: FilePath, key base: [UInt8], _ items: inout [Item]) async throws {
+        guard let directory = try await tree.stat(path, followLinks: false), directory.type == .directory else { return }
+        if base.starts(with: filter.prefix), marker.lexicographicallyPrecedes(base),
+            try await tree.object(at: path, isDirectory: true) != nil
+        {
+            items.append(Item(key: base, path: path))
+        }
+        let names = try await directories.names(in: directory, tree)
+        for name in names[start(in: names, below: base)...] {
+            let key = base + name
+            guard items.count < limit, key.starts(with: filter.prefix) else { return }
+            guard key.count <= ObjectKey.lengthLimit else { continue }
+            if let common = filter.commonPrefix(of: key) {
+                if (items.last?.key ?? marker).lexicographicallyPrecedes(common) { items.append(Item(key: common, path: nil)) }
+            } else if name.last == .slash {
+                try await visit(directory.path.appending(name.dropLast()), key: key, &items)
+            } else {
+                items.append(Item(key: key, path: directory.path.appending(name)))
+            }
+        }
+    }
+
+    /// The first name that can have a wanted key, by binary search.
+    private func start(in names: [[UInt8]], below base: [UInt8]) -> Int {
+        var (low, high) = (0, names.count)
+        while low < high {
+            let middle = (low + high) / 2
+            let key = base + names[middle]
+            let passesMarker = marker.lexicographicallyPrecedes(key) || (key.last == .slash && marker.starts(with: key))
+            if passesMarker, !key.lexicographicallyPrecedes(filter.prefix) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}

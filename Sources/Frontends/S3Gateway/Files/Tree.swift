@@ -1,0 +1,200 @@
+import FileAPI
+import FileService
+import NIOCore
+import NodeAPI
+import Primitives
+import S3Protocol
+
+/// A file or directory as an object.
+struct S3Object: Sendable {
+    let file: FileAttributes
+    let record: ObjectRecord
+}
+
+extension FileAttributes {
+    /// Names this very file, even if its path is given to another.
+    var path: FilePath { FilePath(base: inode, components: []) }
+}
+
+/// A session on a bucket's file system, at its latest state.
+struct Tree: Sendable {
+    static let windowBytes = 1 << 20
+    private static let windowsInFlight = 4
+    private static let timeout = Duration.seconds(30)
+
+    let bucket: FilesystemID
+    let session: ServerSession
+    private let service: any NodeService
+
+    init(_ bucket: FilesystemID, _ service: any NodeService, readOnly: Bool = false, expecting: FileVersion? = nil) async throws {
+        var options = SessionOptions(readOnly: readOnly, attributeCache: .zero)
+        (options.expectedFile, options.asksOnce) = (expecting, true)
+        (self.bucket, self.service) = (bucket, service)
+        session = try await service.session(on: bucket, options: options, within: Self.timeout)
+    }
+
+    func close() async { await session.close() }
+
+    func closing<Value>(after body: (Tree) async throws -> Value) async throws -> Value {
+        try await session.closing { _ in try await body(self) }
+    }
+
+    /// For an operation that waits until `bytes` of content are replicated.
+    @discardableResult func perform(_ operation: FileOperation, replicating bytes: UInt64) async throws -> FileValue {
+        var patient = session
+        patient.within = Self.timeout + .seconds(min(bytes >> 20, 3_600))
+        return try await patient.perform(operation).value
+    }
+
+    /// Renames or removes only if `file` is unchanged. A volume checks that when it commits.
+    func perform(_ operation: FileOperation, expecting file: FileAttributes?) async throws {
+        guard bucket.kind == .nfs, let file else { return _ = try await session.perform(operation) }
+        _ = try await Tree(bucket, service, expecting: FileVersion(file)).closing { try await $0.session.perform(operation) }
+    }
+
+    /// Nil if the path or the attribute does not exist.
+    @discardableResult func ifPresent(_ operation: FileOperation) async throws -> FileValue? {
+        do throws(FileFailure) { return try await session.perform(operation).value } catch {
+            guard [.notFound, .notDirectory, .tooManySymlinks, .stale, .noData].contains(error.code) else { throw error }
+            return nil
+        }
+    }
+
+    // MARK: Names
+
+    func stat(_ path: FilePath, followLinks: Bool = true) async throws -> FileAttributes? {
+        guard case .attributes(let file)? = try await ifPresent(.stat(path: path, followLinks: followLinks)) else { return nil }
+        return file
+    }
+
+    func storedRecord(of file: FileAttributes) async throws -> [UInt8]? {
+        guard case .bytes(let bytes)? = try await ifPresent(.getXattr(path: file.path, name: ObjectRecord.attribute)) else { return nil }
+        return bytes
+    }
+
+    /// A directory is an object if it was created as one, or is empty. Otherwise it is only a prefix of other keys.
+    func object(at path: FilePath, isDirectory: Bool = false) async throws -> S3Object? {
+        for _ in 0..<8 {
+            guard let file = try await stat(path, followLinks: !isDirectory), file.type == (isDirectory ? .directory : .file) else {
+                return nil
+            }
+            let stored = try await storedRecord(of: file)
+            if stored == nil, isDirectory, try await !isEmpty(file.path) { return nil }
+            // The record also looks absent if the file was replaced between the two calls.
+            if stored == nil, bucket.kind == .nfs, try await stat(path)?.inode != file.inode { continue }
+            return S3Object(file: file, record: ObjectRecord(file, stored: stored))
+        }
+        throw S3Error(.slowDown, "The object keeps being replaced.")
+    }
+
+    func object(_ key: ObjectKey) async throws -> S3Object? { try await object(at: key.path, isDirectory: key.isDirectory) }
+
+    func existingObject(_ text: String) async throws -> S3Object {
+        guard let key = try? ObjectKey(text), let object = try await object(key) else { throw S3Error.noSuchKey }
+        return object
+    }
+
+    func isEmpty(_ directory: FilePath) async throws -> Bool {
+        guard case .entries(let entries, _)? = try await ifPresent(.list(path: directory, cookie: 0, limit: 1)) else { return false }
+        return entries.isEmpty
+    }
+
+    /// In no useful order. Empty if the directory does not exist.
+    func entries<Value>(of directory: FilePath, _ keep: (FileEntry) -> Value?) async throws -> [Value] {
+        var found: [Value] = []
+        var cookie: UInt64? = 0
+        while let after = cookie,
+            case .entries(let page, let next)? = try await ifPresent(.list(path: directory, cookie: after, limit: 4_096))
+        {
+            found += page.compactMap(keep)
+            cookie = next
+        }
+        return found
+    }
+
+    func entries(of directory: FilePath) async throws -> [FileEntry] { try await entries(of: directory) { $0 } }
+
+    /// Idempotent.
+    func remove(_ path: FilePath, recursive: Bool = false) async throws { try await ifPresent(.remove(path: path, recursive: recursive)) }
+
+    func store(_ record: ObjectRecord, at path: FilePath) async throws {
+        try await session.perform(.setXattr(path: path, name: ObjectRecord.attribute, value: record.encoded))
+    }
+
+    // MARK: Content
+
+    /// Creates a file, with its parents, from what `produce` emits. Nothing is created if that throws.
+    func write(_ path: FilePath, from produce: (Emit) async throws -> ObjectRecord) async throws -> ObjectRecord {
+        let handle = try await session.open(path, .replace(mode: 0o644, refuseExisting: false)).handle
+        var offset: UInt64 = 0
+        // One write at a time keeps them in order, and overlaps with producing the next window.
+        var writing: Task<Void, any Error>?
+        do {
+            let record = try await produce { window in
+                try await writing?.value
+                writing = Task { [offset] in _ = try await session.perform(.write(handle: handle, offset: offset), payload: window) }
+                offset += UInt64(window.readableBytes)
+            }
+            try await writing?.value
+            try await perform(.close(handle: handle, abandon: false), replicating: offset)
+            return record
+        } catch {
+            _ = await writing?.result
+            _ = try? await session.perform(.close(handle: handle, abandon: true))
+            throw error
+        }
+    }
+
+    /// Creates a file that shares the chunks of the sources, in order.
+    func concatenate(_ sources: [FileAttributes], to path: FilePath) async throws {
+        _ = try await write(path) { _ in ObjectRecord() }
+        var end: UInt64 = 0
+        let placed: [(file: FileAttributes, start: UInt64)] = sources.map { file in
+            defer { end += file.size }
+            return (file, end)
+        }
+        _ = try await placed.concurrently { source in
+            var done: UInt64 = 0
+            while done < source.file.size {
+                let range = RangeCopy(source: done, target: source.start + done, length: source.file.size - done)
+                let outcome = try await session.perform(.copyRange(from: source.file.path, to: path, range))
+                guard case .copied(let length) = outcome.value, length > 0 else { throw Self.truncated }
+                done += length
+            }
+        }
+    }
+
+    func read(_ handle: HandleID, window range: Range<UInt64>) async throws -> ByteBuffer {
+        let data = try await session.read(handle, offset: range.lowerBound, length: range.count).data
+        guard data.readableBytes == range.count else { throw Self.truncated }
+        return data
+    }
+
+    func read(_ handle: HandleID, _ range: Range<UInt64>, _ emit: Emit) async throws {
+        var reading: [Task<ByteBuffer, any Error>] = []
+        defer { for task in reading { task.cancel() } }
+        for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.windowBytes) {
+            reading.append(Task { try await read(handle, window: start..<min(start + UInt64(Self.windowBytes), range.upperBound)) })
+            if reading.count == Self.windowsInFlight { try await emit(reading.removeFirst().value) }
+        }
+        while !reading.isEmpty { try await emit(reading.removeFirst().value) }
+    }
+
+    private static let truncated = S3Error(.serviceUnavailable, "The file was truncated during the request.")
+}
+
+extension Array where Element: Sendable {
+    /// Like `map`, with up to `width` calls in flight.
+    func concurrently<Value: Sendable>(width: Int = 32, _ body: @escaping @Sendable (Element) async throws -> Value) async throws -> [Value]
+    {
+        try await withThrowingTaskGroup(of: (Int, Value).self) { group in
+            var values: [(Int, Value)] = []
+            for (index, element) in enumerated() {
+                if index >= width, let value = try await group.next() { values.append(value) }
+                group.addTask { (index, try await body(element)) }
+            }
+            for try await value in group { values.append(value) }
+            return values.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+    }
+}

@@ -1,0 +1,181 @@
+import Catalog
+import Foundation
+import Logging
+import NodeAPI
+import NodeCore
+import Primitives
+import Storage
+import Synchronization
+
+/// Runs the uploads of a node with a bucket, checks the bucket's inventory, and adopts the packs of removed nodes.
+final class BucketMaintenance: Sendable {
+    private static let uploadThreads = 4
+    private static let adoptionWidth = 8
+
+    private struct State {
+        var isStopped = false
+        var isCheckingInventory = false
+        /// When the prefix of each node is next listed.
+        var due: [NodeID: ContinuousClock.Instant] = [:]
+        var lastWarning: ContinuousClock.Instant?
+        var listFailure: StorageError?
+        var polling: Task<Void, Never>?
+    }
+
+    private let config: NodeConfig
+    private let store: ChunkStore
+    private let uploader: PackUploader
+    private let inventory: BucketInventory
+    private let loop: NodeLoop
+    private let logger: Logger
+    private let adopters = BoundedExecutor(label: "atoll.adopt", width: BucketMaintenance.adoptionWidth)
+    private let state = Mutex(State())
+
+    /// Sizes packs and ranged reads so that many of each fit in the cache.
+    static func configure(_ options: inout ChunkStoreOptions, _ config: NodeConfig, objects: any ObjectStore) {
+        guard let settings = config.objectStore else { return }
+        var bucket = BucketOptions(store: objects, prefix: prefix(NodeID(config.node.id), config), cacheBytes: settings.cacheBytes)
+        bucket.sealAfter = .seconds(settings.uploadAfterSeconds)
+        if settings.cacheBytes < 128 << 20 { bucket.blockBytes = 1 << 20 }
+        options.packSize = min(32 << 20, settings.cacheBytes / 8)
+        options.bucket = bucket
+    }
+
+    private static func prefix(_ node: NodeID, _ config: NodeConfig) -> String { "\(config.cluster.id)/node-\(node.rawValue)/" }
+
+    /// Nil if the store has no bucket.
+    init?(config: NodeConfig, store: ChunkStore, loop: NodeLoop, logger: Logger) {
+        guard let uploader = PackUploader(store), let inventory = BucketInventory(store) else { return nil }
+        (self.config, self.store, self.loop, self.logger) = (config, store, loop, logger)
+        (self.uploader, self.inventory) = (uploader, inventory)
+    }
+
+    /// `directory` identifies this node's data directory in the catalog.
+    func start(directory: UInt64) {
+        for _ in 0..<Self.uploadThreads { Thread.detachNewThread { self.upload() } }
+        let polling = Task {
+            while !Task.isCancelled {
+                let nodes: [NodeRecord] = await loop.read { $0.knowsCatalog ? $0.catalog.nodes.values : [] }
+                startInventory(of: prefixOwners(among: nodes, directory: directory))
+                try? await Task.sleep(for: .seconds(1))
+            }
+        }
+        state.withLock { $0.polling = polling }
+    }
+
+    /// Does not wait for requests in flight: a closed store ignores their results.
+    func stop() async {
+        let polling = state.withLock { state in
+            state.isStopped = true
+            return state.polling
+        }
+        polling?.cancel()
+        await polling?.value
+    }
+
+    var metrics: [NodeStatus.Metric] {
+        guard let usage = store.bucketStatistics else { return [] }
+        func metric(_ name: String, _ help: String, _ value: some BinaryInteger) -> NodeStatus.Metric {
+            NodeStatus.Metric(
+                name: "atoll_object_store_\(name)", help: help, kind: name.hasSuffix("_total") ? .counter : .gauge, value: Double(value))
+        }
+        let isFailing = usage.uploadFailure != nil || usage.readFailure != nil || state.withLock { $0.listFailure != nil }
+        return [
+            metric("failing", "1 while uploads, reads or listings of the bucket fail.", isFailing ? 1 : 0),
+            metric("stored_bytes", "Bytes of this node's packs in the bucket.", usage.storedBytes),
+            metric("cache_bytes", "Bytes of file content on the local disk, including the backlog.", usage.localBytes),
+            metric("backlog_bytes", "Bytes of packs that are not uploaded yet.", usage.backlogBytes),
+            metric("backlog_limit_bytes", "The backlog at which writes stop.", usage.backlogLimit),
+            metric("pending_deletions", "Objects that are waiting to be deleted.", usage.pendingDeletions),
+            metric("uploaded_bytes_total", "Bytes uploaded.", usage.uploadedBytes),
+            metric("downloaded_bytes_total", "Bytes fetched by cold reads and compaction.", usage.downloadedBytes),
+            metric("adopted_packs_total", "Packs taken over from removed nodes or after a crash.", usage.adoptedPacks),
+        ]
+    }
+
+    private func upload() {
+        var pause = 0.25
+        while !state.withLock({ $0.isStopped }) {
+            do throws(StorageError) {
+                if try uploader.step() { pause = 0.25 } else { uploader.waitForWork(timeout: .seconds(1)) }
+            } catch {
+                warn(error)
+                Thread.sleep(forTimeInterval: pause)
+                pause = min(2 * pause, 4)
+            }
+        }
+    }
+
+    /// At most once in 30 s.
+    private func warn(_ error: StorageError) {
+        let isDue = state.withLock { state in
+            guard !state.isStopped, state.lastWarning.map({ .now - $0 > .seconds(30) }) ?? true else { return false }
+            state.lastWarning = .now
+            return true
+        }
+        if isDue { logger.warning("an object store operation failed and will be retried", metadata: ["error": "\(error)"]) }
+    }
+
+    /// This node, and the removed nodes of its region if it is the newest there. None if the cluster does not accept this directory.
+    private func prefixOwners(among nodes: [NodeRecord], directory: UInt64) -> [NodeID] {
+        guard let own = nodes.first(where: { $0.id.rawValue == config.node.id }), own.store == directory, own.state != .removed else {
+            return []
+        }
+        let region = nodes.filter { $0.region == own.region }
+        let newest = region.filter { $0.state == .active }.max { ($0.joined, $0.id) < ($1.joined, $1.id) }
+        return [own.id] + (newest?.id == own.id ? region.filter { $0.state == .removed }.map(\.id) : [])
+    }
+
+    private func startInventory(of nodes: [NodeID]) {
+        let next: NodeID? = state.withLock { state in
+            let now = ContinuousClock.now
+            // A prefix that was never listed comes first, then the one that has waited longest.
+            let waiting = nodes.filter { state.due[$0].map { $0 <= now } ?? true }
+            let node = waiting.first { state.due[$0] == nil } ?? waiting.min { state.due[$0] ?? now < state.due[$1] ?? now }
+            guard !state.isCheckingInventory, let node else { return nil }
+            state.isCheckingInventory = true
+            return node
+        }
+        guard let next else { return }
+        Thread.detachNewThread { [self] in
+            var failure: StorageError?
+            do throws(StorageError) { try checkInventory(of: next) } catch { failure = error }
+            if let failure { warn(failure) }
+            let interval = failure == nil ? Int(config.limits.upkeepIntervalSeconds) : 5
+            state.withLock { state in
+                state.due[next] = .now + .seconds(interval)
+                (state.listFailure, state.isCheckingInventory) = (failure, false)
+            }
+        }
+    }
+
+    private func checkInventory(of node: NodeID) throws(StorageError) {
+        if node.rawValue == config.node.id {
+            let findings = try inventory.dropMissing()
+            for finding in findings.prefix(20) { logger.error("the bucket has lost a pack", metadata: ["where": "\(finding)"]) }
+            state.withLock { if !findings.isEmpty, !$0.isStopped { loop.post(.chunks(.decayed)) } }
+        }
+        let orphans = try inventory.orphans(in: Self.prefix(node, config))
+        guard !orphans.isEmpty else { return }
+        let outcome = Outcome()
+        let group = DispatchGroup()
+        for orphan in orphans {
+            group.enter()
+            adopters.run { [self] in
+                defer { group.leave() }
+                guard outcome.failure.withLock({ $0 == nil }) else { return }
+                do throws(StorageError) { try inventory.adopt(orphan) } catch {
+                    guard case .corrupt(let path, _, let what) = error else { return outcome.failure.withLock { $0 = error } }
+                    logger.warning("an object in the bucket is ignored", metadata: ["object": "\(path)", "reason": "\(what)"])
+                }
+            }
+        }
+        group.wait()
+        if let failure = outcome.failure.withLock({ $0 }) { throw failure }
+        logger.notice("adopted packs in the bucket", metadata: ["of": "\(node)", "packs": "\(orphans.count)"])
+    }
+
+    private final class Outcome: Sendable {
+        let failure = Mutex<StorageError?>(nil)
+    }
+}

@@ -1,0 +1,91 @@
+import Console
+import Foundation
+import NIOCore
+import NIOPosix
+import Primitives
+import S3Client
+
+/// A backup store in an S3 bucket, with the layout of a directory store.
+///
+/// A bucket has no locks. Runs on one machine exclude each other locally. Between machines, a manifest is created conditionally, so
+/// that one backup never replaces another.
+struct BucketStore: BackupStore {
+    private static let threads: NIOThreadPool = {
+        let pool = NIOThreadPool(numberOfThreads: 16)
+        pool.start()
+        return pool
+    }()
+
+    let location: String
+    private(set) var id = ""
+    private let operation: String
+    private var client: BucketClient
+
+    /// With `writing`, an empty prefix becomes a new store.
+    init(_ url: String, writing: Bool, _ operation: String) async throws {
+        (location, self.operation) = (url, operation)
+        // A wrong endpoint fails soon. Once the server has responded, outages are retried for longer.
+        do { client = try BucketClient(BucketAddress(url: url), retry: .brief) } catch {
+            throw CommandFailure.usage(operation, url, error.description)
+        }
+        if writing, try await call({ try $0.list(prefix: "", limit: 2).allSatisfy { $0.key.isEmpty } }) {
+            _ = try await call { try $0.create(StoreMarker.make(), at: StoreMarker.name) }
+        }
+        guard let marker = try await call({ try $0.get(StoreMarker.name) }) else {
+            throw writing
+                ? CommandFailure(operation, url, "it is neither empty nor an Atoll backup", hint: "choose a new prefix")
+                : CommandFailure(operation, url, "it is not an Atoll backup", hint: "name a prefix that `atoll backup` wrote")
+        }
+        id = try StoreMarker.id(in: Array(buffer: marker), of: url, operation)
+        client = try BucketClient(client.address, retry: .persistent)
+        if writing { try lock("write", otherwise: "another backup is writing to it") }
+    }
+
+    func lockForRestore(_ backup: UInt64) throws {
+        try lock("restore-\(backup)", otherwise: "another restore of backup \(backup) is running")
+    }
+
+    func read(_ key: StoreKey) async throws -> [UInt8]? { try await call { try $0.get(key.path).map { Array(buffer: $0) } } }
+
+    /// Trusts the bucket, or every incremental backup would download all data.
+    func holds(_ digest: Digest) async throws -> Bool { try await call { try $0.exists(StoreKey.object(digest).path) } }
+
+    func write(_ bytes: [UInt8], to key: StoreKey) async throws {
+        guard case .manifest = key else { return try await call { try $0.put(bytes, to: key.path) } }
+        guard try await call({ try $0.create(bytes, at: key.path) }) else {
+            throw CommandFailure(operation, location, "another backup finished at the same time", hint: "run this one again")
+        }
+    }
+
+    func backups() async throws -> [UInt64] {
+        let prefix = "backups/"
+        let keys = try await call { try $0.list(prefix: prefix).map(\.key) }
+        return keys.compactMap { UInt32($0.dropFirst(prefix.count)) }.map { UInt64($0) }.sorted()
+    }
+
+    /// Returns at once if the task is cancelled; the request then ends with the process.
+    private func call<Value: Sendable>(_ body: @escaping @Sendable (BucketClient) throws -> Value) async throws -> Value {
+        let (results, sink) = AsyncThrowingStream.makeStream(of: Value.self)
+        Self.threads.submit { [client] _ in sink.yield(with: Result { try body(client) }) }
+        do {
+            for try await value in results { return value }
+        } catch let failure as BucketFailure {
+            throw CommandFailure(
+                operation, location, failure.description, hint: "check the bucket's name, AWS_ENDPOINT_URL, AWS_REGION and the keys")
+        }
+        throw CancellationError()
+    }
+
+    /// Binds a name in the abstract socket namespace, which the kernel releases when the process ends.
+    private func lock(_ purpose: String, otherwise cause: String) throws {
+        let file = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        var address = sockaddr_un()
+        address.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\0atoll-backup-\(id)-\(purpose)".utf8) }
+        let status = withUnsafeBytes(of: &address) {
+            bind(file, $0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
+        }
+        guard status != 0, errno == EADDRINUSE else { return }
+        throw CommandFailure(operation, location, cause, hint: "wait until that one ends")
+    }
+}

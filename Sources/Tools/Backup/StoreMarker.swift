@@ -1,0 +1,25 @@
+import APISchema
+import Console
+
+/// The file that identifies a backup store and its format.
+enum StoreMarker {
+    static let name = "atoll-backup.json"
+    private static let version: UInt64 = 1
+
+    static func make() -> [UInt8] {
+        Array((#"{"format": "atoll-backup", "version": \#(version), "id": "\#(DirectoryStore.randomName())"}"# + "\n").utf8)
+    }
+
+    static func id(in bytes: [UInt8], of location: String, _ operation: String) throws -> String {
+        let json = try? JSONParser.parse(bytes)
+        let found = json?["format"]?.text == "atoll-backup" ? json?["version"]?.uint64 : nil
+        if let found, found > version {
+            throw CommandFailure(
+                operation, location, "it has backup format \(found), and this program supports format \(version)", hint: "upgrade atoll")
+        }
+        guard found == version, let id = json?["id"]?.text, id.utf8.count == 16, UInt64(id, radix: 16) != nil else {
+            throw CommandFailure(operation, location, "\(name) is damaged", hint: "use another copy of that file")
+        }
+        return id
+    }
+}

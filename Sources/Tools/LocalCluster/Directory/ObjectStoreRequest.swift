@@ -1,0 +1,108 @@
+import Console
+import Foundation
+import NodeAPI
+import Primitives
+import S3Client
+import Workloads
+import Yams
+
+/// The buckets requested for the regions of a local cluster. The cluster remembers them, so nodes that are added later get them too.
+package struct ObjectStoreRequest: Sendable {
+    private static let everyRegion = "*"
+
+    private var wanted: [String: ObjectStoreSettings] = [:]
+
+    package init() {}
+
+    /// Each argument is `[REGION=]s3://BUCKET[/PREFIX]`. Checks that each bucket is writable, with the settings of the AWS variables.
+    package init(_ arguments: [String], cache: String?) throws {
+        let cacheBytes = try cache.map { text in
+            guard !arguments.isEmpty else { throw CommandFailure.usage("up", "--object-cache", "it needs --object-store") }
+            guard let bytes = try? SettingsNode(.scalar(text), file: "", line: 1, path: "").bytes(in: ObjectStoreSettings.cacheRange) else {
+                throw CommandFailure.usage("up", "--object-cache \(text)", "give at least 16MiB, such as 512MiB or 100GiB")
+            }
+            return bytes
+        }
+        for argument in arguments {
+            let fields = argument.hasPrefix(BucketAddress.scheme) ? [] : argument.split(separator: "=", maxSplits: 1).map(String.init)
+            let (region, url) = fields.count == 2 ? (fields[0], fields[1]) : (Self.everyRegion, argument)
+            guard wanted[region] == nil else { throw CommandFailure.usage("up", "--object-store", "a region can have only one bucket") }
+            let address = try Self.probe(url)
+            var settings = ObjectStoreSettings(url: url)
+            (settings.endpoint, settings.region) = (address.endpoint, address.region)
+            settings.caFile = address.caFile.map { LocalFiles.absolute($0) }
+            settings.credentialsFile = "../../" + Self.credentialsName(region)
+            settings.cacheBytes = cacheBytes ?? settings.cacheBytes
+            wanted[region] = settings
+        }
+    }
+
+    private static func credentialsName(_ region: String) -> String {
+        "object-store\(region == everyRegion ? "" : "-" + region).credentials"
+    }
+
+    private static func probe(_ url: String) throws -> BucketAddress {
+        let client: BucketClient
+        do { client = try BucketClient(BucketAddress(url: url), retry: .brief) } catch {
+            throw CommandFailure.usage("up", "--object-store", error.description)
+        }
+        do {
+            let key = "atoll-probe-\(UInt64.random(in: .min ... .max))"
+            _ = try client.list(prefix: key)
+            try client.put([0], to: key)
+            try client.delete(key)
+        } catch {
+            throw CommandFailure("up", url, error.description, hint: "check the bucket's name, AWS_ENDPOINT_URL, AWS_REGION and the keys")
+        }
+        return client.address
+    }
+
+    func check(regions: [String]) throws {
+        guard let unknown = wanted.keys.sorted().first(where: { $0 != Self.everyRegion && !regions.contains($0) }) else { return }
+        throw CommandFailure.usage(
+            "up", "--object-store", "unknown region '\(unknown)'", hint: "the cluster has \(regions.joined(separator: ", "))")
+    }
+
+    /// Adds `object_store` to the configurations that lack it. The caller holds the directory's lock.
+    func apply(to file: ClusterFile, in directory: ClusterDirectory) throws {
+        try check(regions: file.regions)
+        let path = "\(directory.path)/object-stores.yaml"
+        var known: [String: ObjectStoreSettings] = [:]
+        if LocalFiles.exists(path) { known = try Self.decode(path) }
+        known.merge(wanted) { $1 }
+        var changes: [(path: String, text: String)] = []
+        let encoder = YAMLEncoder()
+        encoder.options.sortKeys = true
+        for node in file.nodes {
+            let key = known[node.region] == nil ? Self.everyRegion : node.region
+            guard let settings = known[key] else { continue }
+            let configuration = directory.configuration(node.name)
+            if let present = (try Self.decode(configuration) as NodeConfig).objectStore {
+                guard wanted[key] == nil || present == settings else {
+                    throw CommandFailure.usage(
+                        "up", "--object-store", "node \(node.name) already has other settings",
+                        hint: "omit the option, and edit object_store in \(configuration) if necessary")
+                }
+                continue
+            }
+            guard directory.state(of: node) == .gone else {
+                throw CommandFailure.usage("up", "--object-store", "node \(node.name) is running", hint: "run `atoll down` first")
+            }
+            changes.append((configuration, try LocalFiles.text(configuration) + "\n" + encoder.encode(["object_store": settings])))
+        }
+        for region in wanted.keys {
+            let text = try BucketCredentials.load(file: nil).fileText
+            try LocalFiles.write(text, to: "\(directory.path)/\(Self.credentialsName(region))", secret: true)
+        }
+        if !wanted.isEmpty { try LocalFiles.write(encoder.encode(known), to: path) }
+        for change in changes { try LocalFiles.write(change.text, to: change.path) }
+    }
+
+    private static func decode<Value: Decodable>(_ path: String) throws -> Value {
+        let text = try LocalFiles.text(path)
+        guard let value = try? YAMLDecoder().decode(Value.self, from: text) else {
+            throw CommandFailure("up", path, "invalid YAML or settings", hint: "undo the last change to this file")
+        }
+        return value
+    }
+}

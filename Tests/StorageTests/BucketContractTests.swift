@@ -1,0 +1,116 @@
+import Primitives
+import Storage
+import Testing
+
+/// What a chunk store needs from a bucket, and how it recovers with one. Runs against real servers too (`TestBucket`).
+@Suite struct BucketContractTests {
+    let scratch: Scratch
+    let objects: any ObjectStore
+    let samples = (0..<20).map { Sample.random($0, 5_000) }
+
+    init() throws { (scratch, objects) = (try Scratch(), try TestBucket.make()) }
+
+    func open(cacheBytes: UInt64 = 1) throws -> ChunkStore {
+        try ChunkStore(scratch.path, options: Sample.store(in: objects, cacheBytes: cacheBytes))
+    }
+
+    /// Writes the samples in format 1, then opens the store with the bucket and uploads them.
+    func migrated(cacheBytes: UInt64 = 1) throws -> ChunkStore {
+        let local = try ChunkStore(scratch.path, options: Sample.smallStore)
+        try local.put(samples)
+        try local.close()
+        let store = try open(cacheBytes: cacheBytes)
+        try store.uploadAll()
+        return store
+    }
+
+    func expectSamples(in store: ChunkStore) throws {
+        for bytes in samples { #expect(try store.get(SHA256.hash(bytes)) == bytes) }
+        try store.close()
+    }
+
+    func adopt(into store: ChunkStore) throws {
+        let inventory = try #require(BucketInventory(store))
+        for orphan in try inventory.orphans(in: "node-1/") { try inventory.adopt(orphan) }
+        try store.uploadAll()
+    }
+
+    @Test func objectsAreReadCopiedAndDeleted() throws {
+        let key = "a b+&é/c"
+        try objects.put([1, 2, 3, 4], to: key)
+        #expect(try objects.get(key, range: 1..<3)?.array == [2, 3])
+        #expect(try objects.get(key, range: 3..<9)?.array == [4])
+        #expect(try objects.get(key, range: 4..<9)?.array == [])
+        #expect(try objects.copy(key, to: "b"))
+        #expect(try objects.list(prefix: "a ") == [StoredObject(key: key, size: 4)])
+        for _ in 0..<2 { try objects.delete(key) }
+        #expect(try objects.get(key, range: 0..<1) == nil)
+        #expect(try !objects.copy(key, to: "c"))
+        #expect(try objects.list(prefix: "") == [StoredObject(key: "b", size: 4)])
+    }
+
+    @Test func listingsSpanPages() throws {
+        let keys = (1_000..<2_005).map { "\($0)" }
+        for key in keys { try objects.put([0], to: key) }
+        #expect(try objects.list(prefix: "").map(\.key) == keys)
+    }
+
+    @Test func aMigratedStoreNeedsItsBucket() throws {
+        try expectSamples(in: migrated())
+        #expect(try scratch.names("packs").allSatisfy { $0.hasSuffix(".stub") })
+        #expect(try String(decoding: scratch.bytes("store.json"), as: UTF8.self).contains("\"format\": 2"))
+        #expect(storageError { _ = try ChunkStore(scratch.path) }?.description.contains("object_store") == true)
+        try expectSamples(in: open())
+    }
+
+    @Test func anOfflineRepairKeepsUploadedChunks() throws {
+        try migrated().close()
+        for repair in [false, true] {
+            let result = try StoreCheck.run(scratch.path, repair: repair)
+            #expect(result.isSound && result.lostChunks.isEmpty && result.indexedChunks == samples.count && result.uploadedPacks > 0)
+        }
+        try expectSamples(in: open())
+    }
+
+    @Test(arguments: [0, 30]) func aCorruptStubIsRecreated(offset: Int) throws {
+        try migrated().close()
+        try scratch.flip("packs/0000000001.stub", at: offset)
+        let store = try open()
+        #expect(try store.openFindings + (BucketInventory(store)?.dropMissing() ?? []) != [])
+        try adopt(into: store)
+        try expectSamples(in: store)
+    }
+
+    @Test func anEmptyDiskAdoptsThePacks() throws {
+        try migrated().close()
+        let other = try Scratch()
+        defer { withExtendedLifetime(other) {} }
+        let store = try ChunkStore(other.path, options: Sample.store(in: objects, prefix: "node-2/", cacheBytes: 1))
+        try adopt(into: store)
+        #expect(try objects.list(prefix: "node-1/").isEmpty)
+        try expectSamples(in: store)
+    }
+
+    @Test func aCorruptObjectIsNotServed() throws {
+        let store = try migrated()
+        let object = try objects.list(prefix: "")[0]
+        var bytes = try #require(try objects.get(object.key, range: 0..<object.size)).array
+        bytes[200] ^= 1
+        try objects.put(bytes, to: object.key)
+        #expect(throws: StorageError.self) { try store.get(SHA256.hash(samples[0])) }
+        #expect(try store.quarantined() == [SHA256.hash(samples[0])])
+        try store.put(samples[0])
+        try expectSamples(in: store)
+    }
+
+    @Test(arguments: [false, true]) func aLostObjectIsUploadedAgainOrReportedMissing(isCached: Bool) throws {
+        let store = try migrated(cacheBytes: isCached ? 1 << 20 : 1)
+        let before = try objects.list(prefix: "")
+        try objects.delete(before[0].key)
+        #expect(try BucketInventory(store)?.dropMissing().count == 1)
+        try store.uploadAll()
+        #expect(try store.has([SHA256.hash(samples[0])]) == [isCached])
+        #expect(try objects.list(prefix: "").count == before.count - (isCached ? 0 : 1))
+        try store.close()
+    }
+}
