@@ -29,7 +29,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees \
-    install uninstall dist test-dist test-operator test-containers test-s3 test-upgrade
+    install uninstall dist test-dist test-operator test-containers test-s3 test-upgrade bench-s3
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -135,6 +135,12 @@ bench-python: release python-environment
 bench-dashboard: release python-environment test-packages
 	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
 	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/bench_first_page.py
+
+# Cold reads and the S3 gateway against MinIO. Needs micromamba. BENCH_ARGS takes --part, --size and --rounds.
+bench-s3: release python-environment
+	./deploy/s3/tools.sh $(SCRATCH)/s3-tools
+	S3_TOOLS=$(SCRATCH)/s3-tools $(SCRATCH)/sdk/venv/bin/python deploy/s3/bench.py \
+	    $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
 # Trees of small files: put and get, git status, and a million files. Needs root.
 bench-trees: release

@@ -1,12 +1,16 @@
 """Real S3 servers on the loopback interface."""
 
 import contextlib
+import http.client
+import http.server
 import os
 import random
 import secrets
 import signal
 import socket
+import ssl
 import subprocess
+import threading
 from pathlib import Path
 
 import boto3
@@ -183,3 +187,82 @@ class Garage(Server):
             s3_region = "{self.region}"
             api_bind_addr = "{self.address}"
         """
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """Forwards requests to a server for the length of a `with` block. `tls` is a certificate file and a key file.
+
+    Tests replace two predicates of the method and the path:
+    - `throttle`: respond with 503 SlowDown instead of forwarding.
+    - `hold`: forward the request, but delay its response until `release`.
+    """
+
+    request_queue_size = 256
+
+    def __init__(self, upstream, tls=None):
+        super().__init__(("127.0.0.1", 0), _Forwarder)
+        self.upstream = upstream
+        self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.variables = upstream.variables | {"AWS_ENDPOINT_URL": self.endpoint}
+        self.throttle = self.hold = lambda method, path: False
+        self.holding, self.released = threading.Event(), threading.Event()
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(*tls)
+            self.socket = context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+
+    def __enter__(self):
+        threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
+        return self
+
+    def __exit__(self, *exception):
+        self.release()
+        self.shutdown()
+        self.server_close()
+
+    def release(self):
+        self.released.set()
+
+    def throttle_all(self):
+        self.throttle = lambda method, path: True
+
+    def throttle_none(self):
+        self.throttle = lambda method, path: False
+
+
+class _Forwarder(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def handle(self):
+        # Tests kill clients in the middle of requests.
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            super().handle()
+
+    def log_message(self, *arguments):
+        pass
+
+    def forward(self):
+        proxy, length = self.server, int(self.headers.get("Content-Length", 0))
+        body = self.rfile.read(length)
+        if len(body) < length:
+            raise ConnectionResetError
+        if proxy.throttle(self.command, self.path):
+            status, headers, body = 503, [], b"<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>"
+        else:
+            with contextlib.closing(http.client.HTTPConnection(proxy.upstream.address)) as connection:
+                connection.request(self.command, self.path, body, dict(self.headers))
+                response = connection.getresponse()
+                status, headers, body = response.status, response.getheaders(), response.read()
+            if proxy.hold(self.command, self.path):
+                proxy.holding.set()
+                proxy.released.wait()
+        self.send_response_only(status)
+        for name, value in ({"content-length": len(body)} | {name.lower(): value for name, value in headers}).items():
+            if name not in ("connection", "transfer-encoding"):
+                self.send_header(name, value)
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(body)
+
+    do_GET = do_HEAD = do_PUT = do_DELETE = forward

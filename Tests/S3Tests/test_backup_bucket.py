@@ -1,0 +1,94 @@
+"""`atoll backup` and `atoll restore` with a bucket."""
+
+import os
+import signal
+import subprocess
+
+import pytest
+
+from bucket_nodes import MIB, Files
+from clusters import wait_for
+from servers import Proxy, free_port
+
+
+@pytest.fixture
+def files(deploy):
+    files = Files(deploy().start())
+    files.put("/first", 3 * MIB)
+    return files
+
+
+def restore_and_verify(files, url, server):
+    files.cli("delete", "--yes")
+    files.deployment.cli("restore", url, variables=server.variables)
+    files.verify()
+
+
+@pytest.mark.parametrize("store", ["minio", "garage"])
+def test_incremental_backup_and_restore(files, request, store):
+    server = request.getfixturevalue(store)
+    url = f"s3://{server.make_bucket()}/nightly runs/é+&"
+
+    def backup(*options):
+        return files.deployment.json("backup", url, *options, variables=server.variables)
+
+    assert backup()["added_bytes"] >= 3 * MIB
+    files.put("/second", MIB)
+    assert MIB <= backup()["added_bytes"] < 2 * MIB
+    assert sorted(each["id"] for each in backup("--list")["backups"]) == sorted(backup("--verify")["verified"]) == [1, 2]
+    restore_and_verify(files, url, server)
+
+
+@pytest.mark.parametrize("damage", ["missing", "truncated"])
+def test_damage_is_found_and_the_next_backup_repairs_it(files, minio, damage):
+    bucket = minio.make_bucket()
+    url = f"s3://{bucket}"
+    files.deployment.cli("backup", url, variables=minio.variables)
+    sizes = minio.objects(bucket)
+    key = max(sizes, key=sizes.get)
+    minio.client.delete_object(Bucket=bucket, Key=key)
+    if damage == "truncated":
+        minio.client.put_object(Bucket=bucket, Key=key, Body=b"")
+    for command in (["backup", url, "--verify"], ["restore", url, files.name, "--as", "copy"]):
+        result = files.deployment.cli(*command, variables=minio.variables, check=False)
+        assert result.returncode == 1
+        assert "backup 1 is damaged" in result.stderr
+    files.deployment.cli("backup", url, variables=minio.variables)
+    restore_and_verify(files, url, minio)
+
+
+@pytest.mark.parametrize("interrupt", [signal.SIGTERM, signal.SIGKILL])
+def test_backup_excludes_another_and_resumes(files, minio, interrupt):
+    deployment, url = files.deployment, f"s3://{minio.make_bucket()}"
+    with Proxy(minio) as proxy:
+        proxy.hold = lambda method, path: method == "PUT" and "/objects/" in path
+        variables = os.environ | proxy.variables | {"ATOLL_ENDPOINT": deployment.nodes[0].address, "ATOLL_TOKEN": deployment.token}
+        with subprocess.Popen([os.environ["ATOLL_BINARY"], "backup", url], env=variables) as first:
+            try:
+                wait_for(proxy.holding.is_set)
+                assert "another backup is writing" in deployment.cli("backup", url, variables=minio.variables, check=False).stderr
+            finally:
+                first.send_signal(interrupt)
+    resumed = deployment.json("backup", url, variables=minio.variables)
+    assert resumed["id"] == 1
+    assert resumed["added_bytes"] < 3 * MIB
+    restore_and_verify(files, url, minio)
+
+
+def test_wrong_input_writes_nothing(files, minio):
+    bucket = minio.make_bucket()
+    url = f"s3://{bucket}"
+    minio.client.put_object(Bucket=bucket, Key="other", Body=b"")
+    for command, target, variables, message in [
+        ("backup", "s3://", {}, "invalid bucket URL"),
+        ("backup", "s3://missing", {}, "NoSuchBucket"),
+        ("backup", url, {}, "neither empty nor an Atoll backup"),
+        ("restore", url, {}, "not an Atoll backup"),
+        ("backup", url, {"AWS_SECRET_ACCESS_KEY": "wrong"}, "SignatureDoesNotMatch"),
+        ("backup", url, {"AWS_ENDPOINT_URL": minio.address}, "invalid endpoint"),
+        ("backup", url, {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{free_port()}"}, "Connection refused"),
+    ]:
+        result = files.deployment.cli(command, target, variables=minio.variables | variables, check=False)
+        assert result.returncode != 0
+        assert message in result.stderr
+    assert minio.objects(bucket) == {"other": 0}
