@@ -7,6 +7,7 @@ import pytest
 
 from clusters import running_cluster
 from deployments import Deployment
+from gateways import Gateway
 from servers import AWS_ISOLATION, Garage, MinIO, tool
 
 
@@ -66,3 +67,20 @@ def deploy(tmp_path_factory):
     yield create
     for deployment in created:
         deployment.kill()
+
+
+@pytest.fixture(scope="session")
+def gateway(cluster):
+    return Gateway(cluster)
+
+
+@pytest.fixture(params=["volume", "nfs"])
+def kind(request):
+    return request.param
+
+
+@pytest.fixture
+def bucket(gateway, kind, name):
+    """An empty bucket of each kind in the shared cluster."""
+    yield gateway.create(kind, name)
+    gateway.cluster.cli(kind, "delete", name, "--yes", check=False)
