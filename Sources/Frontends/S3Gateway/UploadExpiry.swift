@@ -23,9 +23,16 @@ struct UploadExpiry: Sendable {
         }
     }
 
+    /// A temporary file gets two hours, because its request may be waiting for replication.
+    private func isExpired(_ entry: FileEntry) -> Bool {
+        let name = String(decoding: entry.name, as: UTF8.self)
+        let age = WallTime.now().seconds - entry.attributes.changed.seconds
+        return name.hasPrefix(Change.temporaryPrefix) ? age > 7_200 : Upload.isID(name) && age > seconds
+    }
+
     private func expire(in bucket: FilesystemID) async throws {
         let entries = try await Tree(bucket, service, readOnly: true).closing { try await $0.entries(of: .s3Staging) }
-        let changes = entries.filter { WallTime.now().seconds - $0.attributes.changed.seconds > seconds }.map { entry in
+        let changes = entries.filter(isExpired).map { entry in
             Change { tree, _ in try await tree.remove(FilePath.s3Staging.appending(entry.name), recursive: true) }
         }
         guard !changes.isEmpty else { return }

@@ -8,7 +8,7 @@ import Synchronization
 /// Group commit: changes of a volume that arrive while one commit is in flight share the next.
 ///
 /// A change joins a group only when its content is in memory, so a slow client delays no other. Larger content is streamed into a
-/// session of its own.
+/// session of its own and committed to the hidden directory; only its rename joins a group.
 final class BucketWriter: Sendable {
     /// The largest body that is buffered, and the bound of all buffered bodies.
     private static let bodyLimit: UInt64 = 16 << 20
@@ -30,7 +30,7 @@ final class BucketWriter: Sendable {
 
     /// Returns when the changes are durable. They may be run several times.
     func apply(_ changes: [Change], to bucket: FilesystemID) async -> [Change.Outcome] {
-        guard bucket.kind == .volume else { return await ChangeGroup(changes: changes, bucket: bucket, service: service).run(attempts: 1) }
+        guard bucket.kind == .volume else { return await ChangeGroup(changes: changes, bucket: bucket, service: service).run() }
         return await withCheckedContinuation { continuation in
             queues.withLock { queues in
                 guard queues[bucket, default: []].reduce(0, { $0 + $1.changes.count }) < Self.queueLimit else {
@@ -53,8 +53,7 @@ final class BucketWriter: Sendable {
     ) async throws -> ObjectRecord {
         var change = change
         guard bucket.kind == .volume, let size, size <= Self.bodyLimit, reserve(size) else {
-            change.fill = { tree, path in try await tree.write(path, from: produce) }
-            return try await ChangeGroup(changes: [change], bucket: bucket, service: service).run(attempts: 1)[0].get() ?? ObjectRecord()
+            return try await stream(change, to: bucket, from: produce)
         }
         defer { bufferedBytes.withLock { $0 -= size } }
         var windows: [ByteBuffer] = []
@@ -66,6 +65,21 @@ final class BucketWriter: Sendable {
             }
         }
         return try await apply(change, to: bucket)
+    }
+
+    private func stream(_ change: Change, to bucket: FilesystemID, from produce: @escaping @Sendable (Emit) async throws -> ObjectRecord)
+        async throws -> ObjectRecord
+    {
+        // A volume session stays on the version at which the upload began, so it cannot publish safely.
+        var first = bucket.kind == .volume ? Change { _, _ in } : change
+        first.staged = Change.temporary(in: .s3Staging)
+        first.fill = { tree, path in try await tree.write(path, from: produce) }
+        let record = try await ChangeGroup(changes: [first], bucket: bucket, service: service).runOnce()[0].get() ?? ObjectRecord()
+        guard bucket.kind == .volume else { return record }
+        var second = change
+        second.staged = first.staged
+        try await apply(second, to: bucket)
+        return record
     }
 
     private func reserve(_ size: UInt64) -> Bool {
@@ -84,7 +98,7 @@ final class BucketWriter: Sendable {
                 return waiting
             }
             guard !waiters.isEmpty else { return }
-            var outcomes = await ChangeGroup(changes: waiters.flatMap(\.changes), bucket: bucket, service: service).run(attempts: 4)[...]
+            var outcomes = await ChangeGroup(changes: waiters.flatMap(\.changes), bucket: bucket, service: service).run()[...]
             for waiter in waiters {
                 waiter.continuation.resume(returning: Array(outcomes.prefix(waiter.changes.count)))
                 outcomes.removeFirst(waiter.changes.count)

@@ -10,8 +10,10 @@ struct Change: Sendable {
     /// Has the record that `fill` returned.
     typealias Outcome = Result<ObjectRecord?, S3Error>
 
-    /// It must not be committed if another commit has changed the same files.
-    var isConditional = false
+    /// Set if the change does nothing but put a file at this path, unconditionally.
+    private(set) var plainTarget: FilePath?
+    /// The temporary file, if one commit creates it and another publishes it.
+    var staged: FilePath?
     /// Creates the temporary file at the given path.
     var fill: (@Sendable (Tree, FilePath) async throws -> ObjectRecord)?
     let publish: @Sendable (Tree, _ temporary: FilePath) async throws -> Void
@@ -21,12 +23,21 @@ struct Change: Sendable {
     /// Publishes a file under a key.
     init(to key: ObjectKey, if conditions: Conditions) {
         self.init { tree, temporary in try await KeyEditor(tree: tree).publish(temporary, as: key, if: conditions) }
-        isConditional = conditions.guardsWrite
+        plainTarget = conditions.guardsWrite ? nil : key.path
     }
+
+    static let temporaryPrefix = ".upload-"
+
+    static func temporary(in directory: FilePath) -> FilePath { directory.appending(Array((temporaryPrefix + Upload.newID()).utf8)) }
 }
 
 /// Applies changes in one session and, on a volume, in one commit. Each change succeeds or fails by itself.
+///
+/// A volume resolves conflicts by moving or dropping files, which S3 clients would see as lost keys. A group therefore commits only if
+/// there is no conflict, and otherwise starts again on the latest version.
 struct ChangeGroup: Sendable {
+    private static let retryTime = Duration.seconds(20)
+
     private struct Filled: Sendable {
         let change: Change
         let temporary: FilePath
@@ -37,41 +48,60 @@ struct ChangeGroup: Sendable {
     let bucket: FilesystemID
     let service: any NodeService
 
-    /// After a conflict with another commit, starts again on the latest version, up to `attempts` times in all.
-    func run(attempts: Int) async -> [Change.Outcome] {
-        do { return try await Tree(bucket, service).closing(after: apply) } catch {
-            let failure = S3Error(error)
-            guard failure.code == .conditionalRequestConflict else { return changes.map { _ in .failure(failure) } }
-            if attempts > 1 { return await run(attempts: attempts - 1) }
-            // The unconditional changes must not fail because of the others.
-            let plain = changes.filter { !$0.isConditional }
-            var rest: ArraySlice<Change.Outcome> = []
-            if (1..<changes.count).contains(plain.count) {
-                rest = await Self(changes: plain, bucket: bucket, service: service).run(attempts: 1)[...]
+    /// For a change whose `fill` cannot be repeated.
+    func runOnce() async throws -> [Change.Outcome] { try await Tree(bucket, service).closing { try await apply(changes, in: $0) } }
+
+    func run() async -> [Change.Outcome] {
+        var outcomes = [Change.Outcome?](repeating: nil, count: changes.count)
+        var failure = S3Error(.slowDown, "Other clients keep changing the same keys.")
+        var conflicts = 0
+        let deadline = ContinuousClock.now + Self.retryTime
+        while case let pending = changes.indices.filter({ outcomes[$0] == nil }), !pending.isEmpty, ContinuousClock.now < deadline {
+            do {
+                try await Tree(bucket, service).closing { tree in
+                    // A distant node would never win a busy key. Between two overwrites of a file, the merge does what S3 does.
+                    let forced = conflicts < 2 ? [] : try await overwrites(among: pending, in: tree)
+                    let chosen = forced.isEmpty ? pending : forced
+                    let results = try await apply(chosen.map { changes[$0] }, in: tree, allowingConflicts: !forced.isEmpty)
+                    for (index, result) in zip(chosen, results) { outcomes[index] = result }
+                }
+            } catch let error as FileFailure where error.code == .conflict {
+                try? await Task.sleep(for: .milliseconds(Int.random(in: 0...min(200, 10 * conflicts))))
+                conflicts += 1
+            } catch {
+                failure = S3Error(error)
+                break
             }
-            return changes.map { ($0.isConditional ? nil : rest.popFirst()) ?? .failure(failure) }
         }
+        return outcomes.map { $0 ?? .failure(failure) }
     }
 
-    private func apply(in tree: Tree) async throws -> [Change.Outcome] {
+    private func overwrites(among indices: [Int], in tree: Tree) async throws -> [Int] {
+        var found: [Int] = []
+        for index in indices {
+            if let path = changes[index].plainTarget, try await tree.stat(path, followLinks: false)?.type == .file { found.append(index) }
+        }
+        return found
+    }
+
+    private func apply(_ changes: [Change], in tree: Tree, allowingConflicts: Bool = false) async throws -> [Change.Outcome] {
+        // Without a leader, a session opens on an old version. A deletion or a condition must not be decided on that.
+        if bucket.kind == .volume, changes.contains(where: { $0.plainTarget == nil }) {
+            try await tree.session.perform(.reload(.latest, discard: false))
+        }
         let filled = try await changes.concurrently { await fill($0, in: tree) }
         // A volume session checks conditions and changes names in separate steps, so its changes take turns.
         let outcomes = try await filled.concurrently(width: bucket.kind == .volume ? 1 : 32) { try await publish($0, in: tree) }
-        guard bucket.kind == .volume else { return outcomes }
-        let accepted = zip(changes, outcomes).filter { if case .success = $1 { true } else { false } }
-        guard !accepted.isEmpty else { return outcomes }
-        let options = CommitOptions(ifUnchanged: accepted.contains { $0.0.isConditional }, message: "S3")
+        let isChanged = zip(changes, outcomes).contains { if case .success = $1 { true } else { $0.staged != nil && $0.fill == nil } }
+        guard bucket.kind == .volume, isChanged else { return outcomes }
         let bytes = outcomes.reduce(0) { $0 + min((try? $1.get())?.size ?? 0, 1 << 40) }
-        if case .receipt(let receipt) = try await tree.perform(.commit(options), replicating: bytes), receipt.changes == 0 {
-            // An isolated node opens sessions on an old version. It must not confirm the deletion of a key that it has yet to see.
-            try await tree.session.perform(.reload(.latest, discard: true))
-        }
+        try await tree.perform(.commit(CommitOptions(ifUnchanged: !allowingConflicts, message: "S3")), replicating: bytes)
         return outcomes
     }
 
     private func fill(_ change: Change, in tree: Tree) async -> Filled {
-        // A volume's temporary file is never committed, so it needs no hidden directory.
-        let temporary = (bucket.kind == .volume ? FilePath.root : .s3Staging).appending(Array(".upload-\(Upload.newID())".utf8))
+        // On a volume, the file is renamed before the commit, so it needs no hidden directory.
+        let temporary = change.staged ?? Change.temporary(in: bucket.kind == .volume ? .root : .s3Staging)
         var filled = Filled(change: change, temporary: temporary, outcome: .success(nil))
         guard let fill = change.fill else { return filled }
         do {
@@ -92,7 +122,7 @@ struct ChangeGroup: Sendable {
             try await filled.change.publish(tree, filled.temporary)
             return .success(record)
         } catch {
-            if filled.change.fill != nil { try await tree.remove(filled.temporary) }
+            if filled.change.fill != nil || filled.change.staged != nil { try await tree.remove(filled.temporary) }
             return .failure(S3Error(error))
         }
     }

@@ -17,10 +17,12 @@ struct Upload: Sendable {
         Hex.encode(withUnsafeBytes(of: (WallTime.now().nanoseconds.bigEndian, UInt64.random(in: .min ... .max))) { Array($0) })
     }
 
+    static func isID(_ text: String) -> Bool { Hex.decode(text)?.count == 16 }
+
     init(new key: String) { (id, self.key) = (Self.newID(), key) }
 
     init(_ request: S3Request) throws {
-        guard let id = request.query("uploadId"), Hex.decode(id)?.count == 16 else { throw Self.missing }
+        guard let id = request.query("uploadId"), Self.isID(id) else { throw Self.missing }
         (self.id, key) = (id, request.key)
     }
 

@@ -20,7 +20,6 @@ struct MultipartCompletion: Sendable {
             try await KeyEditor(tree: tree).publish(temporary, as: key, if: conditions)
             try await tree.remove(upload.path, recursive: true)
         }
-        change.isConditional = conditions.guardsWrite
         change.fill = { tree, path in
             let created = try await upload.record(in: tree)
             let parts = try await listed.concurrently { try await part($0.number, matching: $0.element, in: tree) }

@@ -31,12 +31,10 @@ struct ObjectDeletes {
 
     private static func change(_ text: String, ifMatch: String?) -> Change {
         let conditions = Conditions(match: ifMatch)
-        var change = Change { tree, _ in
+        return Change { tree, _ in
             // No object has a key that is not a path.
             guard let key = try? ObjectKey(text) else { return try conditions.checkWrite(over: nil) }
             try await KeyEditor(tree: tree).delete(key, if: conditions)
         }
-        change.isConditional = conditions.guardsWrite
-        return change
     }
 }

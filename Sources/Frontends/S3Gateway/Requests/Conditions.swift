@@ -13,10 +13,11 @@ struct Conditions: Sendable {
     init(match: String?) { self.match = match }
 
     init(_ request: S3Request, prefix: String = "") {
-        match = request.header(prefix + "if-match")
-        noneMatch = request.header(prefix + "if-none-match")
-        modifiedSince = request.header(prefix + "if-modified-since").flatMap { WallTime(httpDate: $0) }
-        unmodifiedSince = request.header(prefix + "if-unmodified-since").flatMap { WallTime(httpDate: $0) }
+        func header(_ name: String) -> String? { prefix.isEmpty ? request.header(name) : request.amzHeaders[prefix + name] }
+        match = header("if-match")
+        noneMatch = header("if-none-match")
+        modifiedSince = header("if-modified-since").flatMap { WallTime(httpDate: $0) }
+        unmodifiedSince = header("if-unmodified-since").flatMap { WallTime(httpDate: $0) }
     }
 
     var guardsWrite: Bool { match != nil || noneMatch != nil }

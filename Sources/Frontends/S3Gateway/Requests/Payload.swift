@@ -9,7 +9,7 @@ typealias Emit = (ByteBuffer) async throws -> Void
 
 /// The body of a request, decoded and verified against every digest that the client sent.
 struct Payload: Sendable {
-    private static let documentLimit: UInt64 = 8 << 20
+    private static let documentLimit: UInt64 = 4 << 20
 
     let request: S3Request
 
