@@ -91,6 +91,20 @@ import Testing
         try expectSamples(in: store)
     }
 
+    @Test func anObjectThatIsBrieflyMissingIsKept() throws {
+        let store = try migrated()
+        let key = try objects.list(prefix: "")[0].key
+        try #require(try objects.copy(key, to: "aside"))
+        try objects.delete(key)
+        try store.delete(samples[1...2].map { SHA256.hash($0) })
+        #expect(throws: StorageError.self) { try store.compact(budget: .max) }
+        #expect(store.isUnreachable(SHA256.hash(samples[0])))
+        try #require(try objects.copy("aside", to: key))
+        try store.uploadAll()
+        #expect(try store.get(SHA256.hash(samples[0])) == samples[0])
+        try store.close()
+    }
+
     @Test func aCorruptObjectIsNotServed() throws {
         let store = try migrated()
         let object = try objects.list(prefix: "")[0]

@@ -136,7 +136,9 @@ extension LiveNode: NodeService {
 
     /// What began before the disk was full may happen yet: the answer to the wait says what it waited for.
     private func explained(_ failure: FileFailure) -> FileFailure {
-        if [.unavailable, .timedOut].contains(failure.code), failure.operation.hasPrefix("read"), let cause = data.store.coldReadFailure {
+        if [.unavailable, .timedOut, .ioError].contains(failure.code), failure.operation.hasPrefix("read"),
+            let cause = data.store.coldReadFailure
+        {
             return FileFailure(
                 failure.code, operation: failure.operation, object: failure.object, cause: "\(cause); \(failure.cause)",
                 hint: "check the object store; cached data is still readable")

@@ -28,6 +28,8 @@ final class ChunkExchange: Sendable {
     private let store: ChunkStore
     private let network: PeerNetwork
     private let workers: BoundedExecutor
+    /// Stores pushed chunks. With a bucket that can wait for uploads, so it is separate from `workers`.
+    private let pushWorkers: BoundedExecutor
     /// Answers the fetches that wait for the bucket.
     private let coldWorkers = BoundedExecutor(label: "atoll.data.cold", width: 4)
     private let logger: Logger
@@ -57,6 +59,7 @@ final class ChunkExchange: Sendable {
         self.store = store
         self.network = network
         self.workers = workers
+        pushWorkers = store.options.bucket == nil ? workers : BoundedExecutor(label: "atoll.data.push", width: 4)
         self.logger = logger
         self.post = post
     }
@@ -160,7 +163,8 @@ final class ChunkExchange: Sendable {
     func fetch(_ chunks: [ChunkReference], from node: NodeID, _ wait: WaitToken, isBackground: Bool) {
         workers.run { [self] in
             // Whoever asks counts on them from now on.
-            let have = (try? store.vouch(chunks.map(\.id))) ?? chunks.map { _ in false }
+            let stored = (try? store.vouch(chunks.map(\.id))) ?? chunks.map { _ in false }
+            let have = zip(chunks, stored).map { $1 && (isBackground || !store.isUnreachable($0.id)) }
             let wanted = zip(chunks, have).filter { !$0.1 }.map(\.0)
             guard !wanted.isEmpty else {
                 post(.chunksFetched(wait, missing: []))
@@ -227,7 +231,7 @@ final class ChunkExchange: Sendable {
     /// Frames of one push may overtake each other on different flows: the push is acknowledged when
     /// as many have been stored as the last one says there are.
     private func arrived(_ token: UInt64, _ chunks: [ChunkReference], frames: UInt32, _ attachment: ByteBuffer?, from node: NodeID) {
-        workers.run { [self] in
+        pushWorkers.run { [self] in
             let ok = store(chunks, attachment)
             if let whole = note(Arrival(node: node, token: token), frames: frames, ok: ok) {
                 _ = send(.stored(token: token, ok: whole), to: node)

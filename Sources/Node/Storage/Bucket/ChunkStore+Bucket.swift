@@ -31,6 +31,12 @@ extension ChunkStore {
         return ids.contains { id in !(usingMemory && cache.contains(id)) && (try? locate(id)).map(bucket.isCold) == true }
     }
 
+    /// Whether the chunk is only in the bucket, and reads from there are failing. A reader then needs another replica's copy.
+    package func isUnreachable(_ id: ChunkID) -> Bool {
+        guard let bucket, isCold([id]), let pack = (try? locate(id)).flatMap({ bucket[$0.pack] }) else { return false }
+        return bucket.reader.isFailing(pack)
+    }
+
     /// A pack open for reading, on the disk or in the bucket; nil if it has been retired.
     func reader(_ number: UInt64) throws(StorageError) -> File? {
         bucket?.cache.use(.pack(number))

@@ -1,4 +1,3 @@
-import Glibc
 import Primitives
 
 /// Reads evicted packs from the bucket in aligned blocks, through the disk cache. Concurrent readers of a block share one request.
@@ -25,6 +24,8 @@ final class ColdReader: @unchecked Sendable {
     private var fetches: [Block: Fetch] = [:]
     private var history: [Block] = []
     private var failure: (error: StorageError, time: Instant)?
+    /// Packs whose object was missing or truncated at the last read.
+    private var missing: Set<RemotePack> = []
     private var downloadedBytes: UInt64 = 0
 
     init(options: BucketOptions, cache: DiskCache, reserveBytes: UInt64, now: @escaping @Sendable () -> Instant) {
@@ -39,6 +40,8 @@ final class ColdReader: @unchecked Sendable {
     var status: (downloadedBytes: UInt64, failure: StorageError?) {
         monitor.withLock { (downloadedBytes, failure.flatMap { now() - $0.time < .seconds(60) ? $0.error : nil }) }
     }
+
+    func isFailing(_ pack: RemotePack) -> Bool { status.failure != nil || monitor.withLock { missing.contains(pack) } }
 
     func isCached(_ pack: RemotePack, _ range: Range<UInt64>) -> Bool {
         (range.lowerBound / options.blockBytes...(range.upperBound - 1) / options.blockBytes).allSatisfy { cache.use(.block(pack, $0)) }
@@ -103,10 +106,11 @@ final class ColdReader: @unchecked Sendable {
         }
         monitor.withLock {
             failure = nil
+            if found?.count == range.count { missing.remove(block.pack) } else { missing.insert(block.pack) }
             downloadedBytes += UInt64(found?.count ?? 0)
         }
-        // A missing or truncated object is reported like an unreadable sector, so its chunks are quarantined and repaired.
-        guard let found, found.count == range.count else { throw .io(operation: "read", path: options.store.location + key, errno: EIO) }
+        // Only the inventory gives up a pack. Quarantining its chunks would let compaction delete an object that may reappear.
+        guard let found, found.count == range.count else { throw .objectStore("\(options.store.location)\(key) is missing or truncated") }
         return found
     }
 

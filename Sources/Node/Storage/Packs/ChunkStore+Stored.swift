@@ -83,7 +83,10 @@ extension ChunkStore {
         }
         if isHeld { readable() }
         var last = StageTicket.durable
-        for chunk in batch { last = try last.merged(with: try stage(proved: chunk).ticket) }
+        // A chunk in an unreachable bucket is stored already, and must not wait for space in the backlog.
+        for chunk in batch where !isCold([chunk.reference.id], usingMemory: false) {
+            last = try last.merged(with: try stage(proved: chunk).ticket)
+        }
         if !isHeld { readable() }
         try sync(through: last)
     }
