@@ -29,6 +29,14 @@ limits:
   cache_bytes: 4294967296
   disk_reserve_bytes: 10737418240
   weight: 500
+# The S3 API (docs/guides/s3.md).
+# s3: {port: 7490, tls: true}
+# File content in a bucket, with the disk as a cache (docs/guides/object-store.md). A node cannot switch back.
+# object_store:
+#   url: s3://BUCKET/PREFIX
+#   region: eu-central-1
+#   credentials_file: /etc/atoll/object-store.credentials
+#   cache_bytes: 107374182400
 # NFS for kernels, from the networks that the rules name (docs/guides/nfs.md).
 # nfs:
 #   port: 2049

@@ -177,7 +177,8 @@ def test_gauges_and_readiness_follow_the_loss_of_a_majority(deploy):
         wait_for(lambda node=node: get(node, "/readyz").text == "ready\n")
     used = set(re.findall(r"\batoll_\w+", ALERTS + DASHBOARD))
     wait_for(lambda: "atoll_chunks" in Scrape(deployment, survivor).names)
-    assert used - Scrape(deployment, survivor).names == set()
+    # Only a node with a bucket has this metric.
+    assert used - Scrape(deployment, survivor).names == {"atoll_object_store_failing"}
 
     # Idle groups stop their heartbeats, and still have leaders.
     idle_since = gauge("atoll_uptime_seconds")

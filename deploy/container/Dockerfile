@@ -13,6 +13,6 @@ RUN --mount=type=bind,source=dist,target=/dist \
     && rm -rf /var/lib/apt/lists/*
 
 USER 10001:10001
-EXPOSE 7400/tcp 7400/udp 7443/tcp
+EXPOSE 7400/tcp 7400/udp 7443/tcp 7490/tcp
 ENTRYPOINT ["/usr/bin/atoll"]
 CMD ["node", "--config", "/etc/atoll/node.yaml"]

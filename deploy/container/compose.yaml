@@ -51,17 +51,17 @@ services:
   us-east-1:
     <<: *node
     volumes: ["us-east-1:/var/lib/atoll"]
-    ports: ["127.0.0.1:7443:7443"]
+    ports: ["127.0.0.1:7443:7443", "127.0.0.1:7490:7490"]
 
   eu-central-1:
     <<: *node
     volumes: ["eu-central-1:/var/lib/atoll"]
-    ports: ["127.0.0.1:7444:7443"]
+    ports: ["127.0.0.1:7444:7443", "127.0.0.1:7491:7490"]
 
   ap-northeast-1:
     <<: *node
     volumes: ["ap-northeast-1:/var/lib/atoll"]
-    ports: ["127.0.0.1:7445:7443"]
+    ports: ["127.0.0.1:7445:7443", "127.0.0.1:7492:7490"]
 
   # The command line, with the admin token: docker compose run --rm cli status
   cli:

@@ -29,6 +29,7 @@ tls_dir: .
 gossip_key_file: gossip-keys
 admin_token_file: admin-token
 listen: {host: 0.0.0.0, https: 7443, http_host: 127.0.0.1}
+s3: {tls: true}
 advertise_host: $region
 END
     echo "seeds:"

@@ -266,3 +266,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: atoll, instance: a}
             exp_annotations: {summary: "More than 1% of metadata operations on a take over 2.5 s."}
+
+  - interval: 1m
+    input_series:
+      - series: 'atoll_object_store_failing{job="atoll", instance="a"}'
+        values: 0x9 1x90
+      - series: 'atoll_object_store_failing{job="atoll", instance="b"}'
+        values: 0x11 1 0x80
+    alert_rule_test:
+      - {alertname: AtollObjectStoreFailing, eval_time: 11m, exp_alerts: []}
+      - alertname: AtollObjectStoreFailing
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: atoll, instance: a}
+            exp_annotations: {summary: "Requests from a to its bucket are failing."}

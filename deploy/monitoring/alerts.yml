@@ -147,3 +147,11 @@ groups:
           severity: warning
         annotations:
           summary: "More than 1% of metadata operations on {{ $labels.instance }} take over 2.5 s."
+
+      - alert: AtollObjectStoreFailing
+        expr: atoll_object_store_failing == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Requests from {{ $labels.instance }} to its bucket are failing."

@@ -47,6 +47,14 @@ config:
   lease_reads: false
   limits:
     cache_bytes: 536870912
+  # The S3 API. Set it to null to turn it off.
+  s3: {port: 7490, tls: true}
+  # File content in a bucket. Add the file object-store.credentials to the Secret.
+  # object_store:
+  #   url: s3://BUCKET/PREFIX
+  #   region: eu-central-1
+  #   credentials_file: /run/atoll/object-store.credentials
+  #   cache_bytes: 53687091200
 
 resources:
   requests: {cpu: "1", memory: 2Gi}

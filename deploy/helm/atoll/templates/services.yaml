@@ -12,6 +12,9 @@ spec:
     - {name: peer, port: 7400, protocol: TCP}
     - {name: gossip, port: 7400, protocol: UDP}
     - {name: https, port: 7443, protocol: TCP}
+    {{- with .Values.config.s3 }}
+    - {name: s3, port: {{ .port }}, protocol: TCP}
+    {{- end }}
 ---
 # For clients: the pods that are ready.
 apiVersion: v1
@@ -26,3 +29,6 @@ spec:
   selector: {{- include "atoll.selector" . | nindent 4 }}
   ports:
     - {name: https, port: 7443, protocol: TCP}
+    {{- with .Values.config.s3 }}
+    - {name: s3, port: {{ .port }}, protocol: TCP}
+    {{- end }}

@@ -64,6 +64,9 @@ spec:
             - {name: peer, containerPort: 7400, protocol: TCP}
             - {name: gossip, containerPort: 7400, protocol: UDP}
             - {name: https, containerPort: 7443, protocol: TCP}
+            {{- with .Values.config.s3 }}
+            - {name: s3, containerPort: {{ .port }}, protocol: TCP}
+            {{- end }}
           # Allows half an hour to replay the log or to wait for the other founders.
           startupProbe:
             httpGet: {path: /healthz, port: https, scheme: HTTPS}
