@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from botocore.exceptions import ClientError
 
-from gateways import MIB, concurrently, etag
+from gateways import MIB, Upload, assert_error, concurrently, etag
 
 
 def race(bucket, key, label, **condition):
@@ -64,3 +64,33 @@ def test_concurrent_deletes_of_the_last_keys_leave_no_prefix(bucket):
         concurrently(lambda node: bucket.via(node).put(f"a/b/{node}"), range(3))
         concurrently(lambda node: bucket.via(node).delete_object(Key=f"a/b/{node}"), range(3))
         assert bucket.listing() == []
+
+
+def slow_put(bucket, path, meanwhile):
+    """Calls `meanwhile` after more of the body than socket buffers can hold."""
+
+    def body():
+        yield bytes(40 * MIB)
+        meanwhile()
+        yield b"x"
+
+    return bucket.raw("PUT", path, {"content-length": str(40 * MIB + 1)}, body())
+
+
+def test_slow_put_keeps_keys_in_a_recreated_directory(bucket):
+    bucket.put("d/old")
+    response = slow_put(bucket, "d/sub/x", lambda: (bucket.delete_object(Key="d/old"), bucket.put("d/sub/y")))
+    assert response.status_code == 200
+    assert bucket.listing() == ["d/sub/x", "d/sub/y"]
+
+
+def test_slow_put_does_not_replace_a_new_prefix(bucket):
+    assert_error(slow_put(bucket, "a", lambda: bucket.put("a/1")), 400, "InvalidArgument")
+    assert bucket.listing() == ["a/1"]
+
+
+def test_slow_part_does_not_revive_an_aborted_upload(bucket):
+    upload = Upload(bucket, "k")
+    response = slow_put(bucket, f"k?partNumber=1&uploadId={upload.id['UploadId']}", lambda: bucket.abort_multipart_upload(**upload.id))
+    assert_error(response, 404, "NoSuchUpload")
+    assert "Uploads" not in bucket.list_multipart_uploads()

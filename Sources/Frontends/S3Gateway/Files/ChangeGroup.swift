@@ -96,6 +96,8 @@ struct ChangeGroup: Sendable {
         guard bucket.kind == .volume, isChanged else { return outcomes }
         let bytes = outcomes.reduce(0) { $0 + min((try? $1.get())?.size ?? 0, 1 << 40) }
         try await tree.perform(.commit(CommitOptions(ifUnchanged: !allowingConflicts, message: "S3")), replicating: bytes)
+        // The changes are durable, whatever becomes of this.
+        try? await KeyEditor(tree: tree).pruneAfterCommit()
         return outcomes
     }
 
@@ -107,8 +109,11 @@ struct ChangeGroup: Sendable {
         do {
             var record = try await fill(tree, temporary)
             record.modified = .now()
-            try await tree.store(record, at: temporary)
-            try await tree.session.perform(.setAttributes(path: temporary, changes: AttributeChanges(modified: record.modified)))
+            let dated = try await tree.session.perform(
+                .setAttributes(path: temporary, changes: AttributeChanges(modified: record.modified)))
+            guard case .attributes(let file) = dated.value else { throw S3Error(.internalError, "The node returned no attributes.") }
+            record.fingerprint = try await tree.fingerprint(of: file)
+            try await tree.store(record, at: file.path)
             filled.outcome = .success(record)
         } catch {
             filled.outcome = .failure(S3Error(error))

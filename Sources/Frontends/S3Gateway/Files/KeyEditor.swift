@@ -2,6 +2,12 @@ import FileAPI
 import FileService
 import Primitives
 import S3Protocol
+import Synchronization
+
+/// The directories in which a session has deleted keys, but not all of them.
+final class ThinnedDirectories: Sendable {
+    fileprivate let paths = Mutex<Set<FilePath>>([])
+}
 
 /// Creates and removes keys, with the directories above them.
 ///
@@ -47,6 +53,17 @@ struct KeyEditor {
         }
     }
 
+    /// Two nodes can each delete one of a directory's last two keys. Only the later commit shows that the directory is empty.
+    func pruneAfterCommit() async throws {
+        for _ in 0..<8 {
+            let paths = tree.thinned.paths.withLock { exchange(&$0, with: []) }
+            guard !paths.isEmpty else { return }
+            for path in paths.sorted().reversed() { try await prune(path) }
+            guard case .session(let status) = try await tree.session.perform(.sessionStatus).value, status.staged > 0 else { return }
+            try await tree.session.perform(.commit(CommitOptions(ifUnchanged: true, message: "S3")))
+        }
+    }
+
     /// A prefix ends with its last key, unless it was created as an object.
     private func prune(_ deepest: FilePath) async throws {
         var path = deepest
@@ -56,6 +73,7 @@ struct KeyEditor {
             guard (try? await tree.perform(.remove(path: path, recursive: false), expecting: directory)) != nil else { return }
             path = path.parent
         }
+        if !path.isRoot { tree.thinned.paths.withLock { _ = $0.insert(path) } }
     }
 
     private func makeDirectories(_ path: FilePath) async throws {

@@ -7,6 +7,7 @@ import S3Protocol
 /// What S3 knows of a file beyond its attributes. It is stored as JSON in an extended attribute.
 ///
 /// A file's record is valid only while the file has the recorded size and modification time, so a write through a mount invalidates it.
+/// A program can restore both, so the ETag and the checksum also depend on a fingerprint of the content.
 struct ObjectRecord: Sendable {
     static let attribute = Array("user.atoll.s3".utf8)
     static let standardHeaders = [
@@ -24,6 +25,8 @@ struct ObjectRecord: Sendable {
     var checksum: String?
     /// The checksum is that of the parts' checksums.
     var isComposite = false
+    /// `Tree.fingerprint` of the content that the ETag and the checksum describe.
+    var fingerprint: String?
     /// The id of the multipart upload that made the object.
     var upload: String?
     /// In the record of an unfinished multipart upload: the object's key.
@@ -48,7 +51,7 @@ struct ObjectRecord: Sendable {
         (etag, modified) = (tag, WallTime(nanoseconds: time))
         algorithm = json["algorithm"]?.text.flatMap { Checksum.Algorithm(rawValue: $0) }
         (checksum, isComposite) = (json["checksum"]?.text, (try? json.bool("composite")) ?? false)
-        (upload, key) = (json["upload"]?.text, json["key"]?.text)
+        (upload, key, fingerprint) = (json["upload"]?.text, json["key"]?.text, json["fingerprint"]?.text)
         // Any writer of the file can set the attribute, so it must not choose arbitrary headers.
         for (name, value) in ((try? json.strings("headers")) ?? []).map({ S3Request.cut($0, at: ":") })
         where name.hasPrefix(Self.metadataPrefix) || Self.standardHeaders.contains(name) {
@@ -66,6 +69,7 @@ struct ObjectRecord: Sendable {
                 if isComposite { $0.field("composite", true) }
                 for case (let name, let value?) in [
                     ("algorithm", algorithm?.rawValue), ("checksum", checksum), ("upload", upload), ("key", key),
+                    ("fingerprint", fingerprint),
                 ] {
                     $0.field(name, value)
                 }

@@ -24,6 +24,7 @@ struct Tree: Sendable {
 
     let bucket: FilesystemID
     let session: ServerSession
+    let thinned = ThinnedDirectories()
     private let service: any NodeService
 
     init(_ bucket: FilesystemID, _ service: any NodeService, readOnly: Bool = false, expecting: FileVersion? = nil) async throws {
@@ -73,7 +74,8 @@ struct Tree: Sendable {
     }
 
     /// A directory is an object if it was created as one, or is empty. Otherwise it is only a prefix of other keys.
-    func object(at path: FilePath, isDirectory: Bool = false) async throws -> S3Object? {
+    /// A listing skips the fingerprint of files that have not changed since about the time of their upload.
+    func object(at path: FilePath, isDirectory: Bool = false, isListing: Bool = false) async throws -> S3Object? {
         for _ in 0..<8 {
             guard let file = try await stat(path, followLinks: !isDirectory), file.type == (isDirectory ? .directory : .file) else {
                 return nil
@@ -82,7 +84,14 @@ struct Tree: Sendable {
             if stored == nil, isDirectory, try await !isEmpty(file.path) { return nil }
             // The record also looks absent if the file was replaced between the two calls.
             if stored == nil, bucket.kind == .nfs, try await stat(path)?.inode != file.inode { continue }
-            return S3Object(file: file, record: ObjectRecord(file, stored: stored))
+            var record = ObjectRecord(file, stored: stored)
+            if !isDirectory, record.fingerprint != nil, !isListing || file.changed.seconds - file.modified.seconds > 2 {
+                guard let found = try await fingerprint(of: file) else { continue }
+                if found != record.fingerprint {
+                    (record.etag, record.algorithm, record.checksum) = (ObjectRecord(file, stored: nil).etag, nil, nil)
+                }
+            }
+            return S3Object(file: file, record: record)
         }
         throw S3Error(.slowDown, "The object keeps being replaced.")
     }
@@ -122,6 +131,18 @@ struct Tree: Sendable {
     }
 
     // MARK: Content
+
+    /// Identifies about the first 64 MiB of a file by its chunks, or by its bytes if they are inline. Nil if the file is gone.
+    func fingerprint(of file: FileAttributes) async throws -> String? {
+        guard case .extents(let found)? = try await ifPresent(.extents(path: file.path, offset: 0, limit: 256)) else { return nil }
+        var bytes = found.extents.flatMap(\.xdrBytes)
+        if bytes.isEmpty, found.size > 0 {
+            guard case .opened(let handle, _)? = try await ifPresent(.open(path: file.path, mode: .read)) else { return nil }
+            bytes = Array(buffer: try await session.read(handle, offset: 0, length: 4_096).data)
+            try await session.perform(.close(handle: handle, abandon: false))
+        }
+        return String(SHA256.hash(bytes).hex.prefix(16))
+    }
 
     /// Creates a file, with its parents, from what `produce` emits. Nothing is created if that throws.
     func write(_ path: FilePath, from produce: (Emit) async throws -> ObjectRecord) async throws -> ObjectRecord {

@@ -39,7 +39,8 @@ struct CopySource: Sendable {
             let range = try Self.range(header, size: source.record.size)
             guard range.count <= S3Request.sizeLimit else { throw S3Error.tooLarge }
             return try await call.writer.upload(change, to: call.bucket, size: UInt64(range.count)) { emit in
-                var digest = ContentDigest(algorithm)
+                // An object keeps its checksum algorithm, but a part has that of its upload.
+                var digest = ContentDigest(call.request.query("uploadId") == nil ? algorithm ?? source.record.algorithm : algorithm)
                 if !range.isEmpty {
                     try await tree.read(tree.session.open(source.file.path, .read).handle, range) { window in
                         window.withUnsafeReadableBytes { digest.update($0) }

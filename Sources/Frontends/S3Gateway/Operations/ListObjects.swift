@@ -47,7 +47,9 @@ struct ListObjects: Sendable {
     /// Nil if the file is gone, or is a link that leads to no file.
     private func entry(_ item: KeyWalk.Item, _ tree: Tree) async throws -> XML? {
         guard let path = item.path else { return XML("CommonPrefixes", [filter.element("Prefix", item.key)]) }
-        guard let record = try await tree.object(at: path, isDirectory: item.key.last == .slash)?.record else { return nil }
+        guard let record = try await tree.object(at: path, isDirectory: item.key.last == .slash, isListing: true)?.record else {
+            return nil
+        }
         let owner = !isVersion2 || call.request.query("fetch-owner") == "true" ? XML("Owner", Buckets.owner) : nil
         return XML(
             "Contents",

@@ -30,7 +30,9 @@ struct MultipartCompletion: Sendable {
         let record: ObjectRecord
         do { record = try await call.writer.apply(change, to: call.bucket) } catch let error as S3Error where error.code.status < 500 {
             // A client retries if the response to its first attempt is lost.
-            guard let done = try await call.reading({ try await $0.object(key)?.record }), done.upload == upload.id else { throw error }
+            guard let done = try await call.reading({ try await $0.object(key)?.record }), done.upload == upload.id,
+                done.etag == Self.etag(of: listed.map { $0.element["ETag"] ?? "" })
+            else { throw error }
             record = done
         }
         let fields = [
@@ -62,13 +64,17 @@ struct MultipartCompletion: Sendable {
         return part
     }
 
+    private static func etag(of tags: [String]) -> String {
+        Hex.encode(Checksum.Algorithm.md5.of(tags.flatMap { Hex.decode($0.filter(\.isHexDigit)) ?? [] })) + "-\(tags.count)"
+    }
+
     private func combine(_ parts: [ObjectRecord], _ created: ObjectRecord) throws -> ObjectRecord {
         guard parts.dropLast().allSatisfy({ $0.size >= Self.smallestPart }) else {
             throw S3Error(.entityTooSmall, "Every part except the last must have at least 5 MiB.")
         }
         var record = created
         (record.key, record.upload, record.size) = (nil, upload.id, parts.reduce(0) { $0 + $1.size })
-        record.etag = Hex.encode(Checksum.Algorithm.md5.of(parts.flatMap { Hex.decode($0.etag) ?? [] })) + "-\(parts.count)"
+        record.etag = Self.etag(of: parts.map(\.etag))
         if let size = request.header("x-amz-mp-object-size"), UInt64(size) != record.size {
             throw S3Error(.invalidRequest, "x-amz-mp-object-size differs from the size of the parts, \(record.size).")
         }

@@ -54,6 +54,7 @@ struct ObjectReads {
         reply["Last-Modified"] = record.modified.httpDate
         guard isModified else {
             reply.status = 304
+            for name in ["cache-control", "expires"] { reply[name] = record.headers[name] }
             return (reply, 0..<0)
         }
         var range = 0..<record.size
