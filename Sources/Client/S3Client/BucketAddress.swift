@@ -51,7 +51,7 @@ package struct BucketAddress: Sendable, CustomStringConvertible {
         else { throw BucketFailure("invalid endpoint; use https://HOST[:PORT] or http://HOST[:PORT]") }
         (origin, host) = ("\(fields[0])//\(fields[1])", fields[1])
         prefix = parts.dropFirst().map { $0 + "/" }.joined()
-        (self.bucket, self.region, self.endpoint, self.caFile) = (bucket, region, endpoint, caFile)
+        (self.bucket, self.region, self.endpoint, self.caFile) = (bucket, region, endpoint, fields[0] == "https:" ? caFile : nil)
     }
 
     /// Takes the server from the standard AWS environment variables.

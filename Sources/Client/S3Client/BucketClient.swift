@@ -52,7 +52,7 @@ package struct BucketClient: Sendable {
         }
     }
 
-    package func exists(_ key: String) throws(BucketFailure) -> Bool { try sendUnlessMissing(Call(method: .HEAD, key: key)) != nil }
+    private func exists(_ key: String) throws(BucketFailure) -> Bool { try sendUnlessMissing(Call(method: .HEAD, key: key)) != nil }
 
     /// Returns false if there is no such source.
     package func copy(_ source: String, to key: String) throws(BucketFailure) -> Bool {

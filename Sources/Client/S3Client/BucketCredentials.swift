@@ -40,6 +40,9 @@ package struct BucketCredentials: Sendable, Equatable {
         guard let access = values["aws_access_key_id"], let secret = values["aws_secret_access_key"] else {
             throw BucketFailure("the credentials file \(path) needs aws_access_key_id and aws_secret_access_key under [\(profile)]")
         }
+        guard !access.contains(where: "\"' ".contains) else {
+            throw BucketFailure("the credentials file \(path) has an invalid aws_access_key_id; remove any quotes or comment")
+        }
         return BucketCredentials(accessKey: access, secretKey: secret, sessionToken: values["aws_session_token"])
     }
 }

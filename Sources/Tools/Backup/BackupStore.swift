@@ -16,7 +16,7 @@ protocol BackupStore: Sendable {
     /// The numbers of the manifests, ascending.
     func backups() async throws -> [UInt64]
     /// Whether a new backup may refer to the object without writing it.
-    func holds(_ digest: Digest) async throws -> Bool
+    func holds(_ digest: Digest, size: UInt64) async throws -> Bool
     /// Excludes other restores of one backup, which would write to the same staging file systems.
     func lockForRestore(_ backup: UInt64) throws
 }
@@ -64,7 +64,7 @@ extension BackupStore {
     }
 
     /// Whether the object is present and intact. A new backup therefore never depends on a corrupt object, but replaces it.
-    func holds(_ digest: Digest) async throws -> Bool { try await read(.object(digest)).map { SHA256.hash($0) } == digest }
+    func holds(_ digest: Digest, size: UInt64) async throws -> Bool { try await read(.object(digest)).map { SHA256.hash($0) } == digest }
 
     /// Reads an object that is an XDR array.
     func list<Element: XDRCodable>(_ digest: Digest, of type: Element.Type) async throws -> [Element] {

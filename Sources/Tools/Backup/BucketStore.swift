@@ -47,8 +47,10 @@ struct BucketStore: BackupStore {
 
     func read(_ key: StoreKey) async throws -> [UInt8]? { try await call { try $0.get(key.path).map { Array(buffer: $0) } } }
 
-    /// Trusts the bucket, or every incremental backup would download all data.
-    func holds(_ digest: Digest) async throws -> Bool { try await call { try $0.exists(StoreKey.object(digest).path) } }
+    /// Checks only the size, or every incremental backup would download all data.
+    func holds(_ digest: Digest, size: UInt64) async throws -> Bool {
+        try await call { try size > 0 && $0.get(StoreKey.object(digest).path, range: size - 1..<size + 1)?.readableBytes == 1 }
+    }
 
     func write(_ bytes: [UInt8], to key: StoreKey) async throws {
         guard case .manifest = key else { return try await call { try $0.put(bytes, to: key.path) } }

@@ -170,7 +170,7 @@ struct TreeSaver: Sendable {
     /// Ensures that the store has an extent's bytes, and returns the extent that refers to them there.
     private func save(_ extent: Extent, of handle: HandleID) async throws -> Extent {
         defer { progress.add(Int(extent.length)) }
-        if try await store.holds(extent.chunk.id) { return extent }
+        if try await store.holds(extent.chunk.id, size: UInt64(extent.chunk.length)) { return extent }
         guard extent.isWholeChunk else { return try await save(slice: extent, of: handle) }
         let bytes = try await session.read(handle, at: extent.offset, length: extent.length)
         guard try await add(bytes) == extent.chunk.id else { throw ConcurrentChange() }
@@ -191,7 +191,7 @@ struct TreeSaver: Sendable {
         func hint(_ digest: Digest) -> [UInt8] { digest.bytes + SHA256.hash(key.bytes + digest.bytes).bytes }
         if let known = try await store.read(.slice(key)), known.count == 2 * Digest.byteCount {
             let digest = Digest(known.prefix(Digest.byteCount))
-            if known == hint(digest), try await store.holds(digest) { return referring(to: digest) }
+            if known == hint(digest), try await store.holds(digest, size: extent.length) { return referring(to: digest) }
         }
         let bytes = try await session.read(handle, at: extent.offset, length: extent.length)
         guard UInt64(bytes.count) == extent.length else { throw ConcurrentChange() }
@@ -211,7 +211,7 @@ struct TreeSaver: Sendable {
 
     private func add(_ bytes: [UInt8]) async throws -> Digest {
         let digest = SHA256.hash(bytes)
-        if try await store.holds(digest) { return digest }
+        if try await store.holds(digest, size: UInt64(bytes.count)) { return digest }
         try await store.write(bytes, to: .object(digest))
         added.count.add(bytes.count, ordering: .relaxed)
         return digest
