@@ -91,11 +91,11 @@ class Files:
         variables = {"ATOLL_ENDPOINT": via.address} if via else {}
         return self.deployment.cli(self.kind, command, self.name, *arguments, variables=variables, check=check)
 
-    def put(self, path, size, **options):
+    def put(self, path, size, *arguments, **options):
         content = os.urandom(size)
         with tempfile.NamedTemporaryFile() as local:
             Path(local.name).write_bytes(content)
-            result = self.cli("put", local.name, path, **options)
+            result = self.cli("put", local.name, path, *arguments, **options)
         if result.returncode == 0:
             self.digests[path] = hashlib.sha256(content).digest()
         return result

@@ -130,7 +130,7 @@ def test_client_of_another_node_learns_the_cause(deploy, minio, proxy, kind, opt
     proxy.throttle_all()
     with ThreadPoolExecutor() as pool:
         reading = pool.submit(files.get, "/cold", via=other, check=False)
-        write = files.put("/too-much", 2 * CACHE, via=other, check=False)
+        write = files.put("/too-much", 2 * CACHE, "--timeout", "45", via=other, check=False)
 
     proxy.throttle_none()
     wait_for_uploads(node)

@@ -48,6 +48,7 @@ package struct Download: Sendable {
     package let modified: WallTime?
     package let cost: OperationCost
     let response: HTTPClientResponse
+    let start: UInt64
     let call: APIClient.Call
     let client: APIClient
 
@@ -55,7 +56,7 @@ package struct Download: Sendable {
     package func forEach(_ body: (ByteBuffer) async throws -> Void) async throws {
         var received: UInt64 = 0
         var iterator = response.body.makeAsyncIterator()
-        while let buffer = try await next(&iterator) {
+        while let buffer = try await next(&iterator, after: received) {
             received += UInt64(buffer.readableBytes)
             try await body(buffer)
         }
@@ -66,14 +67,27 @@ package struct Download: Sendable {
         }
     }
 
-    private func next(_ iterator: inout HTTPClientResponse.Body.AsyncIterator) async throws -> ByteBuffer? {
+    private func next(_ iterator: inout HTTPClientResponse.Body.AsyncIterator, after received: UInt64) async throws -> ByteBuffer? {
         let observed = client.observe(call)
         defer { observed.end() }
         do {
             return try await iterator.next()
         } catch {
-            throw FileFailure(error, call: call, address: client.address).withoutMark
+            throw await readFailure(after: received) ?? FileFailure(error, call: call, address: client.address).withoutMark
         }
+    }
+
+    /// A node that cannot read the rest of a file can only close the connection. Requests for single windows return its reason.
+    private func readFailure(after received: UInt64) async -> FileFailure? {
+        let window = 1 << 20
+        for offset in stride(from: start + received, to: start + length, by: window).prefix(16) {
+            var probe = call
+            probe.headers = [("range", "bytes=\(offset)-\(offset + UInt64(window) - 1)")]
+            do throws(FileFailure) { _ = try await client.collect(client.send(probe), probe) } catch {
+                return error.operation == "read" && [.unavailable, .ioError, .corrupt].contains(error.code) ? error.withoutMark : nil
+            }
+        }
+        return nil
     }
 }
 
@@ -113,7 +127,7 @@ extension APIClient {
             length: length, permissions: response.headers.first(name: APIHeader.permissions).flatMap(UInt32.init) ?? 0o644,
             modified: response.headers.first(name: APIHeader.modified).flatMap(Int64.init).map { WallTime(nanoseconds: $0) },
             cost: response.headers.first(name: APIHeader.cost).flatMap { OperationCost(header: $0) } ?? OperationCost(), response: response,
-            call: call, client: self)
+            start: range?.lowerBound ?? 0, call: call, client: self)
     }
 
     /// Reads a small file whole.

@@ -136,6 +136,8 @@ package struct NodeState {
         case .stageStored(let token, let content): resolve(token, .stored(content))
         case .stageFailed(let token, let failure): resolve(token, .failed(failure))
         case .bytesRead(let token, let payload): if !resolve(token, .bytes(payload)) { effects.append(.dropBuffer(payload.buffer)) }
+        case .bytesMissing(let token, let chunks, let reason) where !chunks.isEmpty && !reason.isEmpty:
+            resolve(token, .unreachable(chunks, reason: reason))
         case .bytesMissing(let token, let chunks, let reason):
             resolve(
                 token,

@@ -136,12 +136,11 @@ extension LiveNode: NodeService {
 
     /// What began before the disk was full may happen yet: the answer to the wait says what it waited for.
     private func explained(_ failure: FileFailure) -> FileFailure {
-        if [.unavailable, .timedOut, .ioError].contains(failure.code), failure.operation.hasPrefix("read"),
-            let cause = data.store.coldReadFailure
+        if failure.code == .timedOut,
+            let cause = failure.operation == "read" ? data.store.coldReadFailure?.description : data.exchange.recentRefusal
         {
             return FileFailure(
-                failure.code, operation: failure.operation, object: failure.object, cause: "\(cause); \(failure.cause)",
-                hint: "check the object store; cached data is still readable")
+                .timedOut, operation: failure.operation, object: failure.object, cause: "\(failure.cause); \(cause)", hint: failure.hint)
         }
         guard failure.code == .timedOut, isDiskFull else { return failure }
         return FileFailure(

@@ -23,9 +23,16 @@ extension NodeState {
             }
             switch value {
             case .bytes(let payload): return payload
-            case .missing(let chunks):
+            case .missing(let chunks), .unreachable(let chunks, _):
                 let references = chunks.compactMap { id in extents.first { $0.chunk.id == id }?.chunk }
-                try fetch(references, of: group, number: number, attempt: attempt, &progress)
+                do throws(Interrupt) { try fetch(references, of: group, number: number, attempt: attempt, &progress) } catch {
+                    guard case .failure(let failure) = error, case .unreachable(_, let reason) = value else { throw error }
+                    throw .failure(
+                        FileFailure(
+                            failure.code, operation: failure.operation, object: failure.object,
+                            cause: "\(reason); no other node supplied it",
+                            hint: "check the object store; cached data is still readable"))
+                }
                 attempt += 1
                 guard attempt < 4 else {
                     throw .failure(

@@ -103,6 +103,8 @@ enum StepValue {
     case stored(StoredContent)
     case bytes(Payload)
     case missing([ChunkID])
+    /// As `missing`, while the node's object store is failing.
+    case unreachable([ChunkID], reason: String)
     case computed(any Sendable)
     case failed(FileFailure)
 

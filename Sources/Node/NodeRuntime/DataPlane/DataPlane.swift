@@ -147,7 +147,7 @@ final class DataPlane: Sendable {
             do throws(StorageError) {
                 switch try content.read(extents, under: under, at: offset, length) {
                 case .bytes(let buffer): post(.bytesRead(token, payload(buffer)))
-                case .missing(let chunks): post(.bytesMissing(token, chunks.map(\.id), reason: ""))
+                case .missing(let chunks): post(.bytesMissing(token, chunks.map(\.id), reason: store.coldReadFailure?.description ?? ""))
                 }
             } catch {
                 post(.stageFailed(token, error.failure(operation: "read")))

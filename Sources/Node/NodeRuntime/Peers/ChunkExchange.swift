@@ -41,6 +41,14 @@ final class ChunkExchange: Sendable {
         var arriving: [Arrival: Progress] = [:]
         /// One for each node that was pushed to; it has a thread only while it has work.
         var pushers: [NodeID: DispatchQueue] = [:]
+        /// The last time that a full backlog made this node refuse chunks, and that it made a peer refuse them.
+        var ownRefusal: Refusal?
+        var peerRefusal: Refusal?
+    }
+    private struct Refusal {
+        let reason: String
+        let time = ContinuousClock.now
+        var recentReason: String? { .now - time < .seconds(30) ? reason : nil }
     }
     /// How much of a push or fetch has been dealt with.
     private struct Progress {
@@ -80,6 +88,9 @@ final class ChunkExchange: Sendable {
     }
 
     // MARK: Pushing
+
+    /// Why a peer is refusing pushes, if it has said so.
+    var recentRefusal: String? { state.withLock { $0.peerRefusal?.recentReason } }
 
     func push(_ chunks: [ChunkReference], to node: NodeID, _ wait: WaitToken, group: GroupID? = nil) {
         let token = begin(.push(to: node, wait, chunks), group: group)
@@ -221,7 +232,11 @@ final class ChunkExchange: Sendable {
         case .chunks(let token, let chunks, let frames):
             post(.chunks(.touched(chunks, group: TransferToken.group(of: token))))
             arrived(token, chunks, frames: frames, attachment, from: node)
-        case .stored(let token, let ok): end(token, ok: ok)
+        case .stored(let token, let ok):
+            if let reason = attachment?.readableBytesView.prefix(512), !reason.isEmpty {
+                state.withLock { $0.peerRefusal = Refusal(reason: "on node \(node), \(String(decoding: reason, as: UTF8.self))") }
+            }
+            end(token, ok: ok)
         case .fetch(let token, let chunks): answerFetch(token, chunks, to: node)
         case .fetched(let token, let chunks, let frames): fetched(token, chunks, frames: frames, attachment, from: node)
         case .snapshot, .snapshotReceived: preconditionFailure("snapshots have an exchange of their own")
@@ -234,7 +249,9 @@ final class ChunkExchange: Sendable {
         pushWorkers.run { [self] in
             let ok = store(chunks, attachment)
             if let whole = note(Arrival(node: node, token: token), frames: frames, ok: ok) {
-                _ = send(.stored(token: token, ok: whole), to: node)
+                // Older versions ignore the attachment.
+                let reason = whole ? nil : state.withLock { $0.ownRefusal?.recentReason }
+                _ = send(.stored(token: token, ok: whole), to: node, attachment: reason.map { ByteBuffer(string: $0) })
             }
         }
     }
@@ -271,6 +288,11 @@ final class ChunkExchange: Sendable {
             if let readable { try store.putForReaders(copies, readable: readable) } else { try store.put(copies) }
             return true
         } catch {
+            // The failing uploads are logged already.
+            if case StorageError.backlogFull = error {
+                state.withLock { $0.ownRefusal = Refusal(reason: "\(error)") }
+                return false
+            }
             logger.warning("copies of chunks cannot be stored", metadata: ["error": "\(error)"])
             return false
         }
