@@ -88,3 +88,12 @@ def test_list_and_abort(bucket):
             upload.complete(part)
     assert "Uploads" not in bucket.list_multipart_uploads()
     bucket.delete_bucket()
+
+
+def test_file_system_with_an_unfinished_upload_is_restored(cluster, bucket, tmp_path):
+    bucket.put("k", b"data", Metadata={"a": "b"})
+    Upload(bucket, "unfinished").part(1, b"x")
+    cluster.cli("backup", tmp_path / "backup", bucket.name)
+    cluster.cli("restore", tmp_path / "backup", bucket.name, "--as", f"{bucket.name}-2")
+    reply = bucket.get_object(Bucket=f"{bucket.name}-2", Key="k")
+    assert (reply["Body"].read(), reply["Metadata"]) == (b"data", {"a": "b"})

@@ -51,7 +51,10 @@ struct TreeComparison: Sendable {
             guard found.inode == linked else { throw Mismatch(cause: "\(name) is not a hard link") }
             return linked
         }
-        guard Entry.Status(found) == entry.status else { throw Mismatch(cause: "\(name) has different attributes") }
+        var status = Entry.Status(found)
+        // The root's link count includes the directory of unfinished S3 uploads, which is not saved.
+        if entry.name.isEmpty { status.links = entry.status.links }
+        guard status == entry.status else { throw Mismatch(cause: "\(name) has different attributes") }
         guard try await session.details(found) == entry.details else {
             throw Mismatch(cause: "\(name) has different extended attributes or a different target")
         }
