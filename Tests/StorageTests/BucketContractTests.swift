@@ -63,6 +63,16 @@ import Testing
         try expectSamples(in: open())
     }
 
+    @Test func writesContinueDuringAMigration() throws {
+        let local = try ChunkStore(scratch.path, options: Sample.smallStore)
+        try local.put(Array(samples.dropLast()))
+        try local.close()
+        let store = try open(cacheBytes: 32 << 10)
+        #expect(try PackUploader(store)?.step() == true)
+        try store.put(samples[samples.count - 1])
+        try expectSamples(in: store)
+    }
+
     @Test func anOfflineRepairKeepsUploadedChunks() throws {
         try migrated().close()
         for repair in [false, true] {
@@ -111,7 +121,11 @@ import Testing
         var bytes = try #require(try objects.get(object.key, range: 0..<object.size)).array
         bytes[200] ^= 1
         try objects.put(bytes, to: object.key)
-        #expect(throws: StorageError.self) { try store.get(SHA256.hash(samples[0])) }
+        let chunks = samples.prefix(2).map { ChunkReference(id: SHA256.hash($0), length: 5_000) }
+        let extents = zip([0, 5_000], chunks).map { Extent(offset: $0, length: 5_000, chunk: $1, chunkOffset: 0) }
+        var out = [UInt8](repeating: 1, count: 10_000)
+        #expect(try out.withUnsafeMutableBytes { try store.read(extents, at: 0, into: $0) } == [chunks[0]])
+        #expect(out == [UInt8](repeating: 0, count: 5_000) + samples[1])
         #expect(try store.quarantined() == [SHA256.hash(samples[0])])
         try store.put(samples[0])
         try expectSamples(in: store)

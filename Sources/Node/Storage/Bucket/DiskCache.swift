@@ -20,6 +20,8 @@ final class DiskCache: @unchecked Sendable {
     private var backlog: [UInt64: UInt64] = [:]
     /// Includes the reservations of appends in flight.
     private var backlogBytes: UInt64 = 0
+    /// A store that has just been given a bucket starts above the limit. Writes may then take half of the space that uploads free.
+    private var excess: UInt64 = 0
     private var cached = LRUTable<Item, UInt64>()
     private var cachedBytes: UInt64 = 0
     /// Why the backlog is not shrinking. Writers do not wait while it is set.
@@ -50,6 +52,7 @@ final class DiskCache: @unchecked Sendable {
             let size = try files.reader(number)?.size() ?? 0
             if uploaded[number] == nil { record(number, size: size) } else { insert(.pack(number), size) }
         }
+        excess = backlogBytes - min(backlogBytes, backlogLimit)
         trim()
     }
 
@@ -67,7 +70,7 @@ final class DiskCache: @unchecked Sendable {
         monitor.lock()
         defer { monitor.unlock() }
         let deadline = MonotonicClock.now + options.backlogTimeout
-        while backlogBytes > 0, backlogBytes + bytes > backlogLimit {
+        while backlogBytes > 0, backlogBytes + bytes > backlogLimit + excess {
             if let stall { throw .backlogFull(cause: stall) }
             let left = deadline - MonotonicClock.now
             if left > .zero { monitor.wait(timeout: left) } else { stall = "uploads to \(options.store.location) are too slow" }
@@ -120,6 +123,7 @@ final class DiskCache: @unchecked Sendable {
     private func leaveBacklog(_ number: UInt64) -> UInt64? {
         guard let size = backlog.removeValue(forKey: number) else { return nil }
         backlogBytes -= size
+        excess = backlogBytes <= backlogLimit ? 0 : excess - min(excess, size / 2)
         stall = nil
         monitor.broadcast()
         return size
