@@ -81,9 +81,9 @@ extension ChunkStore {
     }
 
     /// Registers the uploaded packs while opening. A corrupt stub is removed; its object is adopted again later.
-    func loadStubs() throws(StorageError) -> [UInt64: RemotePack] {
+    func loadStubs(_ numbers: [UInt64]) throws(StorageError) -> [UInt64: RemotePack] {
         let stubs = PackStubs(directory: directory + "/packs", system: system)
-        for number in try stubs.numbers() {
+        for number in numbers {
             guard let bucket else {
                 throw .invalid(
                     operation: "open \(directory)", what: "its packs are in a bucket; restore object_store in the node's configuration")

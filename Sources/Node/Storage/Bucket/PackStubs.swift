@@ -23,10 +23,6 @@ struct PackStubs: Sendable {
 
     func path(_ number: UInt64) -> String { "\(directory)/\(PackFiles.digits(number)).stub" }
 
-    func numbers() throws(StorageError) -> [UInt64] {
-        try system.names(directory).compactMap { $0.hasSuffix(".stub") ? UInt64($0.dropLast(5)) : nil }.sorted()
-    }
-
     func write(_ pack: RemotePack, footer: [UInt8]) throws(StorageError) {
         try system.replace(path(pack.number), with: pack.nonceBytes + footer)
     }

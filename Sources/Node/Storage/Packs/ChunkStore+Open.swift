@@ -79,9 +79,9 @@ extension ChunkStore {
     func recover() throws(StorageError) {
         // The names of packs that were made just before the last process was killed count from here on.
         try system.syncDirectory(directory + "/packs")
-        var numbers = try files.numbers()
+        var (numbers, stubs) = try files.listing()
         let rows = try index.packs()
-        let uploaded = try loadStubs()
+        let uploaded = try loadStubs(stubs)
         let present = Set(numbers).union(uploaded.keys)
         for row in rows where !present.contains(row.number) {
             let lost = try index.drop(pack: row.number, scanningRows: row.liveChunks > 0)

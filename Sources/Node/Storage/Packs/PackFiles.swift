@@ -24,8 +24,13 @@ final class PackFiles: @unchecked Sendable {
     func path(_ number: UInt64) -> String { "\(directory)/\(Self.digits(number)).pack" }
 
     /// The numbers of the packs in the directory, rising.
-    func numbers() throws(StorageError) -> [UInt64] {
-        try system.names(directory).compactMap { $0.hasSuffix(".pack") ? UInt64($0.dropLast(5)) : nil }.sorted()
+    func numbers() throws(StorageError) -> [UInt64] { try listing().packs }
+
+    /// The numbers of the packs and of the stubs, ascending.
+    func listing() throws(StorageError) -> (packs: [UInt64], stubs: [UInt64]) {
+        let names = try system.names(directory)
+        func numbers(_ suffix: String) -> [UInt64] { names.compactMap { $0.hasSuffix(suffix) ? UInt64($0.dropLast(5)) : nil }.sorted() }
+        return (numbers(".pack"), numbers(".stub"))
     }
 
     /// A pack open for reading; nil where it does not exist (any more).

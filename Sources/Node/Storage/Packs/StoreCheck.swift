@@ -104,7 +104,7 @@ package struct StoreCheck {
     private mutating func readStubs() throws(StorageError) -> Set<UInt64> {
         let stubs = PackStubs(directory: directory + "/packs", system: system)
         var numbers: Set<UInt64> = []
-        for number in try stubs.numbers() {
+        for number in try files.listing().stubs {
             guard let (pack, entries) = try stubs.read(number) else {
                 find(stubs.path(number), 0, "the stub is corrupt; the node recreates it from the bucket after its next start")
                 continue
