@@ -36,8 +36,8 @@ def tool(name):
 
 
 def free_port():
-    """A port below the ephemeral range, so that no outgoing connection takes it while its server is stopped."""
-    for port in random.sample(range(20_000, 32_000), 100):
+    """A port below the ranges of `atoll up` and of outgoing connections, so that nothing takes it while its server is stopped."""
+    for port in random.sample(range(12_000, 20_000), 100):
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind(("127.0.0.1", port))
             return port
@@ -116,6 +116,7 @@ class Server:
     def pause(self):
         """Connections are accepted, but requests hang until `resume`."""
         self.process.send_signal(signal.SIGSTOP)
+        os.waitpid(self.process.pid, os.WUNTRACED)
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)

@@ -29,7 +29,8 @@ def peak_disk(node, action):
     with ThreadPoolExecutor() as pool:
         running, peak = pool.submit(action), 0
         while not running.done():
-            peak = max(peak, disk_bytes(node))
+            # A scan is not atomic: it can count both an evicted file and the data that replaced it.
+            peak = max(peak, min(disk_bytes(node), disk_bytes(node)))
             time.sleep(0.02)
         running.result()
     return peak
