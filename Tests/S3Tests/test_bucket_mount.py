@@ -17,14 +17,16 @@ import pytest
 import atoll
 from atoll.exception import AuthError, ExecutionError, InvalidError, NotFoundError, PermissionDeniedError, ServiceError
 from clusters import wait_for
-from servers import MinIO, tool
+from servers import MinIO, Proxy, tool
 
 NOBODY = 65534
 PROGRAM = """
-import sys, time
+import signal, sys, time
 from pathlib import Path
 import atoll
 
+# A background job inherits an ignored SIGINT.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 name, endpoint, path, seconds = sys.argv[1:]
 app = atoll.App()
 bucket = atoll.CloudBucketMount(name, endpoint, secret=atoll.Secret.from_name("aws", required_keys=["AWS_ACCESS_KEY_ID"]))
@@ -164,6 +166,20 @@ def test_file_left_open_and_killed_rclone_are_errors(minio, bucket, worker, path
     with pytest.raises(ExecutionError, match="may be lost"):
         call(lambda: os.kill(rclone, signal.SIGKILL))
     assert call(lambda: os.listdir(path)) == ["closed"]
+
+
+def test_failed_flush_does_not_hide_the_exception_of_the_function(minio, bucket, worker, path):
+    with pytest.raises(ZeroDivisionError):
+        worker({path: mount(minio, bucket)})(lambda: os.write(os.open(path / "open", os.O_CREAT | os.O_WRONLY), b"data") / 0)
+
+
+def test_private_certificate_authority(cluster, minio, bucket, worker, path, tmp_path):
+    cluster.cli("ca", "init", tmp_path / "ca")
+    cluster.cli("ca", "issue", tmp_path / "ca", tmp_path / "tls", "--node", "1", "--host", "127.0.0.1")
+    minio.client.put_object(Bucket=bucket, Key="file", Body=b"")
+    secret = atoll.Secret.from_dict(minio.variables | {"AWS_CA_BUNDLE": str(tmp_path / "ca/ca.pem")})
+    with Proxy(minio, tls=(tmp_path / "tls/node.pem", tmp_path / "tls/node-key.pem")) as proxy:
+        assert worker({path: atoll.CloudBucketMount(bucket, proxy.endpoint, secret=secret)})(lambda: os.listdir(path)) == ["file"]
 
 
 def test_unreachable_endpoint(worker, path, tmp_path):

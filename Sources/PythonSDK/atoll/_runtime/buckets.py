@@ -6,9 +6,11 @@ The function's timeout bounds every wait here.
 
 import contextlib
 import fcntl
+import functools
 import json
 import os
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -59,16 +61,18 @@ class BucketMounts:
                     self._mounts.pop(path).close()
                 if path not in self._mounts:
                     self._mounts[path] = _Mount(bucket, path, self._scratch)
-                stack.callback(self._flush, path)
+                stack.push(functools.partial(self._flush, path))
             yield
 
-    def _flush(self, path: str) -> None:
+    def _flush(self, path: str, raised: type[BaseException] | None, *_: object) -> None:
         try:
             self._mounts[path].flush()
-        except Exception:
+        except Exception as error:
             # Discard the write cache, or rclone would upload a failed call's files at some later time.
             self._mounts.pop(path).close()
-            raise
+            if raised is None:
+                raise
+            print(f"warning: {error}", file=sys.stderr)
 
 
 class _Mount:
@@ -136,8 +140,8 @@ class _Mount:
                     continue
                 if attempts >= _UPLOAD_ATTEMPTS:
                     raise self._rclone.error(f"upload {self._path}/{upload['name']} to {self._label}", self._logged("failed to upload"))
-                if upload["expiry"] > 0:
-                    # Skip the write-back delay. The request fails if the upload has finished meanwhile.
+                if attempts == 0 and upload["expiry"] > 0:
+                    # Skip the write-back delay, but not the backoff. The request fails if the upload has finished meanwhile.
                     with contextlib.suppress(ExecutionError):
                         self._request("vfs/queue-set-expiry", id=upload["id"], expiry=-1)
             time.sleep(_POLL_S)

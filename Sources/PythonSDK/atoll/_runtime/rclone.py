@@ -34,6 +34,8 @@ class Rclone:
             **{f"RCLONE_S3_{name.upper()}": value for name, value in self._options.items()},
             "AWS_EC2_METADATA_DISABLED": "true",
         }
+        if bucket.secret is not None and (bundle := bucket.secret._values().get("AWS_CA_BUNDLE")):
+            self.variables["RCLONE_CA_CERT"] = os.path.abspath(bundle)
         self._check_version(subject)
         # `rclone mount` succeeds without contacting the store, and shows a missing bucket as empty.
         listing = self._run("lsf", "--retries=1", "--dirs-only", self.remote)
