@@ -12,6 +12,8 @@ struct Change: Sendable {
 
     /// Set if the change does nothing but put a file at this path, unconditionally.
     private(set) var plainTarget: FilePath?
+    /// `fill` reads other files of the bucket.
+    var readsBucket = false
     /// The temporary file, if one commit creates it and another publishes it.
     var staged: FilePath?
     /// Creates the temporary file at the given path.
@@ -34,7 +36,8 @@ struct Change: Sendable {
 /// Applies changes in one session and, on a volume, in one commit. Each change succeeds or fails by itself.
 ///
 /// A volume resolves conflicts by moving or dropping files, which S3 clients would see as lost keys. A group therefore commits only if
-/// there is no conflict, and otherwise starts again on the latest version.
+/// there is no conflict, and otherwise starts again on the latest version. After two conflicts, unconditional overwrites of
+/// existing files commit without the check.
 struct ChangeGroup: Sendable {
     private static let retryTime = Duration.seconds(20)
 
@@ -86,7 +89,7 @@ struct ChangeGroup: Sendable {
 
     private func apply(_ changes: [Change], in tree: Tree, allowingConflicts: Bool = false) async throws -> [Change.Outcome] {
         // Without a leader, a session opens on an old version. A deletion or a condition must not be decided on that.
-        if bucket.kind == .volume, changes.contains(where: { $0.plainTarget == nil }) {
+        if bucket.kind == .volume, changes.contains(where: { $0.plainTarget == nil || $0.readsBucket }) {
             try await tree.session.perform(.reload(.latest, discard: false))
         }
         let filled = try await changes.concurrently { await fill($0, in: tree) }

@@ -54,6 +54,7 @@ struct ObjectWrites: Sendable {
         }
         var change = Change(to: key, if: Conditions(request))
         guard sharesChunks else { return try await source.transfer(change, call, computing: algorithm, headers: headers) }
+        change.readsBucket = true
         change.fill = { tree, path in
             let original = try await source.object(in: tree)
             try await tree.concatenate(original.record.size == 0 ? [] : [original.file], to: path)
