@@ -104,6 +104,27 @@ def test_kill_during_uploads_loses_and_leaks_nothing(deploy, minio, proxy):
     files.verify()
 
 
+def test_file_in_a_lost_object_can_be_written_again(deploy, minio, tmp_path):
+    deployment = deploy()
+    [node] = deployment.nodes
+    bucket = attach(node, minio)
+    files = Files(deployment.start())
+    files.put("/file", MIB)
+    files.cli("get", "/file", tmp_path / "copy")
+    restart_cold(node)
+    # The first inventory is over when it has reported this object.
+    minio.client.put_object(Bucket=bucket, Key=f"packs/{deployment.id}/node-{node.id}/stray.pack", Body=b"x")
+    restart(node)
+    wait_for(lambda: "stray.pack" in node.log)
+    for key in minio.objects(bucket):
+        minio.client.delete_object(Bucket=bucket, Key=key)
+    assert files.get("/file", check=False).returncode != 0
+    wait_for(lambda: metric(node, "stored_bytes") == 0)
+    files.cli("put", tmp_path / "copy", "/again")
+    restart_cold(node)
+    files.verify()
+
+
 def test_cold_read_uses_another_replica(deploy, minio, proxy):
     deployment = deploy(2)
     node, other = deployment.nodes

@@ -129,6 +129,7 @@ final class BucketMaintenance: Sendable {
     private func startInventory(of nodes: [NodeID]) {
         let next: NodeID? = state.withLock { state in
             let now = ContinuousClock.now
+            if !state.isCheckingInventory, inventory.takeNewLoss() { state.due[NodeID(config.node.id)] = nil }
             // A prefix that was never listed comes first, then the one that has waited longest.
             let waiting = nodes.filter { state.due[$0].map { $0 <= now } ?? true }
             let node = waiting.first { state.due[$0] == nil } ?? waiting.min { state.due[$0] ?? now < state.due[$1] ?? now }

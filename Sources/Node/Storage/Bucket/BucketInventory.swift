@@ -17,6 +17,9 @@ package struct BucketInventory: Sendable {
         self.bucket = bucket
     }
 
+    /// Whether a read has found an object missing since the last call. Until `dropMissing` runs, writes deduplicate against it.
+    package func takeNewLoss() -> Bool { bucket.reader.takeNewLoss() }
+
     /// Finds uploaded packs that the bucket has lost. They are uploaded again if they are cached; otherwise their chunks count as missing.
     package func dropMissing() throws(StorageError) -> [StorageFinding] {
         let expected = bucket.uploaded.values.sorted { $0.number < $1.number }

@@ -26,6 +26,7 @@ final class ColdReader: @unchecked Sendable {
     private var failure: (error: StorageError, time: Instant)?
     /// Packs whose object was missing or truncated at the last read.
     private var missing: Set<RemotePack> = []
+    private var hasNewLoss = false
     private var downloadedBytes: UInt64 = 0
 
     init(options: BucketOptions, cache: DiskCache, reserveBytes: UInt64, now: @escaping @Sendable () -> Instant) {
@@ -40,6 +41,8 @@ final class ColdReader: @unchecked Sendable {
     var status: (downloadedBytes: UInt64, failure: StorageError?) {
         monitor.withLock { (downloadedBytes, failure.flatMap { now() - $0.time < .seconds(60) ? $0.error : nil }) }
     }
+
+    func takeNewLoss() -> Bool { monitor.withLock { exchange(&hasNewLoss, with: false) } }
 
     func isFailing(_ pack: RemotePack) -> Bool { status.failure != nil || monitor.withLock { missing.contains(pack) } }
 
@@ -106,7 +109,7 @@ final class ColdReader: @unchecked Sendable {
         }
         monitor.withLock {
             failure = nil
-            if found?.count == range.count { missing.remove(block.pack) } else { missing.insert(block.pack) }
+            if found?.count == range.count { missing.remove(block.pack) } else if missing.insert(block.pack).inserted { hasNewLoss = true }
             downloadedBytes += UInt64(found?.count ?? 0)
         }
         // Only the inventory gives up a pack. Quarantining its chunks would let compaction delete an object that may reappear.
