@@ -221,7 +221,8 @@ import Testing
         var session = try logWriter(&volume, count: 1)
         try write([extent(200, 100, 4)], &session, 4)
         let id = try find("log", in: session.staged.tree).id
-        let partial = session.staged.tree(leavingOut: [id], base: session.base, time: WallTime(nanoseconds: 5))
+        let partial = OpenFiles([id], staged: session.staged.tree, settled: session.base).tree(
+            settling: session.staged, base: session.base, time: WallTime(nanoseconds: 5))
         #expect(partial.inode(id)?.changed == WallTime(nanoseconds: 2))
     }
 

@@ -21,7 +21,7 @@ import Testing
             let time = WallTime(nanoseconds: now)
             let files = NamespaceMergeTests.files(session.tree)
             let open = round == 7 ? [] : files.filter { _ in chance.below(3) == 0 }
-            let published = session.tree(leavingOut: open, base: base, time: time)
+            let published = OpenFiles(open, staged: session.tree, settled: base).tree(settling: session, base: base, time: time)
             let changes = VolumeChanges.between(base: base, staged: published, version: state.version)
             let reply = state.apply(.commitChanges(changes, CommitInfo(ifUnchanged: true)), context: CommandContext(time: time))
             guard case .success(.committed(let commit)) = reply else {

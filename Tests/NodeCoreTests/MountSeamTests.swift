@@ -144,7 +144,7 @@ import Testing
         try client.ask(.write(handle: writer, offset: 0), Array("text".utf8))
         try client.ask(.flush(handle: writer))
         #expect(try client.read(reader) == "text")
-        #expect(client.cluster.hosts[0].state.sessions[client.session]?.volume?.unfinished.isEmpty != true)
+        #expect(client.cluster.hosts[0].state.sessions[client.session]?.volume?.openFiles.isEmpty != true)
     }
 
     /// Whoever takes up the session of a client that ended closes its files without knowing them: what was written to them is staged,

@@ -113,6 +113,7 @@ extension FileOperation {
     package var takesPayload: Bool {
         switch self {
         case .write, .batch: true
+        case .sequenced(let operation, _): operation.takesPayload
         default: false
         }
     }

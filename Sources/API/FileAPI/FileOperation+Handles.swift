@@ -5,7 +5,7 @@ extension FileOperation {
         switch self {
         case .read, .write, .sync, .flush, .close, .lock, .unlock, .testLock: true
         case .client(.lock), .client(.unlock), .client(.complete), .client(.delegate): true
-        case .asClient(let operation, _): operation.usesHandle
+        case .asClient(let operation, _), .sequenced(let operation, _): operation.usesHandle
         default: false
         }
     }

@@ -16,7 +16,7 @@ extension FileOperation {
             .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
             "open file \(handle.rawValue)"
         case .checked(let change, _, _): change.object
-        case .asClient(let operation, _): operation.object
+        case .asClient(let operation, _), .sequenced(let operation, _): operation.object
         case .diff(let from, let to, _): "\(from)..\(to)"
         case .rollback(let version): version.description
         case .resolveConflict(let index): "conflict \(index)"
@@ -26,7 +26,8 @@ extension FileOperation {
         case .client(.lock(let inode, _, _, _, _)), .client(.unlock(let inode, _, _)), .client(.testLock(let inode, _, _, _)),
             .client(.delegate(let inode, _, _)), .client(.giveBack(let inode, _)):
             "\(inode)"
-        case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client, .configureRetention, .prune, .configureQuota:
+        case .statistics, .commit, .reload, .sessionStatus, .history, .conflicts, .client, .configureRetention, .prune, .configureQuota,
+            .resume:
             "session"
         }
     }
@@ -93,7 +94,7 @@ extension FileOperation {
             .copyRange(let from, let to, _):
             [from, to]
         case .checked(let change, _, let telling): change.paths + telling
-        case .asClient(let operation, _): operation.paths
+        case .asClient(let operation, _), .sequenced(let operation, _): operation.paths
         case .batch(let batch): batch.changes.flatMap(\.action.paths)
         case .readFiles(let paths): paths
         default: []

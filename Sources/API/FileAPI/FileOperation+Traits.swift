@@ -69,6 +69,8 @@ extension FileOperation {
         case .clone: ("clone", [])
         case .batch: ("batch", .change)
         case .readFiles: ("read_files", .query)
+        case .sequenced(let inner, _): (inner.name, inner.row.traits.union([.volume, .idempotent]))
+        case .resume: ("resume", [.idempotent, .volume])
         case .checked(let inner, _, _), .asClient(let inner, _): (inner.name, inner.row.traits.intersection([.change, .query]))
         }
     }

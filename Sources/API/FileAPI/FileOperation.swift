@@ -91,6 +91,10 @@ package enum FileOperation: Hashable, Sendable {
     case batch(ChangeBatch)
     /// The whole content of up to `FileSlice.limit` small files. Links are not followed.
     case readFiles([FilePath])
+
+    /// Volumes only: a change of a resumable session.
+    indirect case sequenced(FileOperation, SequenceMark)
+    case resume(ResumeStep)
 }
 
 /// A path within a file system, normalised: no empty and no `.` components; `..` is refused.
@@ -260,7 +264,7 @@ package struct CommitOptions: Hashable, Sendable {
     package var ifUnchanged: Bool
     package var message: String
     package var wait: CommitWait
-    /// Files that are open for writing, and were not synced since, are left out: they stay staged.
+    /// Files that are open for writing are published as they were when last opened, synced or closed. Later writes stay staged.
     package var leavesOutOpenFiles = false
     package init(ifUnchanged: Bool = false, message: String = "", wait: CommitWait = .policy) {
         self.ifUnchanged = ifUnchanged

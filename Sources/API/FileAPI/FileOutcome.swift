@@ -282,6 +282,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var acceptsBatches = false
     /// Volumes: no quota, limit or full disk is near, so a client may acknowledge changes before it sends them.
     package var hasRoom = false
+    /// Resumable sessions: the client should take a new checkpoint, because its last one is unusable or keeps an old version.
+    package var wantsCheckpoint = false
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []

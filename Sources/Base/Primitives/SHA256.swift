@@ -59,6 +59,12 @@ package enum SHA256 {
         }
     }
 
+    /// HMAC-SHA-256 (RFC 2104).
+    package static func authenticate(_ message: [UInt8], key: Digest) -> Digest {
+        let block = key.bytes + [UInt8](repeating: 0, count: 64 - Digest.byteCount)
+        return hash(block.map { $0 ^ 0x5c } + hash(block.map { $0 ^ 0x36 } + message).bytes)
+    }
+
     package static func hash(_ bytes: [UInt8]) -> Digest { bytes.withUnsafeBytes { hash($0) } }
     package static func hash(_ bytes: ArraySlice<UInt8>) -> Digest { bytes.withUnsafeBytes { hash($0) } }
 }

@@ -21,7 +21,7 @@ extension APIClient {
         return digests
     }
 
-    /// Sends `batch` or `readFiles` over plain HTTP.
+    /// Sends `batch`, `readFiles` or `sequenced` over plain HTTP.
     func performFramed(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration?) async throws(FileFailure)
         -> FileReply
     {

@@ -39,7 +39,7 @@ extension APIClient: SessionServer {
     ) async throws(FileFailure) -> FileReply {
         if let answer = try await stream(operation, session: session, payload: payload, within: within) { return answer }
         switch operation {
-        case .batch, .readFiles: return try await performFramed(operation, session: session, payload: payload, within: within)
+        case .batch, .readFiles, .sequenced: return try await performFramed(operation, session: session, payload: payload, within: within)
         default: break
         }
         let path = "/v1/sessions/\(session.rawValue)/operations"
@@ -109,8 +109,9 @@ extension FileOperation {
             .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
             "handle \(handle.rawValue)"
         case .client, .checked, .asClient, .statistics, .commit, .reload, .sessionStatus, .history, .diff, .rollback, .conflicts,
-            .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .readFiles:
+            .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .readFiles, .resume:
             word
+        case .sequenced(let operation, _): operation.object
         }
     }
 
@@ -127,7 +128,7 @@ extension FileOperation {
         case .make(_, let object): object.verifier != 0 && (object.form == .file || object.form == .directory)
         case .open, .write, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange,
             .allocate, .copy, .copyRange, .setXattr, .removeXattr, .lock, .unlock, .client, .checked, .lookup, .asClient, .commit, .reload,
-            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch:
+            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .sequenced, .resume:
             false
         }
     }

@@ -1,4 +1,4 @@
-import Primitives
+package import Primitives
 
 // Small words of the codecs of this module.
 
@@ -69,7 +69,7 @@ extension WallTime {
         return "\(year)-\(two(month))-\(two(day))T\(two(rest / 3_600)):\(two(rest / 60 % 60)):\(two(rest % 60))Z"
     }
 
-    static func + (time: WallTime, span: Duration) -> WallTime {
+    package static func + (time: WallTime, span: Duration) -> WallTime {
         let (sum, overflow) = time.nanoseconds.addingReportingOverflow(span.inNanoseconds)
         return WallTime(nanoseconds: overflow ? (span < .zero ? .min : .max) : sum)
     }

@@ -113,6 +113,8 @@ package struct NodeState {
         case .closeSession(let session): closeSession(session, into: &effects)
         case .operation(let request, let session, .asClient(let operation, let client), let payload, let deadline):
             begin(.operation(request, session, operation, payload), for: client, deadline: deadline, into: &effects)
+        case .operation(let request, let session, .sequenced(let operation, let mark), let payload, let deadline):
+            begin(.operation(request, session, operation, payload), mark: mark, deadline: deadline, into: &effects)
         case .operation(let request, let session, let operation, let payload, let deadline):
             begin(.operation(request, session, named(operation, in: session), payload), deadline: deadline, into: &effects)
         case .changeCatalog(let request, let command, let deadline):
@@ -133,8 +135,10 @@ package struct NodeState {
         case .logDurable, .logFailed, .snapshotSaved, .snapshotReceived, .snapshotSent: groupCompletion(event, into: &effects)
         case .stageWritten(let token, let ok, let reason):
             resolve(token, ok ? .done : .failed(FileFailure(.ioError, operation: "write", object: "stage", cause: reason)))
-        case .stageStored(let token, let content): resolve(token, .stored(content))
-        case .stageFailed(let token, let failure): resolve(token, .failed(failure))
+        case .stageStored(let token, let content):
+            if !endStore(token, .success(content), into: &effects) { resolve(token, .stored(content)) }
+        case .stageFailed(let token, let failure):
+            if !endStore(token, .failure(failure), into: &effects) { resolve(token, .failed(failure)) }
         case .bytesRead(let token, let payload): if !resolve(token, .bytes(payload)) { effects.append(.dropBuffer(payload.buffer)) }
         case .bytesMissing(let token, let chunks, let reason) where !chunks.isEmpty && !reason.isEmpty:
             resolve(token, .unreachable(chunks, reason: reason))
@@ -166,6 +170,7 @@ package struct NodeState {
             housekeeping(into: &effects)
             upkeepDue(into: &effects)
             expireVersions(into: &effects)
+            renewHolds(into: &effects)
             effects.append(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1)))
         }
     }

@@ -26,7 +26,7 @@ struct OperationLatencies: Sendable {
             case .lock, .unlock, .testLock: self = .lock
             case .commit: self = .commit
             case .reload: self = .reload
-            case .checked(let inner, _, _), .asClient(let inner, _): self = Label(inner)
+            case .checked(let inner, _, _), .asClient(let inner, _), .sequenced(let inner, _): self = Label(inner)
             default: self = .other
             }
         }

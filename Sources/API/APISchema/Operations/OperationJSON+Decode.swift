@@ -39,6 +39,12 @@ extension FileOperation {
         case "resolve_conflict": self = .resolveConflict(index: try json.unsigned("index"))
         case "batch": self = .batch(try ChangeBatch(json: json))
         case "read_files": self = .readFiles(try json.rows("files") { row throws(FileFailure) in try row.path("path") })
+        case "sequenced":
+            guard let inner = json["operation"], inner["op"]?.text != word else {
+                throw JSON.invalid("operation", "must be an operation that is not sequenced")
+            }
+            self = .sequenced(try FileOperation(json: inner), try SequenceMark(json: json))
+        case "resume": self = .resume(try ResumeStep(json: json))
         case "clone": throw JSON.invalid("op", "create a clone with POST /v1/filesystems/{id}/clones")
         default: self = try Self.onPaths(word, json)
         }
@@ -214,7 +220,7 @@ extension CommitWait {
 }
 
 extension ReloadMode {
-    fileprivate init(json: JSON) throws(FileFailure) {
+    init(json: JSON) throws(FileFailure) {
         switch try json.string("mode", default: "latest") {
         case "latest": self = .latest
         case "local": self = .local

@@ -6,7 +6,7 @@ internal import Primitives
 /// field of the same name with `_b64` behind it.
 extension FileOperation: JSONEncodable {
     /// The value of `op`.
-    package var word: String { name }
+    package var word: String { if case .sequenced = self { "sequenced" } else { name } }
 
     /// Every word, in the order of the document.
     package static let words = [
@@ -14,7 +14,7 @@ extension FileOperation: JSONEncodable {
         "set_attributes", "copy", "get_xattr", "set_xattr", "remove_xattr", "list_xattrs", "statistics", "lock", "unlock", "commit",
         "reload",
         "session_status", "history", "diff", "rollback", "conflicts", "resolve_conflict", "flush", "exchange", "make_node", "zero_range",
-        "test_lock", "make", "seek", "copy_range", "extents", "allocate", "batch", "read_files",
+        "test_lock", "make", "seek", "copy_range", "extents", "allocate", "batch", "read_files", "sequenced", "resume",
     ]
 
     package func write(to writer: inout JSONWriter) {
@@ -141,6 +141,10 @@ extension FileOperation: JSONEncodable {
         case .configureQuota(let change): change.writeFields(to: &writer)
         case .prune(let rule): rule.writeFields(to: &writer)
         case .batch(let batch): batch.writeFields(to: &writer)
+        case .sequenced(let operation, let mark):
+            mark.writeFields(to: &writer)
+            writer.field("operation", operation)
+        case .resume(let step): step.writeFields(to: &writer)
         case .readFiles(let paths): writer.field(files: paths)
         case .clone(let target, let version):
             writer.field("into", target.description)
@@ -239,7 +243,7 @@ extension CommitOptions {
 }
 
 extension ReloadMode {
-    fileprivate func writeFields(to writer: inout JSONWriter) {
+    func writeFields(to writer: inout JSONWriter) {
         switch self {
         case .latest: writer.field("mode", "latest")
         case .local: writer.field("mode", "local")

@@ -177,6 +177,7 @@ extension SessionStatus {
         origin = try SnapshotOrigin(fieldsOf: json)
         reloads = try json.optionalUnsigned("reloads")
         acceptsBatches = try json.bool("accepts_batches")
+        wantsCheckpoint = try json.bool("wants_checkpoint")
         hasRoom = try json.bool("has_room")
     }
 }

@@ -229,6 +229,7 @@ extension SessionStatus: JSONEncodable {
         if let reloads { writer.field("reloads", reloads) }
         writer.field("accepts_batches", acceptsBatches)
         writer.field("has_room", hasRoom)
+        if wantsCheckpoint { writer.field("wants_checkpoint", true) }
     }
 }
 

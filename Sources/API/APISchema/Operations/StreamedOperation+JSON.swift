@@ -38,6 +38,7 @@ extension StreamedOperation {
         case .plain(.read(_, _, let length)) where length > APILimits.windowBytes:
             throw JSON.invalid("length", "must be at most 4 MiB per read")
         case .plain(.list(_, _, let limit)) where !(1...10_000).contains(limit): throw JSON.invalid("limit", "must be 1 to 10000")
+        case .plain(.sequenced(let inner, let mark)): return .sequenced(try StreamedOperation.plain(inner).checked(), mark)
         case .plain(let operation): return operation
         case .document(let bytes): return try FileOperation(json: try JSON.document(bytes, of: "operation", values: 100_000))
         }

@@ -34,6 +34,7 @@ extension FileOperation {
         switch self {
         case .stat, .list, .open(_, .read), .open(_, .write), .read, .write, .sync, .flush, .close, .readFiles: true
         case .batch(let batch): batch.changes.allSatisfy { if case .operation(let inner) = $0.action { inner.fitsInBatch } else { true } }
+        case .sequenced(let inner, _): inner.hasForm
         default: false
         }
     }
@@ -107,12 +108,29 @@ extension StreamedOperation: XDRCodable {
             writer.write(UInt32(10))
             writer.write(UInt32(paths.count))
             for path in paths { writer.write(based: path) }
+        case .plain(.sequenced(let inner, let mark)):
+            writer.write(UInt32(11))
+            writer.write(mark)
+            writer.write(StreamedOperation.plain(inner))
         case .plain(let other): preconditionFailure("\(other.name) goes as a document")
         }
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
-        switch try reader.uint32() {
+        let tag = try reader.uint32()
+        guard tag == 11 else {
+            try self.init(tag: tag, from: &reader)
+            return
+        }
+        let mark: SequenceMark = try reader.value()
+        guard case .plain(let inner) = try StreamedOperation(tag: try reader.uint32(), from: &reader) else {
+            throw .badValue(what: "sequenced operation", value: 0)
+        }
+        self = .plain(.sequenced(inner, mark))
+    }
+
+    private init(tag: UInt32, from reader: inout XDRReader) throws(XDRError) {
+        switch tag {
         case 0: self = .document(Array(try reader.opaque()))
         case 1: self = .plain(.stat(path: try reader.basedPath(), followLinks: try reader.bool()))
         case 2: self = .plain(.list(path: try reader.basedPath(), cookie: try reader.uint64(), limit: try reader.uint32()))

@@ -23,10 +23,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Volume commits that log only the changed extents, and keep the session's inode numbers and change times.
     package static let incrementalCommits = FeatureLevel(6)
 
+    /// Holds: a volume keeps the version that a session stands on, and the outcome of that session's last commit.
+    package static let sessionHolds = FeatureLevel(7)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(6)
+    package static let newest = FeatureLevel(7)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

@@ -26,6 +26,8 @@ package struct NamespaceState: Sendable {
     var references = ReferenceTable()
     package internal(set) var history: VersionHistory
     package internal(set) var conflictLog = ConflictLog()
+    /// Versions that sessions stand on, ascending. The owner of this state sets them, and encodes them in its snapshots.
+    package private(set) var heldVersions: [VersionID] = []
     /// Within a batch: what it made last.
     var lastCreated: InodeID?
     /// A private copy in which a volume session stages: new inodes get provisional ids.
@@ -69,6 +71,17 @@ package struct NamespaceState: Sendable {
 
     /// Whether an inode exists, for front ends that keep handles.
     package func contains(_ id: InodeID) -> Bool { tree.inode(id) != nil }
+
+    /// Versions that no retention limit drops.
+    var pinnedVersions: [VersionID] { conflictLog.pinnedVersions + heldVersions }
+
+    /// With `time`, also drops the versions that only a hold has kept from the retention limits.
+    package mutating func hold(_ versions: [VersionID], pruningAt time: WallTime?) {
+        let releases = heldVersions.contains { !versions.contains($0) }
+        heldVersions = versions
+        let pinned = pinnedVersions
+        if let time, releases { history.prune(settings, now: time, pinned: pinned) }
+    }
 
     // MARK: For the operations
 

@@ -231,3 +231,68 @@ extension NamespaceState {
         return view.tree
     }
 }
+
+// The table in a session's checkpoint. A commit changes only the rows of the objects that it published, so a checkpoint that
+// follows another holds only those.
+extension PublishedObjects {
+    private static let rowsPerPiece = 8_192
+
+    /// The difference from the table as it was when the session's base was `earlier.base`; the whole table if that is nil.
+    package func pieces(base: NamespaceTree, since earlier: (base: NamespaceTree, generations: Int)?) -> [[UInt8]] {
+        var ids: [UInt64] = []
+        if let earlier {
+            for difference in base.records.differences(from: earlier.base.records)
+            where difference.key.kind == NamespaceKey.Kind.attributes.rawValue {
+                ids.append(difference.key.inode)
+            }
+        } else {
+            ids = objects.sorted(by: { $0.key < $1.key }).map(\.key)
+        }
+        var newGenerations = generations.dropFirst(earlier?.generations ?? 0)
+        var rest = ids[...]
+        var pieces: [[UInt8]] = []
+        while !rest.isEmpty || !newGenerations.isEmpty {
+            var writer = XDRWriter()
+            writer.write(UInt32(min(rest.count, Self.rowsPerPiece)))
+            for id in rest.prefix(Self.rowsPerPiece) {
+                writer.write(id)
+                writer.write(objects[id] != nil)
+                guard let object = objects[id] else { continue }
+                writer.write(object.id)
+                writer.write(object.edit)
+                writer.write(directories.contains(object.id.rawValue))
+            }
+            writer.write(UInt32(min(newGenerations.count, Self.rowsPerPiece)))
+            for generation in newGenerations.prefix(Self.rowsPerPiece) {
+                writer.write(generation.lastSessionEdit)
+                writer.write(generation.volumeEdit)
+            }
+            pieces.append(writer.bytes)
+            (rest, newGenerations) = (rest.dropFirst(Self.rowsPerPiece), newGenerations.dropFirst(Self.rowsPerPiece))
+        }
+        return pieces
+    }
+
+    package var generationCount: Int { generations.count }
+
+    package mutating func put(piece: ArraySlice<UInt8>) throws(XDRError) {
+        var reader = XDRReader(piece)
+        for _ in 0..<(try reader.count(limit: Self.rowsPerPiece)) {
+            let id = try reader.uint64()
+            objects[id] = try reader.bool() ? Object(id: try reader.value(), edit: try reader.uint64()) : nil
+            if let object = objects[id], try reader.bool() { directories.insert(object.id.rawValue) }
+        }
+        for _ in 0..<(try reader.count(limit: Self.rowsPerPiece)) {
+            generations.append(Generation(lastSessionEdit: try reader.uint64(), volumeEdit: try reader.uint64()))
+        }
+        try reader.finish()
+    }
+
+    /// Call after the last piece.
+    package mutating func endRestore(base: NamespaceTree) {
+        snapshot = base
+        guard !directories.isEmpty else { return }
+        // In any order: the result is a set.
+        directories.formIntersection(objects.values.lazy.map(\.id.rawValue))
+    }
+}

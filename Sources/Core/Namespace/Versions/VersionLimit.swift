@@ -1,6 +1,6 @@
 package import Primitives
 
-/// Which versions `pruneVersions` keeps. It also keeps the newest version, and any that an unresolved conflict references.
+/// Which versions `pruneVersions` keeps. It also keeps the newest version, and any that a session or an unresolved conflict needs.
 package enum VersionLimit: Hashable, Sendable {
     /// This many of the newest.
     case count(UInt32)
@@ -53,7 +53,7 @@ extension NamespaceState {
         case .configuredAge: age = settings.versionAgeKept
         }
         var kept = history
-        kept.prune(keeping: count, age: age, now: time, pinned: conflictLog.pinnedVersions)
+        kept.prune(keeping: count, age: age, now: time, pinned: pinnedVersions)
         return kept
     }
 }

@@ -176,7 +176,7 @@ extension NamespaceState {
             id: VersionID(version.rawValue + 1), time: time, info: info, digest: tree.digest, filesChanged: filesChanged,
             bytesAdded: bytesAdded, tree: tree)
         history.append(record)
-        history.prune(settings, now: time, pinned: conflictLog.pinnedVersions)
+        history.prune(settings, now: time, pinned: conflictLog.pinnedVersions + heldVersions)
         return record
     }
 

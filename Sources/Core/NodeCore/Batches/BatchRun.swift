@@ -16,8 +16,6 @@ struct BatchRun {
     private(set) var opened: [(path: FilePath, inode: InodeID)] = []
     /// The chunks that applied changes reference.
     private(set) var chunks: [ChunkReference] = []
-    /// For lookups only.
-    private(set) var filled: Set<InodeID> = []
 
     init(content: PackedContent, context: CommandContext, handlesLeft: Int) {
         self.content = content
@@ -62,7 +60,6 @@ struct BatchRun {
             guard file.type != .file || file.size == 0 else { throw Self.refusal(.invalid, "it is not empty", hint: "open it and write") }
             let stored = content.next(length: Int(length))
             try volume.stage(.writing(inode, stored), context: context)
-            filled.insert(inode)
             noteChunks(of: stored)
         case .put(let path, let length, let mode, let modified, let refuseExisting):
             let stored = content.next(length: Int(length))
@@ -106,6 +103,11 @@ extension VolumeSession {
     /// Applies one change to the staged tree.
     @discardableResult
     mutating func stage(_ change: NamespaceOperation, context: CommandContext) throws(FileFailure) -> FilesResult {
+        if !openFiles.isEmpty, case .rename = change {
+            // A rename that fails has replaced nothing.
+            var trial = staged
+            if trial.apply(change, context: context).error == nil { openFiles.willApply(change, to: staged.tree) }
+        }
         let result = FilesResult(staged.apply(change, context: context))
         if case .failed(let failure) = result { throw failure }
         changes += 1

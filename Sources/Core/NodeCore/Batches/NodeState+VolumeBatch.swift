@@ -29,6 +29,7 @@ extension NodeState {
         }
         let content = try storeContent(of: batch.changes, payload, inlineLimit: limit, &progress)
         guard updateVolume(session.id, { $0.isChangingVersion }) != true else { try requests.wait(for: .version(session.id)) }
+        try awaitWrites(before: .batch(batch), session, &progress)
         refreshQuota(of: session)
         let openFiles = updateVolume(session.id) { $0.handles.count } ?? 0
         var run = BatchRun(content: content, context: commandContext(session), handlesLeft: settings.handleLimit - openFiles)
@@ -55,6 +56,7 @@ extension NodeState {
     {
         // The layout is made once: the tree may change while the chunks are read.
         if progress.session.packedRead == nil {
+            try awaitWrites(before: .readFiles(paths), session, &progress)
             progress.session.packedRead = updateVolume(session.id) { volume in
                 let current = paths.map { path -> FilePath? in
                     guard volume.use(path.base) else { return nil }
@@ -90,17 +92,13 @@ extension NodeState {
 }
 
 extension VolumeSession {
-    /// Opens the files that a batch left open. Handles of the files that it filled learn the size, at which they append.
+    /// Opens the files that a batch left open.
     fileprivate mutating func updateHandles(after run: BatchRun, opening ids: [HandleID]) {
         for (id, file) in zip(ids, run.opened) {
             var handle = VolumeHandle(id: id, path: file.path, mode: .write, inode: file.inode, size: 0)
             handle.shown = numbers?.first(file.inode)
-            handles[id] = handle
+            add(handle, before: base)
         }
-        guard !run.filled.isEmpty else { return }
-        for id in handles.keys(where: { $0.inode.map(run.filled.contains) ?? false }) {
-            guard let inode = handles[id]?.inode, let size = staged.tree.inode(inode)?.size else { continue }
-            _ = handles.update(id) { $0.size = max($0.size, size) }
-        }
+
     }
 }

@@ -65,9 +65,8 @@ extension NodeState {
             !volume.placements.isEmpty
             && volume.placements.allSatisfy { id in pusher.placements[id].map { $0.started + vouchInterval > now } ?? false }
         guard !isFresh, settings.mutant != .copiesTakenForFresh || volume.placements.isEmpty else { return volume.placements }
-        var seen: Set<ChunkID> = []
-        let changes = volume.changeSet(to: volume.staged.tree, latest: latestTree(session))
-        guard let anew = place(changes.chunks.filter { seen.insert($0.id).inserted }, of: session.group, into: &effects) else { return [] }
+        let chunks = volume.chunks(publishing: volume.staged.tree, latest: latestTree(session))
+        guard let anew = place(chunks, of: session.group, into: &effects) else { return [] }
         _ = updateVolume(session.id) { $0.placements = [anew] }
         return [anew]
     }

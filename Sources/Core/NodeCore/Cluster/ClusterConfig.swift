@@ -52,6 +52,8 @@ package struct NodeSettings: Sendable {
     package var movesPerSecond = 4
     package var raft = RaftSettings()
     package var swim = SWIMSettings()
+    /// Random, and known only to this process. The keys that seal sessions' checkpoints derive from it.
+    package var secret = Digest.zero
     /// For tests only.
     package var mutant: NodeMutant?
     package init(id: NodeID, region: RegionID) {
@@ -70,4 +72,12 @@ package enum NodeMutant: Hashable, Sendable {
     case changesDropped
     /// The scan for the marks of garbage collection forgets older versions.
     case olderVersionsUnmarked
+    /// Other operations on a volume's file do not wait for its store in flight.
+    case storeForgotten
+    /// A background commit publishes an open file as it was at the last commit, not at its last sync.
+    case syncForgotten
+    /// A session that cannot be restored exactly continues on the newest version.
+    case restoredOnNewest
+    /// A successor session takes a commit of unknown outcome for unpublished.
+    case attemptForgotten
 }

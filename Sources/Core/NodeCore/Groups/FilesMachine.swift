@@ -24,6 +24,8 @@ package struct FilesCommand: Hashable, Sendable {
         case dropUploads(NodeID, SessionID)
         /// Uploads are a tick older (see `CommitUploads`).
         case tick
+        /// Of a resumable session (see `HoldTable`). Requires `FeatureLevel.sessionHolds`.
+        case hold(HoldRequest, HoldAction)
     }
 
     /// What an upload holds.
@@ -66,6 +68,7 @@ package struct FilesMachine: Sendable {
     package internal(set) var shares = ShareTable()
     var clients = ClientTable()
     package internal(set) var uploads = CommitUploads()
+    var holds = HoldTable()
     /// What the last entry has done to directories. No part of the state: who proposed it is told.
     private(set) var lastChanges: [ChangeInfo] = []
 
@@ -102,6 +105,7 @@ package struct FilesMachine: Sendable {
         case .success(let decoded): command = decoded
         case .failure(let excess): return Self.oversized("apply", "log entry \(index)", excess).xdrBytes
         }
+        if !holds.isEmpty, holds.lapse(at: command.at) { namespace.hold(holds.versions, pruningAt: command.at) }
         guard let stamp = command.stamp else { return try perform(command, adopting: &adopting).xdrBytes }
         switch clients.admit(stamp, index: index, at: command.at) {
         case .fresh:
@@ -122,7 +126,7 @@ package struct FilesMachine: Sendable {
         }
     }
 
-    private mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
+    mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
         if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
         switch command.body {
         case .namespace(let change), .clientChange(_, let change):
@@ -152,6 +156,7 @@ package struct FilesMachine: Sendable {
         case .dropUploads(let node, let session):
             uploads.drop(node: node, session: session)
             return .done
+        case .hold(let request, let action): return try perform(action, request, at: command.at, adopting: &adopting)
         case .tick:
             uploads.tick()
             return .done
@@ -202,7 +207,7 @@ package struct FilesMachine: Sendable {
     func inspect(_ payload: [UInt8]) throws(UndecodableEntry) -> GroupMachine.ProposalKind {
         guard case .success(let command) = try Self.decodeCommand(payload) else { return .other }
         if case .stagePart = command.body { return .uploadPart }
-        guard case .publish(let id, let parts, _, let what, _) = command.body else { return .other }
+        guard case .publish(let id, let parts, _, let what, _) = command.body.unwrapped else { return .other }
         guard let bytes = uploads.assembled(id, parts: parts) else { return .incompleteUpload }
         switch what {
         case .changes: _ = try Self.decodeChanges(bytes)
@@ -262,97 +267,6 @@ extension NamespaceOperation {
         case .batch(let operations): operations.flatMap(\.chunks)
         default: []
         }
-    }
-}
-
-extension FilesCommand: XDRCodable {
-    package func encode(to writer: inout XDRWriter) {
-        writer.write(Self.wireVersion)
-        writer.write(stamp)
-        writer.write(at)
-        switch body {
-        case .namespace(let command):
-            writer.write(UInt32(1))
-            writer.write(command)
-        case .lock(let inode, let range, let exclusive, let owner):
-            writer.write(UInt32(2))
-            writer.write(inode)
-            writer.write(range)
-            writer.write(exclusive)
-            writer.write(owner)
-        case .unlock(let inode, let range, let owner):
-            writer.write(UInt32(3))
-            writer.write(inode)
-            writer.write(range)
-            writer.write(owner)
-        case .endSession(let node, let session):
-            writer.write(UInt32(4))
-            writer.write(node)
-            writer.write(session)
-        case .stagePart(let id, let part, let bytes):
-            writer.write(UInt32(5))
-            writer.write(id)
-            writer.write(part)
-            writer.write(opaque: bytes)
-        case .publish(let id, let parts, let digest, let what, let context):
-            writer.write(UInt32(6))
-            writer.write(id)
-            writer.write(parts)
-            writer.write(digest)
-            switch what {
-            case .changes(let info):
-                writer.write(UInt32(1))
-                writer.write(info)
-            case .tree(let info):
-                writer.write(UInt32(2))
-                writer.write(info)
-            }
-            writer.write(context)
-        case .dropUploads(let node, let session):
-            writer.write(UInt32(7))
-            writer.write(node)
-            writer.write(session)
-        case .tick: writer.write(UInt32(8))
-        case .client(let node, let request):
-            writer.write(UInt32(9))
-            writer.write(node)
-            writer.write(request)
-        case .clientChange(let client, let command):
-            writer.write(UInt32(10))
-            writer.write(client)
-            writer.write(command)
-        }
-    }
-
-    package init(from reader: inout XDRReader) throws(XDRError) {
-        let version = try reader.uint32()
-        guard version == Self.wireVersion else { throw .badValue(what: "version of a file system's command", value: UInt64(version)) }
-        let stamp: ClientStamp? = try reader.optional()
-        let at: WallTime = try reader.value()
-        let body: Body
-        switch try reader.uint32() {
-        case 1: body = .namespace(try reader.value())
-        case 2: body = .lock(try reader.value(), try reader.value(), exclusive: try reader.bool(), try reader.value())
-        case 3: body = .unlock(try reader.value(), try reader.value(), try reader.value())
-        case 4: body = .endSession(try reader.value(), try reader.value())
-        case 5:
-            body = .stagePart(
-                try reader.value(), part: try reader.uint32(), Array(try reader.opaque(limit: CommitUploads.partBytes)))
-        case 6:
-            let id: UploadID = try reader.value()
-            let parts = try reader.uint32()
-            let digest: Digest = try reader.value()
-            let kind = try reader.uint32()
-            guard kind == 1 || kind == 2 else { throw .badValue(what: "kind of upload", value: UInt64(kind)) }
-            let info: CommitInfo = try reader.value()
-            body = .publish(id, parts: parts, digest, kind == 1 ? .changes(info) : .tree(info), try reader.value())
-        case 7: body = .dropUploads(try reader.value(), try reader.value())
-        case 8: body = .tick
-        case 9: body = .client(try reader.value(), try reader.value())
-        case 10: body = .clientChange(try reader.uint64(), try reader.value())
-        case let other: throw .badValue(what: "file system's command", value: UInt64(other))
-        }
-        self.init(stamp: stamp, at: at, body: body)
     }
 }
 

@@ -17,12 +17,15 @@ extension GroupMachine {
     private static let format: UInt32 = 4
     /// With share reservations, and only where there are some: older programs read what is without.
     private static let sharingFormat: UInt32 = 5
+    /// With holds, and only if there are some. Its share table may be empty.
+    private static let holdingFormat: UInt32 = 6
     private static let pieceLimit = 64 << 20
 
     /// Hands out the bytes, one piece after the other.
     package func encodeSnapshot<Failure: Error>(_ write: ([UInt8]) throws(Failure) -> Void) throws(Failure) {
         var head = XDRWriter()
-        head.write(files?.shares.isEmpty == false ? Self.sharingFormat : Self.format)
+        let format = files?.holds.isEmpty == false ? Self.holdingFormat : files?.shares.isEmpty == false ? Self.sharingFormat : Self.format
+        head.write(format)
         head.write(files != nil)
         if let files {
             head.write(files.filesystem)
@@ -30,7 +33,8 @@ extension GroupMachine {
             head.write(files.nfsClients)
             head.write(files.clients)
             head.write(files.uploads)
-            if !files.shares.isEmpty { head.write(files.shares) }
+            if format != Self.format { head.write(files.shares) }
+            if format == Self.holdingFormat { head.write(files.holds) }
             // At the end, and only where there are some: who does not know them reads what is without.
             if !files.delegations.isEmpty { head.write(files.delegations) }
         } else {
@@ -38,7 +42,7 @@ extension GroupMachine {
         }
         try write(Self.framed(head.bytes))
         guard let files else { return }
-        for part in files.uploads.parts { try write(Self.framed(part)) }
+        for part in files.uploads.parts + files.holds.results { try write(Self.framed(part)) }
         var encoder = SnapshotEncoder(files.namespace)
         while let piece = encoder.next() { try write(Self.framed(piece)) }
     }
@@ -72,7 +76,7 @@ extension GroupMachine {
         var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
         let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
-        guard format == Self.format || format == Self.sharingFormat else { throw unknown }
+        guard [Self.format, Self.sharingFormat, Self.holdingFormat].contains(format) else { throw unknown }
         self.init()
         guard try head.bool() else {
             guard format == Self.format else { throw unknown }
@@ -86,16 +90,20 @@ extension GroupMachine {
         let nfsClients: NFSClientTable = try head.value()
         let clients: ClientTable = try head.value()
         var uploads: CommitUploads = try head.value()
-        let shares: ShareTable = format == Self.sharingFormat ? try head.value() : ShareTable()
-        guard shares.isEmpty == (format == Self.format) else { throw unknown }
+        let shares: ShareTable = format != Self.format ? try head.value() : ShareTable()
+        var holds: HoldTable = format == Self.holdingFormat ? try head.value() : HoldTable()
+        guard format == Self.holdingFormat ? !holds.isEmpty : shares.isEmpty == (format == Self.format) else { throw unknown }
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
         try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }
+        try holds.restoreResults { () throws(XDRError) in try reader.next(limit: .max) }
         var decoder = SnapshotDecoder()
         while reader.remaining > 0 { try decoder.consume(try reader.next(limit: Self.pieceLimit)) }
         files = FilesMachine(
             filesystem: filesystem, namespace: try decoder.finish(), locks: locks, nfsClients: nfsClients, delegations: delegations,
             shares: shares, clients: clients, uploads: uploads)
+        files?.holds = holds
+        files?.namespace.hold(holds.versions, pruningAt: nil)
     }
 }
 

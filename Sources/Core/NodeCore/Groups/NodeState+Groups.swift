@@ -144,7 +144,7 @@ extension NodeState {
         _ envelope: [UInt8], to group: GroupID, answering who: ProposalTable.Proposer, into effects: inout [Effect]
     ) {
         counters.proposals += 1
-        if case .call(let node, _, _) = who { noteWriter(node, of: group) }
+        if case .call(let node, _, _) = who, !FilesCommand.maintainsHold(envelope) { noteWriter(node, of: group) }
         let id = identifiers.makeProposal()
         _ = groups.update(group) { $0.proposals.add(id, by: who) }
         driveRaft(.group(group, .propose(id, payload: envelope)), into: &effects)

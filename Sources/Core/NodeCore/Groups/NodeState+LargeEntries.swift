@@ -164,8 +164,9 @@ extension FilesMachine {
     func isLarge(_ payload: [UInt8], records: Int) -> Bool {
         switch try? FilesCommand.tag(of: payload) {
         case nil, FilesCommand.stagePartTag: return false
-        case FilesCommand.publishTag:
-            guard case .publish(let id, let parts, _, _, _)? = (try? FilesCommand(xdr: payload))?.body else { return false }
+        case FilesCommand.heldCommitTag where payload.count / Self.bytesPerRecord >= records: return true
+        case FilesCommand.publishTag, FilesCommand.heldCommitTag:
+            guard case .publish(let id, let parts, _, _, _)? = (try? FilesCommand(xdr: payload))?.body.unwrapped else { return false }
             return (uploads.size(of: id, parts: parts) ?? 0) / Self.bytesPerRecord >= records
         default:
             if payload.count / Self.bytesPerRecord >= records { return true }
@@ -180,6 +181,10 @@ extension FilesMachine {
 extension FilesCommand {
     fileprivate static let stagePartTag: UInt32 = 5
     fileprivate static let publishTag: UInt32 = 6
+    fileprivate static let heldCommitTag: UInt32 = 13
+
+    /// Whether an encoded command only maintains a hold. Readers send those too, so they say nothing about where the writers are.
+    static func maintainsHold(_ payload: [UInt8]) -> Bool { [11, 12].contains((try? tag(of: payload)) ?? 0) }
 
     /// The tag of an encoded command's body.
     fileprivate static func tag(of payload: [UInt8]) throws(XDRError) -> UInt32 {

@@ -31,6 +31,11 @@ extension NodeState {
                 let envelope = FilesCommand(stamp: nil, at: state.civil, body: .dropUploads(state.settings.id, session)).xdrBytes
                 state.call(group, .propose(envelope: envelope), token: token)
             }
+        case .hold(_, let group, let request, let action):
+            _ = try step(Step(.propose), &progress) { state, token in
+                let envelope = FilesCommand(stamp: nil, at: state.civil, body: .hold(request, action)).xdrBytes
+                state.call(group, .propose(envelope: envelope), token: token)
+            }
         case .bootstrap: try proposeBootstrap(&progress)
         case .admit(let token, let envelope): try performAdmission(token, envelope, &progress, into: &effects)
         case .tellCatalog(let action): try performTelling(action, &progress, into: &effects)
@@ -64,6 +69,7 @@ extension NodeState {
         case .brought(let node, let call, _, _):
             let done = progress.background.unavailableChunks.isEmpty ? Answer.done : .lacking(progress.background.unavailableChunks)
             answer(call, to: node, failure.map { .failed($0) } ?? done, into: &effects)
+        case .hold(let session, _, _, _): _ = sessions.update(session) { $0.resume?.isRenewing = false }
         case .readAhead: fetcher.endReadahead()
         case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break
         }

@@ -20,7 +20,8 @@ extension NodeState {
 
     /// A volume session stages in a copy of the state, which would otherwise keep its old quota until it commits or reloads.
     mutating func refreshQuota(of session: SessionContext) {
-        guard let current = groups.with(session.group, { $0.machine.files?.namespace.settings }) ?? nil else { return }
+        guard var current = groups.with(session.group, { $0.machine.files?.namespace.settings }) ?? nil else { return }
+        if session.mark?.isReplay == true { (current.maximumBytes, current.maximumInodes) = (nil, nil) }
         _ = updateVolume(session.id) { $0.staged.setSessionQuota(bytes: current.maximumBytes, inodes: current.maximumInodes) }
     }
 }

@@ -8,7 +8,8 @@ extension NodeState {
     /// Takes a request in, runs it as far as it goes. `client`: that of this node's NFS server for which it is. `isTold`: a peer wants to
     /// know where its time goes.
     mutating func begin(
-        _ kind: RequestKind, for client: UInt64? = nil, deadline: Instant, isTold: Bool = false, into effects: inout [Effect]
+        _ kind: RequestKind, for client: UInt64? = nil, mark: SequenceMark? = nil, deadline: Instant, isTold: Bool = false,
+        into effects: inout [Effect]
     ) {
         guard !requests.isFull else {
             let failure = FileFailure(
@@ -25,6 +26,7 @@ extension NodeState {
         }
         var record = RequestRecord(kind: kind, began: now, deadline: deadline)
         record.progress.remote = RemoteFileScratch(client: client)
+        record.progress.session.mark = mark
         if isTold || self.isTold(kind) { record.progress.account = TimeAccount(from: now) }
         requests.admit(record)
     }
@@ -69,7 +71,7 @@ extension NodeState {
         case .open(_, let filesystem, let options):
             return .session(try performOpen(filesystem, options, &progress, into: &effects))
         case .operation(_, let session, let operation, let payload):
-            return .value(try perform(operation, session: session, payload: payload, &progress, into: &effects))
+            return .value(try performOnce(operation, session: session, payload: payload, &progress, into: &effects))
         case .catalog(_, let envelope, let operation):
             return .catalog(try performCatalog(envelope, operation: operation, &progress, into: &effects))
         case .compound(let from, _, let compound, let stamp, let payload):

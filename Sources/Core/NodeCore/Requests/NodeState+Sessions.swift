@@ -17,11 +17,15 @@ struct ClientSession {
     var active = 0
     /// Its file system is gone; every operation fails with ESTALE.
     var isDeleted = false
+    /// A leader confirmed, when the session was opened, that this node had the newest version.
+    var isConfirmed = true
     /// The client side of a network file system; nil for a volume.
     var nfs: NFSClient?
     var volume: VolumeSession?
     /// Of a volume session. It is kept outside `volume`, which a commit or reload may replace while batches are running.
     var batches = BatchLedger()
+    /// Set once a volume session is resumable. It is kept outside `volume` for the same reason.
+    var resume: ResumeState?
 
     var context: SessionContext { SessionContext(id: id, filesystem: filesystem, group: group, options: options) }
 }
@@ -34,6 +38,8 @@ struct SessionContext {
     let options: SessionOptions
     /// Of one operation: by whose rights it is carried out, in place of the session's.
     var asker: Credentials?
+    /// Of one change in a resumable session.
+    var mark: SequenceMark?
 }
 
 /// The client of a network file system: what an NFS client's kernel keeps.
@@ -159,6 +165,7 @@ extension NodeState {
             }
             session.volume = volume
             session.volume?.lastCommit = now
+            session.isConfirmed = isConfirmed
             if options.keepsSnapshot { session.volume?.startStableNumbers(id, on: settings.id, at: civil) }
         }
         identifiers.advanceSession()
@@ -182,7 +189,7 @@ extension NodeState {
         if let volume = session.volume {
             discardTrees(of: volume)
             if volume.hasUpload { dropUploads(of: session.id, session.group, into: &effects) }
-            if let pending = volume.pending { proposers.end(pending.stamp, of: session.group, wasApplied: false) }
+            if let stamp = volume.pending?.stamp { proposers.end(stamp, of: session.group, wasApplied: false) }
             for (_, handle) in volume.handles { if let stage = handle.stage { effects.append(.dropStage(stage)) } }
         }
     }
@@ -234,9 +241,12 @@ extension NodeState {
                         .notSupported, operation: operation.name, object: session.filesystem.description,
                         cause: "a network file system has no commits or versions; every change is visible at once"))
             }
-            try checkFileLimit(for: operation, session.context)
+            if progress.session.mark?.isReplay != true || session.resume?.isRestored != true {
+                try checkFileLimit(for: operation, session.context)
+            }
         }
-        let context = session.context
+        var context = session.context
+        context.mark = progress.session.mark
         if case .clone(let target, let version) = operation {
             let order = CloneOrder(source: context.filesystem, version: version, target: target, author: settings.region.name)
             try performClone(order, context.group, &progress)

@@ -34,6 +34,8 @@ enum BackgroundWork {
     case awaitChunks(GroupID, VersionID, [ChunkReference])
     /// What a session has staged, committed for it (`SessionOptions.commitEvery`).
     case commitSession(SessionID)
+    /// Renews or releases the hold of a resumable session.
+    case hold(SessionID, GroupID, HoldRequest, HoldAction)
     /// Parts of a commit that will not be published.
     case dropUploads(GroupID, SessionID)
     /// The first leader of the catalog gives the cluster its identity.

@@ -58,6 +58,9 @@ struct RequestScheduler {
     private(set) var current: (key: Key, deadline: Instant, isTimed: Bool) = (0, .zero, false)
     /// Keys in order of arrival. Those of finished requests remain until the next sweep.
     private(set) var order: [Key] = []
+    /// The stores of volume sessions, by the token that ends them. For looking up only.
+    var stores: [WaitToken: StoreInFlight] = [:]
+
     private let region: RegionID
     private var records: [Key: RequestRecord] = [:]
     private var waits: [WaitToken: (request: Key, step: Step)] = [:]

@@ -14,7 +14,7 @@ struct SessionNumbers {
     /// Asked for since their turn came last: they are passed over once (the clock algorithm). For looking up only.
     private var used: Set<InodeID> = []
     /// Numbers that no object of a volume ever gets.
-    private var fresh: UInt64 = 1 << 62
+    private(set) var fresh: UInt64 = 1 << 62
 
     struct Pair: Hashable, Sendable {
         let first: InodeID
@@ -24,7 +24,14 @@ struct SessionNumbers {
     init() {}
 
     /// Those that an earlier session of the same objects had, published longest ago first.
-    init(_ pairs: [Pair]) { for pair in pairs { show(pair.now, as: pair.first) } }
+    init(_ pairs: [Pair]) { add(pairs) }
+
+    mutating func add(_ pairs: [Pair]) { for pair in pairs { show(pair.now, as: pair.first) } }
+
+    /// A mount that has lost its session still knows the fresh numbers of that one, so each session starts elsewhere.
+    mutating func startFreshNumbers(seed: UInt64) { continueFreshNumbers(after: SeededGenerator.mix(seed)) }
+
+    mutating func continueFreshNumbers(after number: UInt64) { fresh = 1 << 62 | number % (1 << 61) }
 
     var pairs: [Pair] {
         var rest = order

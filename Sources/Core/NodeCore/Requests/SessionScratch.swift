@@ -6,15 +6,16 @@ import Primitives
 struct SessionScratch {
     /// The operation counts as active in its session.
     private var isAdmitted = false
-    private var hasReadAhead = false
+    private(set) var hasReadAhead = false
     /// The session is opened without a leader's confirmation of the newest version.
     private(set) var isUnconfirmed = false
     /// When the leader was first queried for the newest version.
     private(set) var leaderQueriedAt: Instant?
     /// This request is moving its volume session to another version.
     private(set) var holdsVersion = false
-    /// The open file of a volume whose stage this request has stored.
-    private(set) var flushedHandle: HandleID?
+    private var failuresReported: Int?
+    /// Of a change in a resumable session.
+    var mark: SequenceMark?
     /// The largest file that this batch keeps inline. Set once the session's `BatchLedger` counts the request as running.
     var batchInlineLimit: Int?
     /// The layout of the reply to `readFiles`.
@@ -41,5 +42,9 @@ struct SessionScratch {
 
     mutating func endCatchUp(isConfirmed: Bool) { isUnconfirmed = !isConfirmed }
     mutating func holdVersion() { holdsVersion = true }
-    mutating func noteFlushed(_ handle: HandleID) { flushedHandle = handle }
+    /// Returns the value of the first call.
+    mutating func failuresReported(first count: Int) -> Int {
+        failuresReported = failuresReported ?? count
+        return failuresReported ?? count
+    }
 }

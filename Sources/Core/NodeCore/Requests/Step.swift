@@ -40,6 +40,8 @@ struct Step: Hashable, Comparable {
         case earlierCommit
         /// One step for each part of an upload, each region of a volume, or each group of this node.
         case uploadPart, region, group
+        /// One step for each store of a volume's file that the request waits for.
+        case openFile
     }
 
     private(set) var place: Place

@@ -12,7 +12,7 @@ extension NodeState {
         guard !sessions.keys(where: { $0.options.commitEvery != nil }).isEmpty else { return }
         let due = sessions.keys { session in
             guard let every = session.options.commitEvery, !session.options.readOnly, !session.isDeleted, let volume = session.volume,
-                volume.pinned == nil, volume.changes > 0 || volume.pending != nil, !volume.isChangingVersion
+                volume.pinned == nil, session.resume == nil, volume.changes > 0 || volume.pending != nil, !volume.isChangingVersion
             else { return false }
             return volume.lastCommit + every <= time
         }
@@ -33,6 +33,7 @@ extension NodeState {
         guard let session = sessions[id], session.volume != nil else { return }
         progress.commit.beginInBackground()
         let options = CommitOptions(message: "background commit")
+        try awaitWrites(before: .commit(options), session.context, &progress)
         _ = try commitInNewestForm(options, session.context, .commit(options), &progress, into: &effects)
     }
 

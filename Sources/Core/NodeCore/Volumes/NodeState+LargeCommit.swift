@@ -28,6 +28,8 @@ extension Step {
     static var changeSet: Step { Step(.compute) }
     static var dirtyCheck: Step { Step(.compute, 1) }
     static var cloneTree: Step { Step(.compute, 2) }
+    static var restoredChunks: Step { Step(.compute, 0, in: .openFile) }
+    static var checkpoint: Step { Step(.compute, 1, in: .openFile) }
     fileprivate static func advance(in scope: Scope, attempt: Int) -> Step { Step(.compute, 3, in: scope, attempt: attempt) }
     fileprivate static func chunkList(_ offer: ChunkOffer) -> Step { Step(.compute, 4, attempt: offer.number) }
     static func commitResult(in scope: Scope) -> Step { Step(.compute, 5, in: scope) }
@@ -103,14 +105,14 @@ extension NodeState {
         for attempt in 0... {
             let advanced = try compute(.advance(in: scope, attempt: attempt), isLarge: true, &progress) {
                 var copy = volume
-                copy.handles = OrderedTable()
+                (copy.handles, copy.openFiles) = (OrderedTable(), OpenFiles())
                 let renumbering = change(&copy)
                 return AdvancedSession(
                     session: copy, renumbering: renumbering, changes: volume.changes, placements: volume.placements.count)
             }
             guard advanced.changes == volume.changes, advanced.placements == volume.placements.count else { continue }
             var next = advanced.session
-            next.handles = volume.handles
+            (next.handles, next.dirty, next.openFiles) = (volume.handles, volume.dirty, volume.openFiles)
             next.retired = volume.retired
             if let renumbering = advanced.renumbering {
                 next.moveHandles(renumbering, before: volume.staged.tree)
@@ -138,9 +140,16 @@ extension NodeState {
 }
 
 extension VolumeSession {
-    /// The chunks of the change set that publishes `tree`, each once.
+    /// The chunks of the change set that publishes `tree`, each once. Those of the staged tree include what its open files had when
+    /// they were last synced.
     func chunks(publishing tree: NamespaceTree, latest: NamespaceTree?) -> [ChunkReference] {
         var seen: Set<ChunkID> = []
-        return changeSet(to: tree, latest: latest).chunks.filter { seen.insert($0.id).inserted }
+        var chunks = changeSet(to: tree, latest: latest).chunks
+        if tree.records.isIdentical(to: staged.tree.records), case let settled = settledTree(at: WallTime(nanoseconds: 0)),
+            !settled.records.isIdentical(to: tree.records)
+        {
+            chunks += changeSet(to: settled, latest: latest).chunks
+        }
+        return chunks.filter { seen.insert($0.id).inserted }
     }
 }

@@ -54,8 +54,9 @@ extension NodeState {
     }
 
     private func hasExpiredVersions(_ group: GroupID) -> Bool {
-        guard let state = groups.with(group, { $0.machine.files?.namespace }) ?? nil else { return false }
-        return !state.versionsDropped(by: .configuredAge, at: civil).isEmpty
+        guard let files = groups.with(group, { $0.machine.files }) ?? nil else { return false }
+        // Any command lets holds lapse.
+        return files.holds.hasLapsed(at: civil) || !files.namespace.versionsDropped(by: .configuredAge, at: civil).isEmpty
     }
 
     /// The command is idempotent, so it needs no stamp.

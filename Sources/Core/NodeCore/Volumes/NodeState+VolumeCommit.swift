@@ -16,6 +16,7 @@ extension NodeState {
         guard let volume = sessions[session.id]?.volume else {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
         }
+        try prepareResumableCommit(session, operation, &progress)
         if let pending = volume.pending, progress.commit.pending == nil, progress.commit.earlier == nil {
             try offerAgain(pending, volume, session, operation, &progress, into: &effects)
             let earlier = try settleEarlier(pending, session, operation, &progress)
@@ -58,6 +59,9 @@ extension NodeState {
             }
             try refuseOvertaken(options, volume, session, operation)
             progress.commit.publication = work
+            if !progress.commit.leavesOutOpenFiles {
+                _ = updateVolume(session.id) { volume in for id in volume.openFiles.ids { volume.openFiles.settle(id, in: work.tree) } }
+            }
         }
         let pending = try publish(session, operation, placed, &progress)
         let (outcome, index) = try settle(pending, session, operation, in: .main, &progress)
@@ -84,17 +88,13 @@ extension NodeState {
     ) throws(Interrupt) -> Publication? {
         let info = CommitInfo(
             ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: options.message)
-        let (latest, time, leavesOutOpenFiles) = (latestTree(session), civil, progress.commit.leavesOutOpenFiles)
+        let (latest, time, leavesOutOpenFiles) = (latestTree(session), commandContext(session).time, progress.commit.leavesOutOpenFiles)
         let isLarge = isLargeChange(from: volume.base, to: volume.staged.tree)
-        let found = try compute(.changeSet, isLarge: isLarge, &progress) { () -> (work: Publication?, changes: UInt64) in
-            let tree =
-                leavesOutOpenFiles ? volume.staged.tree(leavingOut: volume.unfinished, base: volume.base, time: time) : volume.staged.tree
+        return try compute(.changeSet, isLarge: isLarge, &progress) { () -> Publication? in
+            let tree = leavesOutOpenFiles ? volume.settledTree(at: time) : volume.staged.tree
             let changes = volume.changeSet(to: tree, latest: latest)
-            return (changes.isEmpty ? nil : Self.publication(changes, tree, info), volume.changes)
+            return changes.isEmpty ? nil : Self.publication(changes, tree, info)
         }
-        // What a flush has staged while the job ran stays staged.
-        if found.work == nil, volume.changes > found.changes { progress.commit.leaveOutOpenFiles() }
-        return found.work
     }
 
     /// Before a commit is proposed again its content is offered to its holders again: if it is not in the log
@@ -145,7 +145,13 @@ extension NodeState {
     private mutating func nothingToCommit(
         _ options: CommitOptions, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) -> CommitReceipt {
-        if !progress.commit.leavesOutOpenFiles { _ = updateVolume(session.id) { $0.changes = 0 } }
+        let leavesOutOpenFiles = progress.commit.leavesOutOpenFiles
+        _ = updateVolume(session.id) { volume in
+            let staged = volume.staged.tree.records
+            if !leavesOutOpenFiles || volume.settledTree(at: WallTime(nanoseconds: 0)).records.isIdentical(to: staged) {
+                volume.changes = 0
+            }
+        }
         if let earlier = progress.commit.earlier {
             progress.commit.notePublished(earlier.commit.version)
             countMajority(session.group, &progress)
@@ -187,7 +193,7 @@ extension NodeState {
         defer { progress.commit.publication = work }
         try stageParts(&work, session, operation, &progress)
         if let failure = tooManyProposals(session.group, operation.name, operation.object) { throw .failure(failure) }
-        let pending = beginPublishing(work, parts: parts, session, placed: placed)
+        let pending = beginPublishing(work, parts: parts, session, placed: placed, isRetry: progress.commitsWholeContent)
         progress.commit.beginPublishing(pending)
         return pending
     }

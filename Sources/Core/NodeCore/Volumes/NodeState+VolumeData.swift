@@ -41,8 +41,9 @@ extension NodeState {
 
     /// Whose change it is, and when.
     func commandContext(_ session: SessionContext, as owner: Credentials? = nil) -> CommandContext {
-        if let asker = session.asker { return CommandContext(time: civil, credentials: asker, enforcePermissions: true) }
-        return CommandContext(time: civil, credentials: owner ?? Credentials(user: session.options.userID, group: session.options.groupID))
+        let time = session.mark?.time ?? civil
+        if let asker = session.asker { return CommandContext(time: time, credentials: asker, enforcePermissions: true) }
+        return CommandContext(time: time, credentials: owner ?? Credentials(user: session.options.userID, group: session.options.groupID))
     }
 
     /// Applies one change to the session's staged tree.
@@ -64,6 +65,8 @@ extension NodeState {
     mutating func volumeOpen(_ path: FilePath, _ mode: OpenMode, _ session: SessionContext, _ operation: FileOperation) throws(Interrupt)
         -> FileValue
     {
+        try refuseIfFull(session, operation)
+        let before = mode == .read ? nil : sessions[session.id]?.volume?.staged.tree
         var inode: InodeID?
         var attributes: FileAttributes?
         switch mode {
@@ -91,7 +94,7 @@ extension NodeState {
         if attributes?.type == .directory {
             throw .failure(FileFailure(.isDirectory, operation: operation.name, object: operation.object, cause: "it is a directory"))
         }
-        return try openedVolume(path, mode, inode, attributes, session, operation)
+        return openedVolume(path, mode, inode, attributes, before: before, session)
     }
 
     /// A new open file of the session.
@@ -104,16 +107,16 @@ extension NodeState {
         }
     }
 
+    /// `before` is the session's tree before the open changed the file; nil for a new file.
     private mutating func openedVolume(
-        _ path: FilePath, _ mode: OpenMode, _ inode: InodeID?, _ attributes: FileAttributes?, _ session: SessionContext,
-        _ operation: FileOperation
-    ) throws(Interrupt) -> FileValue {
-        try refuseIfFull(session, operation)
+        _ path: FilePath, _ mode: OpenMode, _ inode: InodeID?, _ attributes: FileAttributes?, before: NamespaceTree?,
+        _ session: SessionContext
+    ) -> FileValue {
         let id = identifiers.makeHandle()
         var handle = VolumeHandle(id: id, path: path, mode: mode, inode: inode, size: attributes?.size ?? 0)
         _ = updateVolume(session.id) { volume in
             if let inode { handle.shown = volume.numbers?.first(inode) }
-            volume.handles[id] = handle
+            volume.add(handle, before: before ?? volume.base)
         }
         return .opened(id, attributes ?? emptyAttributes)
     }
@@ -127,7 +130,7 @@ extension NodeState {
         let result = try stage(command, as: Credentials(user: object.owner, group: object.group), session, operation)
         guard case .attributes(let attributes) = result else { throw .failure(unexpected(operation)) }
         guard object.form == .file else { return .attributes(attributes) }
-        return try openedVolume(path, .write, attributes.inode, attributes, session, operation)
+        return openedVolume(path, .write, attributes.inode, attributes, before: nil, session)
     }
 
     private mutating func volumeCreate(
@@ -166,9 +169,8 @@ extension NodeState {
                 FileFailure(.invalid, operation: operation.name, object: operation.object, cause: "the read size exceeds the 4 MiB limit"))
         }
         guard !handle.replaces else { throw .failure(unpublished(operation)) }
-        if handle.stage != nil || progress.hasBegun(Step(.store)) {
-            try volumeFlush(handle, session, operation, &progress, into: &effects)
-        }
+        // The next flush reports it too.
+        if handle.failures.count > handle.failures.reported, let failure = handle.failures.last { throw .failure(failure) }
         guard let inode = handle.inode else { return .data(length: 0, endOfFile: true) }
         if progress.session.readAheadOnce() {
             readAhead(id, inode, offset: offset, length: length, session, into: &effects)
@@ -215,14 +217,17 @@ extension NodeState {
         }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
         if !progress.hasBegun(Step(.write)) {
-            let position = offset == .max ? handle.size : offset
-            let overwrites = position < handle.size
+            // Without a stage the tree has all writes, and the truncations and writes of other handles too.
+            let known = handle.stage == nil ? handle.inode.flatMap { sessions[session.id]?.volume?.staged.tree.inode($0)?.size } : nil
+            let size = known ?? handle.size
+            let position = offset == .max ? size : offset
+            let overwrites = position < size
             let stage = handle.stage ?? identifiers.makeStage()
             _ = updateVolume(session.id) { volume in
+                if !volume.dirty.contains(id) { volume.dirty.append(id) }
                 _ = volume.handles.update(id) {
                     $0.stage = stage
-                    $0.writtenEnd = max($0.writtenEnd, position + UInt64(payload.length))
-                    $0.size = max($0.size, position + UInt64(payload.length))
+                    $0.size = max(size, position + UInt64(payload.length))
                 }
             }
             _ = try? step(Step(.write), &progress) { node, token in
@@ -232,41 +237,6 @@ extension NodeState {
         }
         _ = try step(Step(.write), &progress) { _, _ in }
         return .written(length: payload.length)
-    }
-
-    /// Stores what an open file has staged and puts it into the session's tree; its chunks are on
-    /// their way to the other regions from here on, before any commit asks for them.
-    mutating func volumeFlush(
-        _ handle: VolumeHandle, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress,
-        into effects: inout [Effect]
-    ) throws(Interrupt) {
-        let place = Step(.store)
-        if let done = progress.session.flushedHandle, done == handle.id { return }
-        if !progress.hasBegun(place) {
-            guard let stage = handle.stage else { return }
-            let limit = try staged(session, operation) { (tree) throws(FileFailure) -> UInt32 in
-                let limit = inlineLimit(ofVolumeWith: tree.statistics.inodes)
-                guard let inode = handle.inode else { return limit }
-                guard try tree.isInline(inode) else { return 0 }
-                // A file that was inlined while the volume was small stays inline, instead of gaining a chunk with each append.
-                return tree.inode(inode)?.allocated ?? 0 > UInt64(limit) ? settings.inlineLimit : limit
-            }
-            _ = try? step(place, &progress) { node, token in
-                node.deferred.append(.storeStage(stage, inPlace: handle.inode != nil, inlineLimit: limit, token))
-            }
-            _ = updateVolume(session.id) { volume in _ = volume.handles.update(handle.id) { $0.stage = nil } }
-            throw .waiting
-        }
-        guard case .stored(let content) = try step(place, &progress, begin: { _, _ in }) else {
-            preconditionFailure("a stage was not stored")
-        }
-        progress.session.noteFlushed(handle.id)
-        if case .extents(let extents, _) = content { placeEarly(extents.map(\.chunk), session, into: &effects) }
-        if case .replace(let mode, let refuseExisting) = handle.mode {
-            try stage(.putting(handle.path, content, mode: mode, refuseExisting: refuseExisting), session, operation)
-        } else if let inode = handle.inode {
-            try stage(.writing(inode, content), session, operation)
-        }
     }
 
     mutating func placeEarly(_ chunks: [ChunkReference], _ session: SessionContext, into effects: inout [Effect]) {
@@ -281,22 +251,26 @@ extension NodeState {
         into effects: inout [Effect]
     ) throws(Interrupt) -> FileValue {
         let handle = try volumeHandle(id, session, operation)
-        if abandon {
+        guard !abandon else {
+            if let store = handle.store { try awaitStore(store, &progress) }
             if let stage = handle.stage { effects.append(.dropStage(stage)) }
-        } else {
-            do {
-                try volumeFlush(handle, session, operation, &progress, into: &effects)
-                if case .replace(let mode, let refuseExisting) = handle.mode, progress.session.flushedHandle == nil {
-                    // Nothing was written: an empty file.
-                    try stage(.putting(handle.path, .inline([]), mode: mode, refuseExisting: refuseExisting), session, operation)
-                }
-            } catch .failure(let failure) {
-                if let stage = handle.stage { effects.append(.dropStage(stage)) }
-                _ = updateVolume(session.id) { $0.handles.remove(id) }
-                throw .failure(failure)
-            }
+            _ = updateVolume(session.id) { $0.remove(id, settles: false) }
+            return .done
         }
-        _ = updateVolume(session.id) { $0.handles.remove(id) }
+        do throws(Interrupt) {
+            try volumeFlush(id, session, operation, &progress)
+            if case .replace(let mode, let refuseExisting) = handle.mode, !handle.hasStored {
+                // Nothing was written: an empty file.
+                try stage(.putting(handle.path, .inline([]), mode: mode, refuseExisting: refuseExisting), session, operation)
+            }
+        } catch {
+            guard case .failure = error else { throw error }
+            if let stage = handle.stage { effects.append(.dropStage(stage)) }
+            _ = updateVolume(session.id) { $0.remove(id, settles: false) }
+            throw error
+        }
+        let settles = settings.mutant != .syncForgotten
+        _ = updateVolume(session.id) { $0.remove(id, settles: settles) }
         return .done
     }
 }

@@ -30,7 +30,8 @@ struct Publication {
 /// conflict with itself.
 struct PendingCommit {
     let number: UInt64
-    let stamp: ClientStamp
+    /// Nil in a resumable session, whose hold identifies the commit.
+    let stamp: ClientStamp?
     let envelope: [UInt8]
     /// What the session held of what was published.
     let tree: NamespaceTree
@@ -113,20 +114,30 @@ extension NodeState {
     }
 
     /// The entry that publishes. It is remembered by the session before it is sent.
-    mutating func beginPublishing(_ work: Publication, parts: UInt32, _ session: SessionContext, placed: [UInt64]) -> PendingCommit {
-        let context = commandContext(session)
-        let stamp = makeStamp(session.group)
-        let body: FilesCommand.Body
+    mutating func beginPublishing(_ work: Publication, parts: UInt32, _ session: SessionContext, placed: [UInt64], isRetry: Bool)
+        -> PendingCommit
+    {
+        // A version has the node's time, not that of its client's clock.
+        var unmarked = session
+        unmarked.mark = nil
+        let context = commandContext(unmarked)
+        var body: FilesCommand.Body
         if let upload = work.upload {
             body = .publish(upload, parts: parts, work.digest, .changes(work.info), context)
         } else {
             guard let whole = work.whole else { preconditionFailure("a publication without a form") }
             body = .namespace(NamespaceCommand(whole, context: context))
         }
-        let number = identifiers.makeUploadNumber()
+        var stamp: ClientStamp?
+        if let mark = session.mark, let request = holdRequest(session.id) {
+            let numbers = ResumeState.logNumbers(ofCommit: mark.number)
+            body = .hold(request, .commit(number: isRetry ? numbers.upperBound : numbers.lowerBound, body))
+        } else {
+            stamp = makeStamp(session.group)
+        }
         let pending = PendingCommit(
-            number: number, stamp: stamp, envelope: FilesCommand(stamp: stamp, at: civil, body: body).xdrBytes, tree: work.tree,
-            placed: placed)
+            number: session.mark?.number ?? identifiers.makeUploadNumber(), stamp: stamp,
+            envelope: FilesCommand(stamp: stamp, at: civil, body: body).xdrBytes, tree: work.tree, placed: placed)
         _ = updateVolume(session.id) {
             $0.pending = pending
             $0.hasUpload = false
@@ -146,7 +157,8 @@ extension NodeState {
                 node.call(session.group, .propose(envelope: pending.envelope), token: token)
             }
         } catch {
-            if case .failure = error { forget(pending, session, wasApplied: false) }
+            // Another copy of the proposal may still be applied. Only its hold can decide that.
+            if case .failure = error, pending.stamp != nil { forget(pending, session, wasApplied: false) }
             throw error
         }
         guard case .applied(let index, let bytes) = value else { throw .failure(unexpected(operation)) }
@@ -163,7 +175,7 @@ extension NodeState {
     }
 
     mutating func forget(_ pending: PendingCommit, _ session: SessionContext, wasApplied: Bool) {
-        proposers.end(pending.stamp, of: session.group, wasApplied: wasApplied)
+        if let stamp = pending.stamp { proposers.end(stamp, of: session.group, wasApplied: wasApplied) }
         _ = updateVolume(session.id) { if $0.pending?.number == pending.number { $0.pending = nil } }
     }
 
@@ -191,6 +203,7 @@ extension NodeState {
                 return hasLeftovers && hasStayed ? nil : volume.move(past: pending, to: result, commit, context: context)
             }
         }
+        if pending.stamp == nil { _ = sessions.update(session.id) { $0.resume?.notePublished(pending.number, commit) } }
         forget(pending, session, wasApplied: true)
     }
 

@@ -17,6 +17,7 @@ extension VolumeSession {
 
     /// Called once `staged` is on the new version; `before` is the tree that was read until then.
     mutating func keepReaders(before: NamespaceTree) {
+        openFiles.didMove(to: staged.tree, base: base)
         guard numbers != nil else { return }
         for id in handles.keys {
             guard let handle = handles[id], !handle.isWritable, !handle.isRetired, let inode = handle.inode, let shown = handle.shown else {

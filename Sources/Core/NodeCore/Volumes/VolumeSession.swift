@@ -20,6 +20,9 @@ struct VolumeSession {
     /// Changes applied to `staged` since the snapshot.
     var changes: UInt64 = 0
     var handles = OrderedTable<HandleID, VolumeHandle>()
+    /// The handles that have a stage, or a store in flight.
+    var dirty: [HandleID] = []
+    var openFiles = OpenFiles()
     /// Copies under way of the chunks that staged changes name.
     var placements: [UInt64] = []
     /// A commit or reload is under way; changes wait for it.
@@ -46,25 +49,20 @@ struct VolumeSession {
     /// What the session reads.
     var view: NamespaceTree { pinned ?? staged.tree }
 
-    /// Files whose content is not to be published yet.
-    var unfinished: [InodeID] {
-        let writers = handles.filter { $0.value.isWritable }
-        let synced = Set(writers.filter(\.value.isSynced).compactMap { $0.value.inode })
-        var open = writers.compactMap { $0.value.inode }.filter { !synced.contains($0) }
-        open.sort()
-        return open
-    }
+    /// What a commit that leaves out open files publishes.
+    func settledTree(at time: WallTime) -> NamespaceTree { openFiles.tree(settling: staged, base: base, time: time) }
 
-    /// Nil where the version that the options name is not kept.
+    /// Nil if a version that the options name is not kept.
     init?(_ state: NamespaceState, options: SessionOptions) {
         if options.keepsNumbers { numbers = SessionNumbers() }
         guard let wanted = options.version else {
             version = options.startsAt ?? state.version
             origin = SnapshotOrigin(version: version)
             var rebuilt: NamespaceTree?
-            if let wanted = options.origin, wanted.last == version, !wanted.ownVersions.isEmpty {
-                rebuilt = try? state.tree(at: wanted.version, adding: wanted.ownVersions)
-                if rebuilt != nil { origin = wanted }
+            if let wanted = options.origin, !wanted.ownVersions.isEmpty {
+                // `version` itself would show the commits of others, on which the client's staged changes were not made.
+                guard wanted.last == version, let tree = try? state.tree(at: wanted.version, adding: wanted.ownVersions) else { return nil }
+                (rebuilt, origin) = (tree, wanted)
             }
             guard let tree = rebuilt ?? (version == state.version ? state.tree : try? state.tree(at: version)) else { return nil }
             base = tree
@@ -83,6 +81,21 @@ struct VolumeSession {
     mutating func startStableNumbers(_ session: SessionID, on node: NodeID, at time: WallTime) {
         let owner = SeededGenerator.mix(SeededGenerator.mix(session.rawValue) ^ UInt64(node.rawValue))
         staged.startStableNumbers(seed: owner ^ UInt64(bitPattern: time.nanoseconds))
+        numbers?.startFreshNumbers(seed: owner ^ UInt64(bitPattern: time.nanoseconds))
+    }
+
+    /// `tree` is the session's tree before the open created or truncated the file.
+    mutating func add(_ handle: VolumeHandle, before tree: NamespaceTree) {
+        handles[handle.id] = handle
+        if handle.isWritable, let inode = handle.inode { openFiles.open(inode, before: tree) }
+    }
+
+    /// With `settles`, the file's present state may be published although other handles still write it.
+    mutating func remove(_ id: HandleID, settles: Bool) {
+        dirty.removeAll { $0 == id }
+        guard let handle = handles.remove(id), handle.isWritable, let inode = handle.inode else { return }
+        if settles { openFiles.settle(inode, in: staged.tree) }
+        openFiles.close(inode)
     }
 
     /// The change set that publishes `tree`. `latest` is the newest tree of the volume on this node.
@@ -116,12 +129,15 @@ struct VolumeHandle {
     let mode: OpenMode
     /// Nil while a replaced file is not published.
     var inode: InodeID?
+    /// The writes since the last store began.
     var stage: StageID?
-    /// End of the furthest write since the last flush.
-    var writtenEnd: UInt64 = 0
+    /// The token of the store in flight. The handle has no stage meanwhile.
+    var store: WaitToken?
     var size: UInt64
-    /// Synced since it was opened: what it had then may be published.
-    var isSynced = false
+    /// How many stores have failed, how many of those a flush has reported, and why the last one failed.
+    var failures = (count: 0, reported: 0, last: FileFailure?.none)
+    /// Whether a store has put content into the tree.
+    var hasStored = false
     var reads = SequentialReads()
     /// The snapshot that reads see, after a reload has moved the session on.
     var pinned: NamespaceTree?

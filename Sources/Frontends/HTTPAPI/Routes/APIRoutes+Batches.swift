@@ -21,7 +21,8 @@ extension APIRoutes {
         let operation = try FileOperation(json: json)
         guard operation.word == word else { throw JSON.invalid("op", "must be the same in the query and in the document") }
         if case .readFiles = operation { return try await readFiles(operation, json, session: session, within: request.within) }
-        return .json(try await service.perform(operation, session: session, payload: body.slice(), within: request.within).0)
+        let payload = operation.takesPayload ? body.slice() : nil
+        return .json(try await service.perform(operation, session: session, payload: payload, within: request.within).0)
     }
 
     func readFiles(_ operation: FileOperation, _ json: JSON, session: SessionID, within: Duration) async throws -> Response {

@@ -32,7 +32,7 @@ extension APIRoutes {
                 about:
                     "Executes one file operation. A read returns bytes, with its outcome in headers; a write sends bytes, with op=write, handle and offset in the query. A batch sends, and read_files returns, JSON followed by content.",
                 query: [
-                    .init(name: "op", type: "string", about: "write, batch or read_files, if the body is binary"),
+                    .init(name: "op", type: "string", about: "write, batch, read_files or sequenced, if the body is binary"),
                     .init(name: "document_bytes", type: "integer", about: "for batch and read_files: the length of the JSON in the body"),
                     .init(name: "handle", type: "string", about: "for write: the file handle"),
                     .init(name: "offset", type: "integer", about: "for write: the byte offset (default: append)"),
@@ -88,7 +88,7 @@ extension APIRoutes {
         let session = try request.sessionID()
         try request.principal.requireOwnership(of: session)
         if request.isBytes {
-            guard let word = try request.argument("op"), word == "batch" || word == "read_files" else {
+            guard let word = try request.argument("op"), ["batch", "read_files", "sequenced"].contains(word) else {
                 return try await write(request, session: session)
             }
             return try await performFramed(word, request, session: session)
@@ -128,7 +128,7 @@ extension APIRoutes {
 
     private func write(_ request: APIRequest, session: SessionID) async throws -> Response {
         guard try request.argument("op") == "write" else {
-            throw JSON.invalid("op", "must be write, batch or read_files when the body is binary")
+            throw JSON.invalid("op", "must be write, batch, read_files or sequenced when the body is binary")
         }
         guard let text = try request.argument("handle"), let handle = UInt64(text) else {
             throw JSON.invalid("handle", "must be a handle of this session")

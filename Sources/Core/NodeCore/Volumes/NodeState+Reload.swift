@@ -1,0 +1,139 @@
+import FileAPI
+import FileServer
+import Namespace
+import Primitives
+
+// Moving a volume session to a newer version.
+
+extension NodeState {
+    /// Checks that the session may reload, and waits until this node has a version that satisfies `mode`. It changes nothing.
+    mutating func prepareReload(
+        _ mode: ReloadMode, discard: Bool, _ session: SessionContext, _ progress: inout RequestProgress, into effects: inout [Effect]
+    ) throws(Interrupt) {
+        let operation = FileOperation.reload(mode, discard: discard)
+        guard let volume = sessions[session.id]?.volume else {
+            throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
+        }
+        if session.options.version != nil {
+            throw .failure(
+                FileFailure(.readOnly, operation: operation.name, object: operation.object, cause: "the session is pinned to a version"))
+        }
+        if !discard, try isDirty(volume, &progress) {
+            let lost =
+                volume.changes == 0 ? "writes to open files" : "\(volume.changes) staged change\(volume.changes == 1 ? "" : "s")"
+            throw .failure(
+                FileFailure(
+                    .conflict, operation: operation.name, object: session.filesystem.description, cause: "\(lost) would be lost",
+                    hint: "commit first, or reload with discard"))
+        }
+        switch mode {
+        case .local: break
+        case .strict:
+            guard volume.handles.isEmpty else {
+                throw .failure(
+                    FileFailure(
+                        .busy, operation: operation.name, object: session.filesystem.description,
+                        cause: "\(volume.handles.count) \(volume.handles.count == 1 ? "file is" : "files are") open",
+                        hint: "close them, or reload without strict (open files then keep their old content)"))
+            }
+            try followLeader(session.group, &progress, into: &effects)
+        case .latest: try followLeader(session.group, &progress, into: &effects)
+        case .maxStaleness(let age):
+            let known = progress.session.leaderQueriedAt == nil ? groups[session.group]?.freshAsOf : nil
+            if let known, known + age >= now { break }
+            try followLeader(session.group, &progress, into: &effects)
+        case .minimum(let version):
+            guard try latest(session, operation).version < version else { break }
+            try followLeader(session.group, &progress, into: &effects)
+            guard try latest(session, operation).version >= version else {
+                throw .failure(
+                    FileFailure(.notFound, operation: operation.name, object: version.description, cause: "there is no such version yet"))
+            }
+        }
+    }
+
+    mutating func volumeReload(
+        _ mode: ReloadMode, discard: Bool, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress,
+        into effects: inout [Effect]
+    ) throws(Interrupt) -> FileValue {
+        try prepareReload(mode, discard: discard, session, &progress, into: &effects)
+        let dropped = updateVolume(session.id) { volume -> (stages: [StageID], version: VersionID) in
+            defer { volume.dirty = [] }
+            let stages = volume.dirty.compactMap { id in volume.handles.update(id) { $0.stage.take() } ?? nil }
+            return (stages, volume.version)
+        }
+        for stage in dropped?.stages ?? [] { effects.append(.dropStage(stage)) }
+        let newest = try latest(session, operation)
+        let tree = mode == .local ? wholeState(of: newest, session.group, atLeast: dropped?.version ?? newest.version) : newest
+        try move(session.id, to: tree, &progress)
+        return .session(try volumeStatus(session, operation))
+    }
+
+    private mutating func isDirty(_ volume: VolumeSession, _ progress: inout RequestProgress) throws(Interrupt) -> Bool {
+        if !volume.dirty.isEmpty { return true }
+        guard volume.changes > 0 else { return false }
+        return try compute(.dirtyCheck, isLarge: isLargeChange(from: volume.base, to: volume.staged.tree), &progress) {
+            !VolumeChanges.between(base: volume.base, staged: volume.staged.tree, version: volume.version).isEmpty
+        }
+    }
+
+    /// Applies everything that was committed when this began, and notes when that was.
+    mutating func followLeader(_ group: GroupID, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
+        let asked = progress.session.beginLeaderQuery(now: now)
+        let index = try patientReadIndex(group, &progress, into: &effects)
+        countReadIndex(group, &progress)
+        try waitApplied(group, index, Step(.applied), &progress)
+        _ = groups.update(group) { $0.freshAsOf = max($0.freshAsOf ?? asked, asked) }
+    }
+
+    /// A read index that a leader in another region confirmed cost one round trip.
+    private func countReadIndex(_ group: GroupID, _ progress: inout RequestProgress) {
+        guard progress.chargeOnce(.readIndex), let leader = groups[group]?.leader, isWideArea(leader) else { return }
+        progress.cost.wideAreaRoundTrips += 1
+        progress.cost.wideAreaBytes += 128
+    }
+}
+
+extension VolumeSession {
+    /// Takes a newer tree. Files that are open for reading keep what they read until they are closed.
+    /// Those open for writing go on in the newer tree, with what was written to them and not flushed:
+    /// a commit in the midst of writing takes nothing from them. `renumbering` tells what became of
+    /// the inodes that this session had made. `isCarried`: what was staged beyond comes behind this, and `keepReaders` then.
+    /// Returns the renumbering of all that the session has published since its last move.
+    @discardableResult
+    mutating func move(to state: NamespaceState, renumbering: [VolumeCommit.Renumbering] = [], isCarried: Bool = false)
+        -> [VolumeCommit.Renumbering]
+    {
+        let before = staged.tree
+        let renumbering = published.renumbering + renumbering
+        moveHandles(renumbering, before: before)
+        numbers?.rename(renumbering)
+        reloads += 1
+        base = state.tree
+        staged = state.session(after: staged)
+        version = state.version
+        origin = SnapshotOrigin(version: version)
+        published = PublishedObjects()
+        changes = 0
+        placements = []
+        guard !isCarried else { return renumbering }
+        keepReaders(before: before)
+        journal?.begin(staged)
+        return renumbering
+    }
+
+    mutating func moveHandles(_ renumbering: [VolumeCommit.Renumbering], before: NamespaceTree) {
+        openFiles.willMove(from: before, renumbering: renumbering)
+        for id in handles.keys {
+            _ = handles.update(id) { handle in
+                guard handle.isWritable else {
+                    if handle.pinned == nil, numbers == nil { handle.pinned = before }
+                    return
+                }
+                if let inode = handle.inode, inode.isProvisional, let renamed = renumbering.first(where: { $0.provisional == inode }) {
+                    handle.inode = renamed.real
+                }
+            }
+        }
+    }
+}
