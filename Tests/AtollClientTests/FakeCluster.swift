@@ -23,8 +23,6 @@ final class FakeCluster: Sendable {
     struct State {
         var nodes = [Node(), Node()]
         var volume = FakeVolume()
-        /// The first node executes the first operation that matches, and dies before it replies.
-        var diesAfter: (@Sendable (FileOperation) -> Bool)?
         /// Operations that match are answered with `overloaded`, so that the client keeps retrying them.
         var stalls: (@Sendable (FileOperation) -> Bool)?
         var stalled = 0
@@ -177,7 +175,7 @@ extension FakeCluster.State {
         // A failed operation may have changed the session too.
         defer { nodes[node].sessions[id] = session }
         let (value, data) = try volume.perform(operation, body, in: &session)
-        if node == 0, diesAfter?(operation) == true { nodes[0].isAlive = false }
+
         return data ?? json { FileOutcome(value: value, cost: OperationCost()).write(to: &$0) }
     }
 }

@@ -180,7 +180,15 @@ private final class RecordingVolume: MountableSession {
         _ = await stat("file-1")
         let before = session.resets
         for name in ["file-1", "file-2"] { try await session.perform(.remove(path: path(name), recursive: false)) }
+        try await session.drain()
+        // Until a caller has been told, nothing builds on the loss and nothing is published.
+        var background = CommitOptions()
+        background.leavesOutOpenFiles = true
+        for operation in [.commit(background), FileOperation.remove(path: path("file-3"), recursive: false)] {
+            await #expect(throws: FileFailure.self) { try await session.perform(operation) }
+        }
         let failure = await #expect(throws: FileFailure.self) { try await session.perform(.commit(CommitOptions())) }
+        #expect(node.requests("commit") == 0)
         #expect(failure?.code == .noSpace && session.resets == before + 1)
         try await session.perform(.commit(CommitOptions()))
         #expect(node.state.withLock { $0.actions.count } == 1)
@@ -211,9 +219,8 @@ private final class RecordingVolume: MountableSession {
         let file = try #require(await stat("file-1"))
         _ = try await session.open(FilePath(base: file.inode, components: []), .read)
         #expect(node.requests("open") == 0)
-        await session.pauseWrites()
-        #expect(node.requests("open") == 1 && !session.isCaching)
-        #expect(await session.resumeWrites() && session.isCaching)
+        try await session.perform(.reload(.latest, discard: false))
+        #expect(node.requests("open") == 1 && session.isCaching)
     }
 }
 

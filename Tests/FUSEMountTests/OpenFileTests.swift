@@ -83,8 +83,8 @@ import Testing
         try await mount.unlock(key, whole)
         try await mount.close(other, owner: 7)
         // The whole mount hears of it by itself, once.
-        #expect(await failure { try await mount.flushAll() } == .quotaExceeded)
-        try await mount.flushAll()
+        #expect(await failure { try await mount.commit(CommitOptions()) } == .quotaExceeded)
+        try await mount.commit(CommitOptions())
         #expect(await failure { try await mount.synchronize(number, through: writer) } == .quotaExceeded)
         try await mount.close(writer, owner: 0)
     }

@@ -4,10 +4,18 @@ package import Primitives
 
 /// What a cache has to know about the snapshot that a volume's session reads.
 package struct SessionSnapshot: Sendable {
-    /// Grows whenever the session shows something that its own changes do not explain, as after a reload or a failover.
+    /// Grows whenever the session shows something that its own changes do not explain, as after a reload.
     package var epoch: UInt64 = 0
     /// Whether the node reports reloads and accepts batches. Older nodes do neither.
     package var acceptsBatches = false
+    /// How often a failover has lost staged changes or the snapshot.
+    package var losses: UInt64 = 0
+    /// Whether the next commit will report such a loss.
+    package var hasLoss = false
+    /// Whether a commit may have something to publish.
+    package var hasStaged = true
+    /// Whether a majority of the volume's regions is unreachable.
+    package var isCutOff = false
 
     package init() {}
 }
@@ -18,12 +26,8 @@ package protocol MountableSession: FileSession {
     /// distinguish its own change from those of other clients.
     func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply
 
-    /// Waits until a node serves a volume's session. Throws if staged changes were lost.
-    func confirm() async throws(FileFailure)
-    /// Holds changes back while another process commits or reloads the session, until `resumeWrites` or for a bounded time.
-    func pauseWrites() async
-    /// Returns false if the node does not answer.
-    func resumeWrites() async -> Bool
+    /// Performs a commit, a reload or a status request. It fails after `limit`, or when the node refuses, whatever the timeout policy.
+    func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue
     var snapshot: SessionSnapshot { get }
 }
 
@@ -32,8 +36,9 @@ extension MountableSession {
         try await perform(operation, payload: payload)
     }
 
-    package func confirm() async throws(FileFailure) {}
-    package func pauseWrites() async {}
-    package func resumeWrites() async -> Bool { true }
+    package func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue {
+        try await perform(operation, payload: nil).outcome.value
+    }
+
     package var snapshot: SessionSnapshot { SessionSnapshot() }
 }

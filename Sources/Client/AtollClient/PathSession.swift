@@ -17,7 +17,7 @@ final class PathSession: Sendable {
     let info: FileSystemInfo
     private let endpoint: SessionEndpoint
     private let timeout: Duration
-    private let readers: OpenReaders
+
     private let gate = CallGate()
     private let heartbeat: Task<Void, Never>
     /// Temporary files of failed writes that could not be removed yet.
@@ -41,12 +41,12 @@ final class PathSession: Sendable {
         }
         let nodes = RegionNodes(client, region: node.region.name)
         let link = SessionEndpoint.Link(generation: 1, node: nodes.node(client.address), nodeID: node.node, session: session)
-        await nodes.learn(from: link.node)
-        let readers = OpenReaders()
+        await nodes.learn(from: client.address)
         let endpoint = SessionEndpoint(
-            nodes, report.id, options, link: link, version: status.version, timeoutPolicy: .fail(settings.timeout),
-            spool: isVolume && !status.readOnly ? spool(limit: settings.spoolSize) : nil, delegate: readers)
-        return PathSession(FileSystemInfo(report), endpoint, readers, timeout: settings.timeout)
+            nodes, report.id, options, link: link, status: status, timeoutPolicy: .fail(settings.timeout),
+            spool: isVolume && !status.readOnly ? spool(limit: settings.spoolSize) : nil, delegate: ClientDelegate())
+        if isVolume { await endpoint.maintainCheckpoint() }
+        return PathSession(FileSystemInfo(report), endpoint, timeout: settings.timeout)
     }
 
     private static func spool(limit: UInt64) -> JournalSpool? {
@@ -55,10 +55,10 @@ final class PathSession: Sendable {
             ?? JournalSpool(in: "/var/tmp", limit: limit)
     }
 
-    private init(_ info: FileSystemInfo, _ endpoint: SessionEndpoint, _ readers: OpenReaders, timeout: Duration) {
+    init(_ info: FileSystemInfo, _ endpoint: SessionEndpoint, timeout: Duration) {
         self.info = info
         self.endpoint = endpoint
-        self.readers = readers
+
         self.timeout = timeout
         heartbeat = Task { await endpoint.keepAlive() }
     }
@@ -168,7 +168,7 @@ final class PathSession: Sendable {
 
     func remove(_ path: FilePath, recursive: Bool) async throws {
         _ = try await endpoint.perform(.remove(path: path, recursive: recursive), payload: nil, object: try await identity(path))
-        readers.forget(under: path)
+
     }
 
     func rename(_ source: FilePath, to destination: FilePath, overwrite: Bool) async throws {
@@ -177,14 +177,12 @@ final class PathSession: Sendable {
 
     private func rename(_ source: FilePath, _ object: InodeID?, to destination: FilePath, overwrite: Bool) async throws {
         _ = try await endpoint.perform(.rename(from: source, to: destination, noReplace: !overwrite), payload: nil, object: object)
-        readers.forget(under: source)
-        readers.forget(under: destination)
+
     }
 
-    /// The inode by which the session recognises its own change after a lost reply. Nil if a failover may renumber the object.
+    /// The inode by which a network file system's session recognises its own change after a lost reply.
     private func identity(_ path: FilePath) async throws -> InodeID? {
-        let inode = try await stat(path, followLinks: false).inode
-        return ShownNumbers.isSessionsOwn(inode) ? nil : inode
+        endpoint.isVolume ? nil : try await stat(path, followLinks: false).inode
     }
 
     // MARK: Content
@@ -194,7 +192,7 @@ final class PathSession: Sendable {
         guard case .opened(let handle, let attributes) = try await endpoint.perform(.open(path: path, mode: .read)).value else {
             throw FileFailure.unexpectedReply
         }
-        readers.add(handle, attributes.inode, at: path)
+
         var failure: (any Error)?
         do {
             var offset = range.lowerBound
@@ -211,7 +209,7 @@ final class PathSession: Sendable {
             }
         } catch { failure = error }
         _ = try? await endpoint.perform(.close(handle: handle, abandon: true))
-        readers.remove(handle)
+
         if let failure { throw failure }
     }
 
@@ -274,25 +272,26 @@ final class PathSession: Sendable {
     // MARK: Versions
 
     func commit(_ options: CommitOptions) async throws -> CommitReceipt {
+        try checkLoss()
         try await removeLeftovers()
-        // Changes staged after a loss must not be published as if they were complete.
-        try checkLoss()
         // `perform` would clear the loss when it reports it, even if the caller was cancelled and never sees the error.
-        guard case .receipt(let receipt) = try await endpoint.commit(options) else { throw FileFailure.unexpectedReply }
-        try checkLoss()
-        return receipt
+        do throws(FileFailure) { return try await endpoint.commitInsistently(options, reportsLoss: false) } catch {
+            try checkLoss()
+            throw error
+        }
     }
 
     func reload(discard: Bool) async throws -> VersionID {
         if !discard { try checkLoss() }
-        guard case .session(let status) = try await endpoint.perform(.reload(.latest, discard: discard)).value else {
-            throw FileFailure.unexpectedReply
+        let status: SessionStatus
+        do throws(FileFailure) {
+            status = try await endpoint.reload(.latest, discard: discard, until: .now + timeout, reportsLoss: false)
+        } catch {
+            if !discard { try checkLoss() }
+            throw error
         }
-        if discard {
-            try? endpoint.tellLoss()
-            leftovers.withLock { $0 = [] }
-        }
-        try checkLoss()
+        if discard { leftovers.withLock { $0 = [] } }
+
         return status.version
     }
 
@@ -304,18 +303,6 @@ final class PathSession: Sendable {
     }
 }
 
-/// The paths of files that are being read, by which a successor session reopens them.
-private final class OpenReaders: SessionDelegate {
+private struct ClientDelegate: SessionDelegate {
     let role = "client"
-    private let files = Mutex<[HandleID: (inode: InodeID, path: FilePath)]>([:])
-
-    func path(of inode: InodeID) -> FilePath? { files.withLock { $0.values.first { $0.inode == inode }?.path } }
-
-    func add(_ handle: HandleID, _ inode: InodeID, at path: FilePath) { files.withLock { $0[handle] = (inode, path) } }
-    func remove(_ handle: HandleID) { files.withLock { $0[handle] = nil } }
-
-    /// The path may now name another file. After a failover its readers fail with `stale` instead of mixing two contents.
-    func forget(under path: FilePath) {
-        files.withLock { files in files = files.filter { !$0.value.path.components.starts(with: path.components) } }
-    }
 }

@@ -27,10 +27,10 @@ public final class Volume: RemoteFileSystem, @unchecked Sendable {
 
     /// Publishes the staged changes atomically as a new version. Waits for running writes first.
     ///
-    /// If staged changes were lost in a failover, every commit throws `ioError` and publishes nothing until `reload(discard: true)`.
+    /// If staged changes were lost in a failover, every change and commit throws `ioError` until `reload(discard: true)`.
     ///
     /// - Parameters:
-    ///   - message: A note for the volume's history. The library appends the host, the process id and a random number.
+    ///   - message: A note for the volume's history. The library appends the host and the process id.
     ///   - ifUnchanged: Throw `conflict` instead of overwriting a file that another session has changed. The changes stay staged.
     @discardableResult
     public func commit(message: String = "", ifUnchanged: Bool = false) async throws(AtollError) -> Receipt {

@@ -84,7 +84,7 @@ extension MountedFiles {
         }
         guard !hasMemory(key.node) else { return }
         // Who takes a lock sees what its last holder has written. What can not be written here is told to whoever syncs or closes.
-        try? await settle(key.node, waits: false) { .flush(handle: $0) }
+        try? await settle(key.node, waits: false)
         state.withLock { state in
             // Attributes that were asked for before the lock was had are those of an older file.
             state.nodes.hasChanged(key.node)
@@ -131,7 +131,7 @@ extension MountedFiles {
 
     /// What programs have changed in mappings reaches the mount, as with Linux's NFS client (`do_unlk` in fs/nfs/file.c): the kernel writes changed
     /// pages before it lets go of them (`invalidate_inode_pages2_range` in mm/truncate.c). Only those who may write have any.
-    private func writeMappings(_ number: UInt64) async {
+    func writeMappings(_ number: UInt64) async {
         guard let tell = notify.function, state.withLock({ $0.nodes[number]?.writer }) != nil else { return }
         await tell(number, .content)
     }

@@ -57,21 +57,7 @@ extension MountedFiles.State {
 }
 
 extension MountedFiles {
-    /// Attributes of any file, read in this order around a commit or a reload that somebody asks of the node itself: they have `settleAll`,
-    /// `pauseWrites` and `renewAll` done. The first is empty, or says why not, in `refusalLimit` bytes at most.
-    package static let (settlingAttribute, lendingAttribute, renewingAttribute) = ("atoll.settled", "atoll.lent", "atoll.renewed")
-    package static let refusalLimit = 1_024
     private static let checkedAtOnce = 16
-
-    /// What was written so far is staged, of files that stay open too.
-    func settleAll() async -> [UInt8] {
-        do throws(FileFailure) {
-            let dirty = state.withLock { $0.nodes.nodes.values.filter { $0.pending != nil }.map(\.number) }
-            for number in dirty { try await settle(number, waits: false) { .flush(handle: $0) } }
-            try await endpoint.confirm()
-            return []
-        } catch { return Array([error.cause, error.hint].filter { !$0.isEmpty }.joined(separator: "; ").utf8.prefix(Self.refusalLimit)) }
-    }
 
     /// How long the kernel may believe that there is no such name (seconds); nil where it has to ask each time, as on a network file system:
     /// others may be about to make what a program waits for.
@@ -94,19 +80,13 @@ extension MountedFiles {
         return max(0, (until - .now) / .seconds(1))
     }
 
-    /// Ends the pause of a `volume commit` or `volume reload`, and returns when programs see its result.
-    func renewAll() async {
-        let isServed = await endpoint.resumeWrites()
-        await renew(isServed: isServed, always: volume?.isCaching != true)
-    }
-
-    /// Renews the kernel's caches when the session changes without `renewAll`, as in a failover or a reload through the API.
+    /// Renews the kernel's caches when the session changes without a reload, as when a failover loses changes.
     package func followSnapshot() async {
-        while volume != nil, (try? await Task.sleep(for: .milliseconds(100))) != nil { await renew(isServed: true, always: false) }
+        while volume != nil, (try? await Task.sleep(for: .milliseconds(100))) != nil { await renew(always: false) }
     }
 
     /// Waits for an earlier renewal, and starts another if the session has changed since that one began.
-    private func renew(isServed: Bool, always: Bool) async {
+    func renew(always: Bool) async {
         let own = Flight()
         while let other = state.withLock({ state -> Flight? in
             defer { state.renewal.flight = state.renewal.flight ?? own }
@@ -126,12 +106,12 @@ extension MountedFiles {
             return true
         }
         // A task of its own: an interrupted command must not leave stale entries behind.
-        if isNeeded { await Task { await invalidateChanges(isServed: isServed) }.value }
+        if isNeeded { await Task { await invalidateChanges() }.value }
     }
 
     /// Invalidates the names that were missing, the names that now belong to another object, and the attributes that differ. Other names
     /// stay: the kernel would drop pages and working directories with them.
-    private func invalidateChanges(isServed: Bool) async {
+    private func invalidateChanges() async {
         guard let tell = notify.function else { return }
         let (numbers, missing) = state.withLock { ($0.nodes.nodes.keys.sorted(), $0.missing.removeAll()) }
         for place in missing { await tell(place.parent, .name(place.name)) }
@@ -143,7 +123,7 @@ extension MountedFiles {
                     var isCurrent = false
                     // `until` describes the attributes. A name that is cached until a reload may outlast them.
                     let mayBeCached = self.options.cachesUntilReload || until.map({ .now < $0 }) == true
-                    for place in places where isServed && mayBeCached {
+                    for place in places where mayBeCached {
                         let found = await self.attributes(at: place)
                         if found?.inode != inode { await tell(place.parent, .name(place.name)) }
                         isCurrent = found.map { old?.looksLike($0) == true } ?? false

@@ -1,8 +1,8 @@
-package import FileAPI
+import FileAPI
 package import FileService
 import Glibc
 import NIOCore
-package import Primitives
+import Primitives
 import Synchronization
 
 /// An object as the kernel is given it: its number with the mount, and its attributes.
@@ -37,6 +37,12 @@ package final class MountedFiles: Sendable {
         var directories: [UInt64: OpenDirectory] = [:]
         /// Open files that the kernel has let go of, and that are not closed yet.
         var closing: [UInt64: Closing] = [:]
+        /// Volumes: ends when the last file that was open for writing, and all before it, are closed.
+        var lastWriterClose: Flight?
+        /// The flushes in progress, by object.
+        var flushes: [UInt64: Flush] = [:]
+        /// A write error of a file that is closed by now, for the next `sync`. `wasReturned`: a close(2) has returned it.
+        var unreported: (failure: FileFailure, wasReturned: Bool)?
         /// Names that are being taken from files that nobody here had open.
         var leaving: [Place: Closing] = [:]
         /// The handles of the session that stand for owners of locks.
@@ -62,6 +68,8 @@ package final class MountedFiles: Sendable {
         var removes = false
         /// The directory that has its hidden name.
         var hiddenIn: InodeID?
+        /// The close that comes before it.
+        var follows: Flight?
         let isOver = Flight()
     }
 
@@ -75,6 +83,8 @@ package final class MountedFiles: Sendable {
         var ahead = ReadAhead()
         /// Why writes to its object were lost while it was open, until it is told.
         var loss: FileFailure?
+        /// Whether it has changed the file's content or size.
+        var hasWritten = false
     }
 
     let endpoint: any MountableSession
@@ -184,20 +194,6 @@ package final class MountedFiles: Sendable {
         state.withLock { state in state.nodes.number(at: place).flatMap { state.nodes[$0]?.inode } }
     }
 
-    /// Where an object is, by the names that the kernel knows; nil where it knows none.
-    package func path(of inode: InodeID) -> FilePath? {
-        state.withLock { state in
-            guard let number = state.nodes.number(of: inode) else { return nil }
-            // Removed while it is open: under the name that it has until the last close.
-            if let hidden = state.nodes[number]?.hidden {
-                guard let directory = state.nodes.number(of: hidden.directory), let names = state.nodes.names(directory) else { return nil }
-                return FilePath(base: options.root, components: names + [hidden.name])
-            }
-            guard let names = state.nodes.names(number) else { return nil }
-            return FilePath(base: options.root, components: names)
-        }
-    }
-
     /// The name by which the kernel last found an object.
     func place(_ number: UInt64) -> Place? { state.withLock { $0.nodes[number]?.place } }
 
@@ -266,7 +262,10 @@ package final class MountedFiles: Sendable {
         var changes = changes
         changes.followsLinks = false
         let attributes = try await attributes(.setAttributes(path: try path(number), changes: changes))
-        state.withLock { $0.nodes.hasChanged(number) }
+        state.withLock { state in
+            state.nodes.hasChanged(number)
+            if changes.size != nil { state.noteWritten(number) }
+        }
         return tell(attributes, of: number, asked: moment())
     }
 
@@ -275,69 +274,4 @@ package final class MountedFiles: Sendable {
         return statistics
     }
 
-    // MARK: The whole
-
-    /// What programs have written reaches the file system; the session is not ended. Throws the first failure when all were tried.
-    func flushAll() async throws(FileFailure) {
-        // In the order of the table, which does not matter: each file stands for itself.
-        let dirty = state.withLock { $0.nodes.nodes.values.filter { $0.pending != nil || $0.hasFailed }.map(\.number) }
-        var failure: FileFailure?
-        for number in dirty {
-            do throws(FileFailure) {
-                try await flush(number)
-                // Those who have it open are told all the same.
-                let loss = state.withLock { state in state.nodes.update(number) { $0.takeFailure() } ?? nil }
-                failure = failure ?? loss
-            } catch { failure = failure ?? error }
-        }
-        if let failure { throw failure }
-    }
-
-    /// Whether `end` has anything to write, to take away or to publish.
-    package var hasWork: Bool {
-        if options.kind == .volume, !options.readOnly { return true }
-        return state.withLock { state in
-            !state.closingWithWork.isEmpty || state.nodes.nodes.values.contains { $0.pending != nil || $0.hasFailed || $0.hidden != nil }
-        }
-    }
-
-    /// As `commit`, when the mount is over: programs that have ended left a part of their work to requests that nobody waits for. What
-    /// was removed while it was open goes with it.
-    package func end() async throws(FileFailure) -> CommitReceipt? {
-        for closing in state.withLock({ $0.closingWithWork }) { await closing.wait() }
-        // Before files are closed here: nobody hears of what a close could not write.
-        var failure: FileFailure?
-        do throws(FileFailure) { try await flushAll() } catch { failure = error }
-        // The kernel tells no more of what is closed with the mount (`fuse_abort_conn`). In any order: each stands for itself.
-        let open = state.withLock { state in state.files.filter { state.nodes[$0.value.node]?.hidden != nil }.map(\.key) }
-        await withTaskGroup(of: Void.self) { group in
-            for (index, open) in open.enumerated() {
-                if index >= Self.closedAtOnce { await group.next() }
-                group.addTask { await self.release(open) }
-            }
-        }
-        if let failure { throw failure }
-        return try await commit("unmount")
-    }
-    private static let closedAtOnce = 64
-
-    /// Publishes what is staged, of a volume; nothing else has commits.
-    @discardableResult
-    func commit(_ message: String) async throws(FileFailure) -> CommitReceipt? {
-        try await flushAll()
-        guard options.kind == .volume, !options.readOnly else { return nil }
-        let operation = FileOperation.commit(CommitOptions(message: message))
-        guard case .receipt(let receipt) = try await ask(operation) else { throw unexpected(operation) }
-        return receipt
-    }
-}
-
-extension MountedFiles.State {
-    /// Of files that are being closed: those that something would be left of. What was only read asks nothing of a home that is away.
-    fileprivate var closingWithWork: [Flight] {
-        closing.values.filter { closing in
-            guard !closing.removes, let node = nodes[closing.node] else { return closing.removes }
-            return node.hidden != nil || closing.writes && node.pending != nil
-        }.map(\.isOver)
-    }
 }

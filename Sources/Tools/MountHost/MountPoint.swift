@@ -1,4 +1,5 @@
 import CFuse
+import CLinux
 import Console
 import Foundation
 import LocalCluster
@@ -36,6 +37,7 @@ package struct MountPoint: Sendable {
         let device: String
         /// Who may take it away, beside root; nil where the file system has no such user.
         let user: uid_t?
+        let isReadOnly: Bool
         package var isOurs: Bool { type == MountPoint.type }
     }
 
@@ -55,7 +57,8 @@ package struct MountPoint: Sendable {
             guard fields.count > 4, rest.count > 1, Self.unescaped(fields[4]) == path else { continue }
             let user = rest.last?.split(separator: ",").first { $0.hasPrefix("user_id=") }?.dropFirst(8)
             let mount = Mounted(
-                type: String(rest[0]), source: Self.unescaped(rest[1]), device: String(fields[2]), user: user.flatMap { uid_t($0) })
+                type: String(rest[0]), source: Self.unescaped(rest[1]), device: String(fields[2]), user: user.flatMap { uid_t($0) },
+                isReadOnly: rest.last?.hasPrefix("ro") == true)
             found.append(mount)
         }
         return found
@@ -79,8 +82,8 @@ package struct MountPoint: Sendable {
     /// Nobody serves what is mounted there any more. One that is served is not asked: it may wait for a region that is away.
     var isStale: Bool {
         if let record = MountRecord.read(self), record.process.state != .gone { return false }
-        var status = stat()
-        guard stat(path, &status) != 0 else { return false }
+        // The kernel would answer stat(2) from its cache.
+        guard getxattr(path, "atoll.alive", nil, 0) < 0 else { return false }
         return errno == ENOTCONN || errno == ECONNABORTED
     }
 
@@ -129,6 +132,8 @@ package struct MountPoint: Sendable {
     /// Fails unless a file system can be mounted there; a mount that its process has left is taken away, with a word.
     package func prepare() throws {
         if let there = mounted {
+            // A process that has just been killed needs a moment to exit.
+            for _ in 0..<30 where there.isOurs && !isStale { usleep(10_000) }
             guard there.isOurs, isStale else {
                 throw CommandFailure(
                     "mount", path, "something is mounted there: \(there.source) (\(there.type))",

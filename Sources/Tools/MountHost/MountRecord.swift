@@ -26,6 +26,8 @@ package struct MountRecord: Codable, Sendable {
     package var state: String
     /// Why it failed, or what could not be published at its end.
     var failure: String?
+    /// `atoll unmount` has shown `failure`.
+    var wasReported: Bool?
     /// Where its process writes what it has to say.
     var log: String?
     /// The mount's device number, such as `0:52`. Older versions do not write it.
@@ -34,6 +36,8 @@ package struct MountRecord: Codable, Sendable {
     var tokenFile: String?
     /// The absolute path of the mount's CA file.
     var caFile: String?
+    /// Older versions do not write it.
+    var readOnly: Bool?
     /// A warning that has reached only the log; `atoll unmount` prints it.
     var warning: String?
 

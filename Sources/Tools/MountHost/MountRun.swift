@@ -79,7 +79,7 @@ package struct MountRun: Sendable {
     /// `isGuarded` puts a `MountGuard` under the mount.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
         let delegate = MountSessionDelegate()
-        let endpoint = try await endpoint(found, connection, delegate)
+        let (endpoint, nodes) = try await endpoint(found, connection, delegate)
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = settings.readOnly || settings.at != nil
@@ -96,7 +96,7 @@ package struct MountRun: Sendable {
         }
         let session: any MountableSession = found.id.kind == .volume ? CachingSession(endpoint, log: delegate.log) : endpoint
         let files = MountedFiles(endpoint: session, options: options, chunks: settings.cache.open(beside: point))
-        delegate.nameOf.set { [weak files] in files?.path(of: $0) }
+
         let mount: FUSESession
         let recorder: MountRecorder?
         do {
@@ -106,6 +106,10 @@ package struct MountRun: Sendable {
         } catch {
             await endpoint.end(closes: !endpoint.isAdopted)
             throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
+        }
+        if found.id.kind == .volume {
+            let handler = MountRequestHandler(files: files, endpoint: endpoint, nodes: nodes, volume: found)
+            mount.control.handler.set { await handler.reply(to: $0) }
         }
         if let refusal = attach(mount, isGuarded: isGuarded) {
             // What the last mount had staged stays for the next attempt.
@@ -119,7 +123,7 @@ package struct MountRun: Sendable {
                 mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
                 state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection),
-                caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }), at: point)
+                caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }, readOnly: options.readOnly), at: point)
         delegate.onMove.set { record.moved(to: $0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }
@@ -134,7 +138,7 @@ package struct MountRun: Sendable {
         }
         let tasks =
             [Task { await endpoint.keepAlive() }, Task { await files.sendInBackground() }, Task { await files.flushInBackground() }]
-            + [Task { await files.renewOpenFiles() }, Task { await files.followSnapshot() }] + background(endpoint, found.id.kind)
+            + [Task { await files.renewOpenFiles() }, Task { await files.followSnapshot() }] + background(files, found.id.kind)
         return Served(
             endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
     }
@@ -178,7 +182,7 @@ package struct MountRun: Sendable {
 
     /// The session, and the nodes that can have it after this one.
     private func endpoint(_ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate) async throws
-        -> SessionEndpoint
+        -> (SessionEndpoint, RegionNodes)
     {
         let options = try options(found.id.kind)
         let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
@@ -188,28 +192,27 @@ package struct MountRun: Sendable {
             // That of the connection tells what it waits for.
             let client = left?.node.client ?? connection.client
             let session = if let left { left.session } else { try await fresh(found, options, connection) }
-            await nodes.learn(from: node)
+            await nodes.learn(from: node.address)
             let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await client.status().node, session: session)
             guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
                 throw CommandFailure("mount", point.path, "the node did not report the session's status")
             }
             let spool = found.id.kind == .volume && !begun.readOnly ? settings.cache.spool() : nil
             let endpoint = SessionEndpoint(
-                nodes, found.id, options, link: link, version: begun.version, timeoutPolicy: settings.timeoutPolicy, spool: spool,
+                nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: spool,
                 delegate: delegate)
-            if found.id.kind == .volume { endpoint.begin(with: begun) }
-            if left != nil { endpoint.adopt() }
-            return endpoint
+            if found.id.kind == .volume { await endpoint.maintainCheckpoint() }
+            return (endpoint, nodes)
         } catch {
             await nodes.shutdown()
             throw error
         }
     }
 
-    private func background(_ endpoint: SessionEndpoint, _ kind: FilesystemKind) -> [Task<Void, Never>] {
+    private func background(_ files: MountedFiles, _ kind: FilesystemKind) -> [Task<Void, Never>] {
         let seconds = settings.commitEvery ?? 5
         guard kind == .volume, !settings.readOnly, settings.at == nil, seconds > 0 else { return [] }
-        return [Task { await endpoint.commitInBackground(every: .seconds(Int64(seconds))) }]
+        return [Task { await files.commitInBackground(every: .seconds(Int64(seconds))) }]
     }
 
     private func reader(_ mount: FUSESession) -> MountEnd {
@@ -258,7 +261,12 @@ package struct MountRun: Sendable {
         let (endpoint, record) = (served.endpoint, served.record)
         if served.mount.files.hasWork { record.finishes() }
         do {
-            let receipt = try await Self.within(Self.lastCommit) { try await served.mount.files.end() }
+            let receipt = try await Self.within(Self.lastCommit) {
+                try await served.mount.files.end { failure in
+                    Terminal.error(
+                        "warning: a write failed, and its program may not have noticed: \(Terminal.escaped(failure.description))")
+                }
+            }
             if let conflicts = receipt?.conflicts, !conflicts.isEmpty {
                 Terminal.error("\(conflicts.count) conflicts: see `atoll volume conflicts`")
             }

@@ -4,14 +4,12 @@ import FUSEMount
 import FileAPI
 import Primitives
 
-/// Connects a mount's session to its log, its request statistics and the names that the kernel knows.
+/// Connects a mount's session to its log and its request statistics.
 struct MountSessionDelegate: SessionDelegate {
     let role = "mount"
-    /// `nameOf` and `onMove` are set after the session is open, because the mount is built on the session.
-    let nameOf = Hook<@Sendable (InodeID) -> FilePath?>()
+    /// Set after the session is open, because the mount is built on the session.
     let onMove = Hook<@Sendable (SessionEndpoint.Link) -> Void>()
 
-    func path(of inode: InodeID) -> FilePath? { nameOf.function?(inode) }
     func moved(to link: SessionEndpoint.Link) { onMove.function?(link) }
     func log(_ message: String) { Terminal.error(Terminal.escaped(message)) }
 

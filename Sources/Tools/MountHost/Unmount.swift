@@ -31,7 +31,12 @@ package enum Unmount {
                 hint: isBusy ? "stop it (`fuser -vm \(point.path)` shows it), or use --lazy" : "run it as the user who mounted it")
         }
         if isStale { Terminal.error("removed a stale mount of \(there.source) at \(point.path): its process had exited") }
-        guard let record else { return }
+        guard let record else {
+            guard isStale, there.source.hasPrefix("volume/"), !there.isReadOnly else { return }
+            throw CommandFailure(
+                "unmount", point.path, "unmounted, but this user has no record of the mount here, so its staged changes are uncommitted",
+                hint: "within 15 minutes of its exit, run `atoll unmount` as its user and in its mount namespace to commit them")
+        }
         try await finish(point, record, lazy: lazy)
     }
 
@@ -46,6 +51,8 @@ package enum Unmount {
 
     private static func finish(_ point: MountPoint, _ record: MountRecord, lazy: Bool) async throws {
         if let warning = record.warning { Terminal.error(warning) }
+        // An earlier `atoll unmount` has reported the failure, so this one tries the commit again.
+        let isRetry = record.failure != nil && record.wasReported == true && record.source.hasPrefix("volume/")
         if await !record.process.waitUntilGone(Self.notice) {
             if lazy {
                 return Terminal.error("the mount process (\(record.owner.pid)) will commit and exit when the last open file is closed")
@@ -65,17 +72,19 @@ package enum Unmount {
             isTold = true
         }
         guard let left = MountRecord.read(point) else { return }
-        if let failure = left.failure {
+        if let failure = left.failure, !isRetry {
+            var reported = left
+            reported.wasReported = true
+            try? reported.write(point)
             throw CommandFailure(
                 "unmount", point.path, "unmounted, but some changes were not committed: \(failure)",
                 hint: record.source.hasPrefix("volume/")
-                    ? "remount it at the same mount point within 15 minutes to recover the staged changes"
+                    ? "within 15 minutes, repeat this command or remount it at the same mount point to recover the staged changes"
                     : "repeat the latest writes; a network file system does not stage changes")
         }
         // Of a network file system its locks are left, which the next mount here ends.
         guard record.source.hasPrefix("volume/") else { return }
-        Terminal.error(
-            "the mount process was killed; the node keeps its staged changes for 15 minutes: remount here to recover them"
-        )
+        guard left.readOnly != true else { return MountRecord.remove(point) }
+        try await DeadMount(record: left, point: point).publish()
     }
 }

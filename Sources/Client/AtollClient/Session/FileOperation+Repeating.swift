@@ -3,16 +3,6 @@ import Primitives
 import Synchronization
 
 extension FileOperation {
-    /// A volume's session stages it: it does not go together with a commit, and is staged again where the session is lost.
-    var isJournaled: Bool {
-        switch self {
-        case .write, .flush, .sync, .close, .make, .makeDirectory, .remove, .rename, .exchange, .makeNode, .zeroRange, .link, .symlink,
-            .setAttributes, .allocate, .copy, .copyRange, .setXattr, .removeXattr, .batch:
-            true
-        default: false
-        }
-    }
-
     var handle: HandleID? {
         switch self {
         case .read(let handle, _, _), .write(let handle, _), .sync(let handle), .flush(let handle), .close(let handle, _),
@@ -37,7 +27,7 @@ extension FileOperation {
     }
 }
 
-// What became of an operation whose answer was lost, and which may not be carried out twice. The answer was lost because
+// Network file systems: what became of an operation whose answer was lost, and which may not be carried out twice. The answer was lost because
 // the node was, or a region is cut off; by now somebody answers. A name that is found as the operation would have left it
 // was left so by it: the objects are told apart by their numbers.
 
@@ -62,21 +52,16 @@ extension SessionEndpoint {
         case .make(let path, let new):
             guard let now = try await look(path, link, end), now.type == new.form.type, now.owner == new.owner else { return nil }
             guard case .symlink(let target) = new.form else { return nil }
-            let asked = try await translated(.readLink(path: path), link, end).operation
-            guard case .link(target) = try await call(asked, nil, link, end).outcome.value else { return nil }
+            guard case .link(target) = try await call(.readLink(path: path), nil, link, end).outcome.value else { return nil }
             return .attributes(now)
         default: return nil
         }
     }
 
-    /// By the numbers that the mount shows; nil where there is nothing.
+    /// Nil where there is nothing.
     private func look(_ path: FilePath, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> FileAttributes? {
-        let asked = try await translated(.stat(path: path, followLinks: false), link, end).operation
         do throws(FileFailure) {
-            let value = try await call(asked, nil, link, end).outcome.value
-            guard let value = state.withLock({ $0.isPresent(link) ? $0.shown(value, place) : nil }) else {
-                throw FileFailure(.unavailable, operation: "stat", object: path.description, cause: "the session was replaced")
-            }
+            let value = try await call(.stat(path: path, followLinks: false), nil, link, end).outcome.value
             guard case .attributes(let found) = value else { return nil }
             return found
         } catch {

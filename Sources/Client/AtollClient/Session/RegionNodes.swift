@@ -1,11 +1,14 @@
 package import APIClient
 import APISchema
-import Primitives
+package import FileAPI
+package import FileService
+package import NIOCore
+package import Primitives
 import Synchronization
 
 /// The nodes of a region that can have a mount's session, with a client for each. Their list is asked of the node that
 /// serves, again and again: when it is gone it is too late to ask.
-package final class RegionNodes: Sendable {
+package final class RegionNodes: SessionNodes {
     /// A node as a mount uses it.
     package struct Node: Sendable {
         package let address: String
@@ -34,7 +37,7 @@ package final class RegionNodes: Sendable {
         state = Mutex(State(addresses: [origin.address]))
     }
 
-    var addresses: [String] { state.withLock { $0.addresses } }
+    package var candidates: [any SessionNode] { state.withLock { $0.addresses }.map(node) }
 
     package func node(_ address: String) -> Node {
         state.withLock { state in
@@ -54,7 +57,8 @@ package final class RegionNodes: Sendable {
 
     /// Takes over what a node says of its region's others. Those that are not named any more are kept behind the rest:
     /// they may come back.
-    package func learn(from node: Node) async {
+    package func learn(from address: String) async {
+        let node = node(address)
         guard let members = try? await node.probe.members() else { return }
         let named = Self.addresses(of: members, in: region, like: origin.address)
         state.withLock { state in
@@ -84,4 +88,32 @@ package final class RegionNodes: Sendable {
             await node.probe.shutdown()
         }
     }
+}
+
+extension RegionNodes.Node: SessionNode {
+    package func identity() async throws(FileFailure) -> NodeID { try await probe.status().node }
+
+    package func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+        try await client.openSession(filesystem, options: options, within: within)
+    }
+
+    package func close(_ session: SessionID) async { try? await client.closeSession(session, isPatient: false, within: .seconds(5)) }
+
+    package func stream(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, slack: Duration)
+        async throws(FileFailure) -> FileReply?
+    {
+        try await client.stream(operation, session: session, payload: payload, within: within, slack: slack)
+    }
+
+    package func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration) async throws(FileFailure)
+        -> FileReply
+    {
+        try await client.perform(operation, session: session, payload: payload, within: within)
+    }
+
+    package func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue {
+        try await probe.perform(.sessionStatus, session: session, within: within).outcome.value
+    }
+
+    package func breakOff() { client.breakOff() }
 }

@@ -1,14 +1,10 @@
 package import FileAPI
-package import Primitives
 
-/// The owner of a `SessionEndpoint`: a mount, or a file system that an application has opened. The session may hold its lock during
-/// `path(of:)`, so that method must not call back into the session.
+/// The owner of a `SessionEndpoint`: a mount, or a file system that an application has opened.
 package protocol SessionDelegate: Sendable {
     /// Names the kind of owner in commit messages and errors, such as `mount`.
     var role: String { get }
 
-    /// The current path of an inode. A successor session needs it to find an object that an earlier session created.
-    func path(of inode: InodeID) -> FilePath?
     /// Another node has taken the session over. Called before any operation is sent there.
     func moved(to link: SessionEndpoint.Link)
     /// One line for a log. It may contain control characters.

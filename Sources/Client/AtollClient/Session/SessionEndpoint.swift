@@ -1,4 +1,3 @@
-import APIClient
 package import FileAPI
 package import FileService
 package import NIOCore
@@ -8,11 +7,11 @@ import Synchronization
 /// A session that fails over to another node of its region. Mounts and the public API both use it. Callers see only a pause:
 ///
 /// - open files are opened again, and what was written to them and not flushed is written again;
-/// - a volume's session begins on the version that the old one had, and what was staged is staged again from a journal;
+/// - a volume's session is rebuilt exactly, from a checkpoint and a journal of the changes since, or the loss is reported;
 /// - locks are taken again, where nobody else can have had them meanwhile. Others are lost, and whoever had one is told
 ///   with EIO by everything that is read or written under it, as by Linux's NFS client.
 ///
-/// Files must be created with `make` and opened with `.read` or `.write`: the journal does not record the other open modes.
+/// Files must be created with `make` and opened with `.read` or `.write`: the other open modes cannot be repeated.
 package final class SessionEndpoint: MountableSession {
     /// What is done where the file system's home can not be reached.
     package enum TimeoutPolicy: Sendable {
@@ -32,11 +31,11 @@ package final class SessionEndpoint: MountableSession {
     package struct Link: Sendable {
         /// Counts the sessions of a mount.
         let generation: UInt64
-        package let node: RegionNodes.Node
+        package let node: any SessionNode
         let nodeID: NodeID
         package let session: SessionID
 
-        package init(generation: UInt64, node: RegionNodes.Node, nodeID: NodeID, session: SessionID) {
+        package init(generation: UInt64, node: any SessionNode, nodeID: NodeID, session: SessionID) {
             (self.generation, self.node, self.nodeID, self.session) = (generation, node, nodeID, session)
         }
     }
@@ -51,8 +50,8 @@ package final class SessionEndpoint: MountableSession {
         /// Written and not flushed: what another session has to be told again.
         var unflushed: [KeptWrite] = []
         var unflushedBytes = 0
-        /// What was written until here may be published by a commit though the file is open.
-        var isSynced = false
+        /// Volumes: why a flush failed that no caller had requested. The next flush, sync or close reports it.
+        var flushFailure: FileFailure?
         var locks: [(range: LockRange, exclusive: Bool)] = []
         var hasLostLocks = false
         /// What it had not flushed when a lock on its object was lost is given up. It fails from then on, as a node's handle that failed to write.
@@ -71,34 +70,13 @@ package final class SessionEndpoint: MountableSession {
         var files: [HandleID: OpenFile] = [:]
         /// For calls and files.
         var next: UInt64 = 1
-        var numbers = ShownNumbers()
+
         /// The node answered last.
         var contact = ContinuousClock.now
 
-        // Volumes.
-        var version: VersionID
-        /// What the session sees, for its successor. Nil until the node reports it, and after a commit whose outcome is unknown.
-        var origin: SnapshotOrigin?
-        var snapshot = SessionSnapshot()
-        /// `SessionStatus.reloads`, as last reported for the current session.
-        var reloads: UInt64?
-        var journal = SessionJournal()
-        var hasStaged = false
-        var isAdopted = false
-        var changesUnderWay = 0
-        var changesBegun: UInt64 = 0
         /// Among `files`: closed by their programs, and not at the node.
         var leftOpen: [HandleID] = []
-        /// Changes wait.
-        var isCommitting = false
-        /// The timer that ends the wait if `pauseWrites` began it.
-        var writePause: Task<Void, Never>?
-        /// Most of its regions are not heard, as the node told last.
-        var isCutOff = false
-        /// What a commit under way is known by, and whether another session found it published.
-        var commit: (token: String, leavesOutOpenFiles: Bool, found: CommitReceipt?)?
-        /// Staged changes that were lost: the next commit that somebody waits for says so.
-        var loss: FileFailure?
+        var volume = VolumeState()
     }
 
     /// How long a node goes on with one request that may not be repeated, the API's bound, and with others.
@@ -107,18 +85,20 @@ package final class SessionEndpoint: MountableSession {
     /// Bytes written to one file, and to all together, that are kept for another session; then they are flushed.
     static let (unflushedLimit, unflushedLimitOfAll) = (32 << 20, 128 << 20)
 
-    package let nodes: RegionNodes
+    package let nodes: any SessionNodes
     let filesystem: FilesystemID
     let options: SessionOptions
     let timeoutPolicy: TimeoutPolicy
     let spool: JournalSpool?
     let state: Mutex<State>
+    let turns = TurnQueue()
     let delegate: any SessionDelegate
     private let lastTold = Mutex<String?>(nil)
     private let lastFullDiskCause = Mutex<String?>(nil)
 
+    /// `status` is that of the session of `link`. If it has staged changes, they are those of a client that has died.
     package init(
-        _ nodes: RegionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, version: VersionID,
+        _ nodes: any SessionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, status: SessionStatus,
         timeoutPolicy: TimeoutPolicy, spool: JournalSpool?, delegate: any SessionDelegate
     ) {
         self.nodes = nodes
@@ -127,45 +107,60 @@ package final class SessionEndpoint: MountableSession {
         self.timeoutPolicy = timeoutPolicy
         self.spool = spool
         self.delegate = delegate
-        state = Mutex(State(link: link, version: version))
+        var initial = State(link: link)
+        if filesystem.kind == .volume {
+            initial.volume.follow(status)
+            (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
+            initial.volume.plainVersion = status.staged > 0 ? nil : status.version
+            initial.volume.journal.tear("the session has no checkpoint")
+        }
+        state = Mutex(initial)
     }
 
-    /// The session has staged changes already, of which there is no journal.
-    package func adopt() {
-        state.withLock { state in
-            state.journal.tear()
-            (state.hasStaged, state.isAdopted) = (true, true)
-        }
-    }
-    package var isAdopted: Bool { state.withLock { $0.isAdopted } }
+    package var isAdopted: Bool { state.withLock { $0.volume.isAdopted } }
 
     /// Stops any failover and releases the connections. Without `closes`, the node keeps the session until its idle limit.
     package func end(closes: Bool = true) async {
         let link = link
         let closed = FileFailure(.badHandle, operation: "use", object: "\(filesystem)", cause: "the session is closed")
         state.withLock { $0.end = $0.end ?? closed }
-        if closes { try? await link.node.client.closeSession(link.session, isPatient: false, within: .seconds(5)) }
+        if closes {
+            if state.withLock({ $0.volume.isResumable }) {
+                _ = try? await link.node.perform(.resume(.release), session: link.session, payload: nil, within: .seconds(2))
+            }
+            await link.node.close(link.session)
+        }
         await nodes.shutdown()
     }
 
     var isVolume: Bool { filesystem.kind == .volume }
-    package var snapshot: SessionSnapshot { state.withLock { $0.snapshot } }
+    package var snapshot: SessionSnapshot {
+        state.withLock { state in
+            var snapshot = state.volume.snapshot
+            // A change without a caller may take effect at any moment.
+            if state.volume.abandoned > 0 || state.volume.loss != nil || state.volume.lostView != nil { snapshot.acceptsBatches = false }
+            snapshot.hasStaged = state.volume.hasStaged && !state.isRecovering
+            (snapshot.isCutOff, snapshot.hasLoss) = (state.volume.isCutOff, state.volume.loss != nil)
+            return snapshot
+        }
+    }
     package var link: Link { state.withLock { $0.link } }
     /// A loss of staged changes that no commit has reported yet.
-    package var loss: FileFailure? { state.withLock { $0.loss } }
+    package var loss: FileFailure? { state.withLock { $0.volume.loss } }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
         try await perform(operation, payload: payload, object: nil)
     }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
-        if isVolume, case .commit(let options) = operation {
-            let receipt = try await commit(options)
-            // Afterwards: the commit itself may have been the first to find the node gone.
-            try tellLoss()
-            return Self.reply(receipt)
-        }
-        do throws(FileFailure) { return try await carryOut(operation, payload, object) } catch {
+        do throws(FileFailure) {
+            guard !isVolume else { return try await performOnVolume(operation, payload) }
+            let answer = try await insistently(operation, payload, object)
+            if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) {
+                _ = try await insistently(.flush(handle: handle), nil, nil)
+            }
+            return answer
+        } catch {
             // Nobody asks for that again, and commits leave out what is open.
             if case .close(let handle, _) = operation, error.code == .timedOut { state.withLock { $0.leftOpen.append(handle) } }
             throw error
@@ -179,16 +174,6 @@ package final class SessionEndpoint: MountableSession {
         }
     }
 
-    private func carryOut(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
-        let isJournaled = isVolume && operation.isJournaled
-        if isJournaled { try await beginChange(operation) }
-        defer { if isJournaled { state.withLock { $0.changesUnderWay -= 1 } } }
-        let answer = try await insistently(operation, payload, object)
-        if case .write(let handle, _) = operation { try await boundUnflushed(handle) }
-        if isJournaled { await boundJournal() }
-        return answer
-    }
-
     /// As often as it takes, or as the mount's options allow.
     func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
         let end = timeoutPolicy.end
@@ -196,19 +181,23 @@ package final class SessionEndpoint: MountableSession {
         var isUncertain = false
         while true {
             let link = try await present(until: end, operation)
+            if let lost = state.withLock({ $0.volume.lostView }), !operation.survivesLostView { throw lost }
+            if case .close(let handle, _) = operation, isVolume, state.withLock({ $0.forgetIfFailed(handle) }) { return Self.reply(.done) }
             let failure: FileFailure
             var unflushed = 0
             do throws(FileFailure) {
                 if isUncertain, !operation.mayBeRepeated, let settled = try await settled(operation, object, link, end),
-                    let value = note(operation, nil, settled, 0, object, link)
+                    let value = note(operation, nil, settled, 0, link)
                 {
                     return Self.reply(value)
                 }
-                let asked = try await translated(operation, link, end)
+                let asked = try await translated(operation, link)
                 unflushed = asked.unflushed
                 let answer = try await call(asked.operation, payload, link, end)
                 delegate.completed(operation, answer.outcome, node: link.node.address)
-                if let value = note(operation, payload, answer.outcome.value, asked.unflushed, object, link) {
+                await awaitMove()
+                try state.withLock { state throws(FileFailure) in try state.requireUnaffected(operation, answer.outcome.value) }
+                if let value = note(operation, payload, answer.outcome.value, asked.unflushed, link) {
                     return (FileOutcome(value: value, cost: answer.outcome.cost, waits: answer.outcome.waits), answer.data)
                 }
                 // The session that did it is no more.
@@ -217,7 +206,7 @@ package final class SessionEndpoint: MountableSession {
             } catch { failure = error }
             if case .close(let handle, _) = operation, failure.code == .badHandle, !failure.isOfSession {
                 // It was closed by an answer that was lost.
-                _ = state.withLock { $0.files.removeValue(forKey: handle) }
+                state.withLock { $0.forget(handle) }
                 return Self.reply(.done)
             }
             guard !Task.isCancelled else { throw failure }
@@ -238,6 +227,11 @@ package final class SessionEndpoint: MountableSession {
             do { try await Task.sleep(for: pause) } catch { throw Self.cancelled(operation) }
             pause = min(pause * 2, .seconds(2))
         }
+    }
+
+    /// A reply from the middle of a reload counts only once that reload can no longer be undone by a failover.
+    private func awaitMove() async {
+        while state.withLock({ $0.volume.isMoving && !$0.isRecovering }), !Task.isCancelled { try? await Task.sleep(for: .milliseconds(1)) }
     }
 
     /// Whether it is worth another try, perhaps by another node.
@@ -304,13 +298,13 @@ package final class SessionEndpoint: MountableSession {
         let slack = left == nil ? Duration.seconds(5) : .milliseconds(500)
         guard state.withLock({ $0.isPresent(link) }) else { throw Self.cancelled(operation) }
         // `lose` ends these all at once. A task for each would cost as much as the answer.
-        if let answer = try await link.node.client.stream(
+        if let answer = try await link.node.stream(
             operation, session: link.session, payload: payload, within: bound, slack: slack)
         {
             return answer
         }
         let work = Task {
-            try await link.node.client.perform(operation, session: link.session, payload: payload, within: bound)
+            try await link.node.perform(operation, session: link.session, payload: payload, within: bound)
         }
         let number = state.withLock { state in
             defer { state.next += 1 }
@@ -339,18 +333,22 @@ package final class SessionEndpoint: MountableSession {
     }
 
     /// A reply for which no cost is known.
-    private static func reply(_ value: FileValue) -> FileReply { (FileOutcome(value: value, cost: OperationCost()), nil) }
+    static func reply(_ value: FileValue) -> FileReply { (FileOutcome(value: value, cost: OperationCost()), nil) }
 
     static func cancelled(_ operation: FileOperation) -> FileFailure {
         FileFailure(.timedOut, operation: operation.name, object: "mount", cause: "cancelled")
     }
 
-    private static func late(_ operation: FileOperation, _ failure: FileFailure) -> FileFailure {
+    static func unexpectedReply(_ operation: FileOperation) -> FileFailure {
+        FileFailure(.ioError, operation: operation.name, object: "session", cause: "unexpected reply from the node")
+    }
+
+    static func late(_ operation: FileOperation, _ failure: FileFailure) -> FileFailure {
         FileFailure(.timedOut, operation: operation.name, object: failure.object, cause: failure.cause, hint: failure.hint)
     }
 
     /// The program sees only ENOSPC, so the mount logs the node's explanation, once for each cause.
-    private func reportFullDisk(_ failure: FileFailure) {
+    func reportFullDisk(_ failure: FileFailure) {
         guard failure.code == .noSpace, failure.cause.split(separator: " ").contains("disk") else { return }
         let isNew = lastFullDiskCause.withLock { last in
             defer { last = failure.cause }
@@ -372,4 +370,15 @@ package final class SessionEndpoint: MountableSession {
 extension FileFailure {
     /// The node has no such session: it was idle too long, or the node began anew.
     package var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }
+}
+
+extension FileOperation {
+    /// These let a mount's root be reached, so that the mount can be reloaded. They return no name and no content.
+    fileprivate var survivesLostView: Bool {
+        switch self {
+        case .stat(let path, _), .getXattr(let path, _): path.components.isEmpty
+        case .close, .sessionStatus, .statistics: true
+        default: false
+        }
+    }
 }

@@ -6,26 +6,34 @@ import Synchronization
 
 // Open files: flushing and releasing.
 
+/// A flush in progress. The flushes of one file take turns, so that each sees how the one before it ended.
+final class Flush: Sendable {
+    let isOver = Flight()
+    /// Set if the node did not reply.
+    let stall = Mutex<FileFailure?>(nil)
+}
+
 extension MountedFiles {
     // MARK: Bytes
 
     /// What was written is in the file, seen by all, or is given up: that is for those to hear who have it open (`tellLoss`).
-    func flush(_ number: UInt64) async throws(FileFailure) { try await settle(number) { .flush(handle: $0) } }
+    func flush(_ number: UInt64) async throws(FileFailure) { try await settle(number) }
 
     /// As `flush`, and a volume's background commit may publish it though the file stays open.
     func synchronize(_ number: UInt64, through open: UInt64) async throws(FileFailure) {
-        let writer = state.withLock { state in state.nodes[number].flatMap { $0.pending == nil ? $0.writer : nil } }
-        // Nothing is to be written, and what a volume has staged of it may be published from now on.
-        if let writer, options.kind == .volume { try await ask(.sync(handle: writer)) }
-        try await settle(number) { .sync(handle: $0) }
+        await awaitWriterCloses()
+        try await settle(number, syncs: true)
         try tellLoss(number, to: open)
     }
 
     /// Once; and each time for as long as what was refused could not be given up.
     private func tellLoss(_ number: UInt64, to open: UInt64, isKept: Bool = false) throws(FileFailure) {
         let loss = state.withLock { state in
-            let loss = state.takeLoss(of: open)
-            if isKept { state.files[open]?.loss = loss }
+            guard isKept else { return state.takeLoss(of: open) }
+            // Shells ignore the result of close(2), so the error stays for the next `sync` as well.
+            state.spreadLoss(number)
+            let loss = state.files[open]?.loss
+            if loss != nil { state.nodes.update(number) { $0.use.behind.wasReturned = true } }
             return loss
         }
         if let failure = loss ?? refusal(number) { throw failure }
@@ -41,34 +49,61 @@ extension MountedFiles {
                     (state.nodes[$0]?.pending?.since).map { .now - $0 >= age } ?? false
                 }
             }
-            for number in old.sorted() where !Task.isCancelled { try? await settle(number, waits: false) { .flush(handle: $0) } }
+            for number in old.sorted() where !Task.isCancelled { try? await settle(number, waits: false) }
         }
     }
 
-    /// What is pending is flushed as `make` says, or given up where it is refused. `waits` as for `giveUp`.
-    func settle(_ number: UInt64, waits: Bool = true, _ make: (HandleID) -> FileOperation) async throws(FileFailure) {
-        let found = state.withLock { state -> (HandleID, UInt64)? in
-            guard let node = state.nodes[number], let writer = node.writer, let pending = node.pending else { return nil }
-            return (writer, pending.count)
-        }
-        if let (writer, count) = found {
+    /// Flushes what is pending, or gives it up if it is refused. With `syncs`, a volume's background commit may publish the result.
+    /// With `waits`, it returns once the kernel has dropped what was lost; a reader must not wait for that, because its pages are locked.
+    func settle(_ number: UInt64, waits: Bool = true, syncs: Bool = false) async throws(FileFailure) {
+        let marks = syncs && options.kind == .volume
+        guard state.withLock({ $0.nodes[number]?.pending != nil || marks && $0.nodes[number]?.writer != nil }) else { return }
+        let isLost = try await inFlushTurn(number) { () async throws(FileFailure) -> Bool in
+            guard
+                let (writer, count) = state.withLock({ state in
+                    state.nodes[number]?.writer.map { ($0, state.nodes[number]?.pending?.count) }
+                }),
+                count != nil || marks
+            else { return false }
             try await settleWrites(number)
             if refusal(number) == nil {
-                do throws(FileFailure) { try await ask(make(writer)) } catch {
-                    // Where the node did not answer it is asked again by the next one.
-                    guard error.isRefusal else { throw error }
+                do throws(FileFailure) { try await ask(syncs ? .sync(handle: writer) : .flush(handle: writer)) } catch {
+                    // If the node did not reply, the next flush asks again.
+                    guard error.isRefusal, count != nil else { throw error }
                     state.withLock { state in state.nodes.update(number) { $0.use.behind.refuse(error) } }
                 }
             }
-            if refusal(number) != nil {
-                await giveUp(number, writer, count, waits: waits)
-            } else {
-                state.withLock { state in
-                    state.nodes.update(number) { if $0.pending?.count == count { $0.wasFlushed() } }
-                    // Others may have changed the file between: the next open asks.
-                    state.nodes.hasChanged(number)
-                }
+            guard let count else { return false }
+            guard refusal(number) == nil else { return await giveUp(number, writer, count) }
+            state.withLock { state in
+                state.nodes.update(number) { if $0.pending?.count == count { $0.wasFlushed() } }
+                // Others may have changed the file between: the next open asks.
+                state.nodes.hasChanged(number)
             }
+            return false
+        }
+        guard isLost, let tell = notify.function else { return }
+        if waits { await tell(number, .content) } else { Task { await tell(number, .content) } }
+    }
+
+    /// Fails like an earlier flush that got no reply, instead of waiting as long again.
+    private func inFlushTurn<Value>(_ number: UInt64, _ body: () async throws(FileFailure) -> Value) async throws(FileFailure) -> Value {
+        let own = Flush()
+        while let other = state.withLock({ state -> Flush? in
+            defer { state.flushes[number] = state.flushes[number] ?? own }
+            return state.flushes[number]
+        }) {
+            await other.isOver.wait()
+            guard !Task.isCancelled else { throw .refused(.wouldBlock, "flush", "interrupted") }
+            if let stall = other.stall.withLock({ $0 }) { throw stall }
+        }
+        defer {
+            state.withLock { $0.flushes[number] = nil }
+            own.isOver.end()
+        }
+        do throws(FileFailure) { return try await body() } catch {
+            if error.isUndecided, !Task.isCancelled { own.stall.withLock { $0 = error } }
+            throw error
         }
     }
 
@@ -94,15 +129,22 @@ extension MountedFiles {
     func willRelease(_ open: UInt64) {
         state.withLock { state in
             guard let file = state.files[open] else { return }
-            state.closing[open] = Closing(node: file.node, writes: file.writes, hiddenIn: state.nodes[file.node]?.hidden?.directory)
+            var closing = Closing(node: file.node, writes: file.writes, hiddenIn: state.nodes[file.node]?.hidden?.directory)
+            if file.writes, options.kind == .volume { closing.follows = exchange(&state.lastWriterClose, with: closing.isOver) }
+            state.closing[open] = closing
         }
     }
 
     /// What was open is closed.
     func release(_ open: UInt64) async {
+        await state.withLock { $0.closing[open]?.follows }?.wait()
         await end(open: open)
         state.withLock { $0.closing.removeValue(forKey: open) }?.isOver.end()
     }
+
+    /// Volumes: close(2) returns before the kernel sends RELEASE. Whatever a commit may publish after a close waits for that close here,
+    /// so that no version has the later change without the closed file.
+    func awaitWriterCloses() async { await state.withLock { $0.lastWriterClose }?.wait() }
 
     /// What programs have changed in a mapping comes after their last close(2), and is in the file with the end of the last descriptor: whoever
     /// opens or reads the file meanwhile waits for that.
@@ -123,32 +165,40 @@ extension MountedFiles {
         guard let file = state.withLock({ $0.files.removeValue(forKey: open) }) else { return }
         await releaseLocks(file.node, through: open)
         if let reader = file.reader { _ = try? await ask(.close(handle: reader, abandon: false)) }
-        if file.writes {
-            // Those of mappings may come after the last close(2).
-            try? await settleWrites(file.node)
-            let writer = state.withLock { state in
-                state.nodes.update(file.node) { node -> HandleID? in
+        if file.writes { await endWriter(file) }
+        await end(file.node, closing: open)
+    }
+
+    private func endWriter(_ file: OpenFile) async {
+        // The writes of mappings may come after the last close(2).
+        try? await settle(file.node, waits: false)
+        // No flush may be using the handle when it is closed.
+        func leave() -> (writer: HandleID?, isAbandoned: Bool) {
+            state.withLock { state in
+                let left = state.nodes.update(file.node) { node -> (HandleID?, Bool, (FileFailure, Bool)?) in
                     node.use.writers -= 1
-                    guard node.use.writers == 0 else { return nil }
-                    // Nobody is left who could be told.
+                    guard node.use.writers == 0 else { return (nil, false, nil) }
+                    let isRefused = node.refusal != nil
                     node.use.behind.beginAnew()
-                    _ = node.use.behind.takeFailure()
-                    defer { node.use.writer = nil }
                     node.cachedChange = nil
-                    return node.writer
-                } ?? nil
-            }
-            if let writer {
-                _ = try? await ask(.close(handle: writer, abandon: false))
-                state.withLock { state in
-                    // Usually close(2) has flushed everything, and this must not make the reply to a concurrent open look outdated.
-                    guard state.nodes[file.node]?.pending != nil else { return }
-                    state.nodes.update(file.node) { if $0.writer == nil { $0.use.pending = nil } }
-                    state.nodes.hasChanged(file.node)
+                    return (node.use.writer.take(), isRefused, node.use.behind.takeFailure().map { ($0, node.use.behind.wasReturned) })
                 }
+                if let error = left?.2, state.unreported?.wasReturned != false { state.unreported = error }
+                return (left?.0, left?.1 ?? false)
             }
         }
-        await end(file.node, closing: open)
+        let (writer, isAbandoned) = (try? await inFlushTurn(file.node) { leave() }) ?? leave()
+        guard let writer else {
+            if file.hasWritten, options.kind == .volume { try? await settle(file.node, waits: false, syncs: true) }
+            return
+        }
+        _ = try? await ask(.close(handle: writer, abandon: isAbandoned))
+        state.withLock { state in
+            // Usually close(2) has flushed everything, and this must not make the reply to a concurrent open look outdated.
+            guard state.nodes[file.node]?.pending != nil else { return }
+            state.nodes.update(file.node) { if $0.writer == nil { $0.use.pending = nil } }
+            state.nodes.hasChanged(file.node)
+        }
     }
 
     /// An open file is over; what was removed meanwhile goes with the last one.
@@ -194,7 +244,10 @@ extension MountedFiles {
             throw .refused(.notSupported, "copy", error.cause)
         }
         guard case .copied(let length) = value else { throw unexpected(operation) }
-        state.withLock { $0.nodes.hasChanged(target, until: copy.target + length) }
+        state.withLock { state in
+            state.nodes.hasChanged(target, until: copy.target + length)
+            state.noteWritten(target)
+        }
         return length
     }
 
@@ -218,6 +271,9 @@ extension MountedFiles {
         } else {
             try await ask(.zeroRange(path: path, offset: offset, length: length, extend: extends))
         }
-        state.withLock { $0.nodes.hasChanged(number, until: extends ? offset + length : 0) }
+        state.withLock { state in
+            state.nodes.hasChanged(number, until: extends ? offset + length : 0)
+            state.noteWritten(number)
+        }
     }
 }

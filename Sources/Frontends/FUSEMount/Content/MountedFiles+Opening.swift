@@ -21,6 +21,10 @@ extension MountedFiles {
         try begin(number)
         await awaitLeaving(number)
         await awaitWritten(number)
+        // What an earlier open has closed must not be taken for a part of what this one writes.
+        if writes, options.kind == .volume, state.withLock({ $0.closing.values.contains { $0.node == number && $0.writes } }) {
+            await awaitWriterCloses()
+        }
         expectChunks(number, writes: writes)
         do throws(FileFailure) {
             try await shareMemory(number, writes: writes)

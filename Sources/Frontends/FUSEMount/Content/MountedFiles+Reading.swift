@@ -44,7 +44,7 @@ extension MountedFiles {
             guard isOfWriting || error.code == .badHandle, let number = state.withLock({ $0.files[open]?.node }) else { throw error }
             if isOfWriting {
                 state.withLock { state in state.nodes.update(number) { if $0.pending != nil { $0.use.behind.refuse(error) } } }
-                try? await settle(number, waits: false) { .flush(handle: $0) }
+                try? await settle(number, waits: false)
             }
         }
         return try await readOnce(open, offset: offset, length: length)

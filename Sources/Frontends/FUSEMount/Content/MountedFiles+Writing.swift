@@ -13,7 +13,7 @@ extension MountedFiles {
         guard bytes.readableBytes > 0 else { return 0 }
         // Who writes without a pause would add to what is lost already, again and again.
         if let number = state.withLock({ $0.files[open]?.node }), refusal(number) != nil {
-            try? await settle(number, waits: false) { .flush(handle: $0) }
+            try? await settle(number, waits: false)
         }
         if appends { try await learnSize(open) }
         while true {
@@ -22,6 +22,7 @@ extension MountedFiles {
                 guard let file = state.files[open], file.writes, state.nodes[file.node]?.writer != nil else {
                     throw .refused(.badHandle, "write", "the file is not open for writing")
                 }
+                state.files[open]?.hasWritten = true
                 let isLocked = state.lockers.keys.contains { $0.node == file.node }
                 return state.nodes.update(file.node) { node in
                     let start = appends ? node.size : offset
@@ -65,13 +66,10 @@ extension MountedFiles {
 
     /// What was written since the last flush is lost, for a part of it was refused: a node refuses the rest as well, and a handle that has failed
     /// to write goes on to fail. The file is opened anew for those who have it open, who see it as its file system has it. Where that can
-    /// not be done, or more was written meanwhile, the next flush comes here again. `waits`: until the kernel has let go of what was lost, which
-    /// no reader may wait for, whose pages are locked.
-    func giveUp(_ number: UInt64, _ writer: HandleID, _ count: UInt64, waits: Bool) async {
+    /// not be done, or more was written meanwhile, the next flush comes here again. Returns true if the kernel has to drop its pages.
+    func giveUp(_ number: UInt64, _ writer: HandleID, _ count: UInt64) async -> Bool {
         guard let file = try? path(number), case .opened(let fresh, let attributes)? = try? await ask(.open(path: file, mode: .write))
-        else {
-            return
-        }
+        else { return false }
         let surplus = state.withLock { state -> HandleID in
             guard let node = state.nodes[number], node.writer == writer, node.pending?.count == count else { return fresh }
             state.nodes.update(number) { $0.wasRefused(writing: fresh) }
@@ -80,8 +78,7 @@ extension MountedFiles {
             return writer
         }
         _ = try? await ask(.close(handle: surplus, abandon: true))
-        guard let tell = notify.function else { return }
-        if waits { await tell(number, .content) } else { Task { await tell(number, .content) } }
+        return true
     }
 
     /// What is gathered does not wait long for more: once the node has it, it outlives this process.
@@ -134,6 +131,12 @@ extension MountedFiles.State {
         let news = nodes.update(number) { $0.use.behind.takeNews() } ?? nil
         guard let news else { return }
         for (open, file) in files where file.node == number && file.loss == nil { files[open]?.loss = news }
+    }
+
+    /// For a change of content that the kernel does not attribute to one open file.
+    mutating func noteWritten(_ number: UInt64) {
+        guard nodes[number]?.writer != nil else { return }
+        for (open, file) in files where file.node == number { files[open]?.hasWritten = true }
     }
 
     mutating func takeLoss(of open: UInt64) -> FileFailure? {

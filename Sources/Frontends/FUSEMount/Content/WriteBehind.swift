@@ -32,6 +32,9 @@ struct WriteBehind: Sendable {
     private var failure: FileFailure?
     /// The same, until each of the open files has it (`MountedFiles.State.spreadLoss`).
     private var news: FileFailure?
+    /// A close(2) has returned `failure`.
+    var wasReturned = false
+
     var hasFailed: Bool { failure != nil }
     /// Nothing is left, to be sent or to be told.
     var isIdle: Bool { run == nil && underWay.isEmpty && failure == nil && refusal == nil }
@@ -76,7 +79,7 @@ struct WriteBehind: Sendable {
     }
 
     private mutating func lose(_ cause: FileFailure) {
-        failure = failure ?? cause
+        if failure == nil { (failure, wasReturned) = (cause, false) }
         news = news ?? cause
     }
 

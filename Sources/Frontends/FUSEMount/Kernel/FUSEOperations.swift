@@ -41,7 +41,8 @@ enum FUSEOperations {
         session.wishesParallel.store(connection.pointee.capable & UInt32(FUSE_CAP_PARALLEL_DIROPS) != 0, ordering: .relaxed)
         connection.pointee.max_write = 1 << 20
         connection.pointee.max_readahead = 1 << 20
-        connection.pointee.max_background = 64
+        // RELEASE is a background request. One that waited in the kernel could be overtaken by later changes and their commit.
+        connection.pointee.max_background = 1_024
         connection.pointee.congestion_threshold = 48
         connection.pointee.time_gran = 1
     }
@@ -161,25 +162,10 @@ enum FUSEOperations {
                 fuse_reply_err(request, ENODATA)
                 return
             }
-            // Others than who has mounted it could hold up its programs.
-            let isOwner = fuse_req_ctx(request)?.pointee.uid == geteuid()
-            if isOwner, name.elementsEqual(MountedFiles.settlingAttribute.utf8) {
-                return FUSESession.of(request!).carryOut(request!, .init(.getxattr, UInt64(number))) { asked throws(FileFailure) in
-                    asked.reply(attribute: await asked.session.files.settleAll(), room: room)
-                }
+            if UInt64(number) == NodeTable.root, let call = MountControl.Call(name) {
+                return FUSESession.of(request!).answer(request!, call, room: room)
             }
-            if isOwner, name.elementsEqual(MountedFiles.lendingAttribute.utf8) {
-                return FUSESession.of(request!).carryOut(request!, .init(.getxattr, UInt64(number))) { asked throws(FileFailure) in
-                    await asked.session.files.endpoint.pauseWrites()
-                    asked.reply(attribute: [], room: room)
-                }
-            }
-            if isOwner, name.elementsEqual(MountedFiles.renewingAttribute.utf8) {
-                return FUSESession.of(request!).carryOut(request!, .init(.getxattr, UInt64(number))) { asked throws(FileFailure) in
-                    await asked.session.files.renewAll()
-                    asked.reply(attribute: [], room: room)
-                }
-            }
+
             if let (report, names) = MountReport.asked(name) {
                 return FUSESession.of(request!).answer(request!, report, UInt64(number), names, room: room)
             }
@@ -190,6 +176,11 @@ enum FUSEOperations {
         table.setxattr = { request, number, name, value, size, flags in
             let name = FUSEOperations.bytes(name)
             let value = Array(UnsafeRawBufferPointer(start: value, count: size))
+            // The kernel has checked that the caller may write the root directory.
+            if UInt64(number) == NodeTable.root, case .request(let id, [])? = MountControl.Call(name) {
+                fuse_reply_err(request, FUSESession.of(request!).control.submit(id, value) ? 0 : EOPNOTSUPP)
+                return
+            }
             FUSESession.of(request!).carryOut(request!, .init(.setxattr, UInt64(number))) { asked throws(FileFailure) in
                 if name == AccessControlList.accessName {
                     try await asked.session.files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
@@ -247,7 +238,11 @@ enum FUSEOperations {
         table.fsyncdir = { request, number, _, _ in
             FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
                 let files = asked.session.files
-                if number == NodeTable.root { try await files.commit("sync") } else { try await files.sendQueuedChanges() }
+                if number == NodeTable.root {
+                    try await files.commit(CommitOptions(message: "sync"))
+                } else {
+                    try await files.sendQueuedChanges()
+                }
                 asked.done()
             }
         }

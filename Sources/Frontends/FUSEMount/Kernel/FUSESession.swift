@@ -16,6 +16,7 @@ package final class FUSESession: @unchecked Sendable {
     package let files: MountedFiles
     package let options: MountOptions
     package let mountPoint: String
+    package let control = MountControl()
     let tasks = RequestTasks()
     let log: RequestLog
     /// Kept alive for the C side, which has a pointer to it.

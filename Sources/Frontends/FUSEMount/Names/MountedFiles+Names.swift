@@ -209,9 +209,8 @@ extension MountedFiles {
         let (source, target) = (try path(from.parent, from.name), try path(to.parent, to.name))
         // Who looks at the new name finds all that was written. A program that ended without close(2) leaves that to the kernel, which does not
         // wait for it.
-        if let moved = state.withLock({ $0.nodes.number(at: from) }) { try? await settle(moved, waits: false) { .flush(handle: $0) } }
-        // A background commit would publish a file that the node still has open under its new name, but with its old content.
-        if options.kind == .volume { try await awaitClosing(from) }
+        if let moved = state.withLock({ $0.nodes.number(at: from) }) { try? await settle(moved, waits: false) }
+        await awaitWriterCloses()
         if flags == exchange {
             try await ask(.exchange(source, target), of: inode(at: from))
             state.withLock { state in

@@ -17,9 +17,10 @@ struct Node {
     let inode: InodeID
     /// How often the kernel was given it and has not forgotten it.
     var lookups: UInt64 = 0
-    /// The entry by which the kernel met it last, and others by which it knows it. Bounded by `NodeTable.placesKept`.
+    /// The entry by which the kernel met it last, and others by which it knows it. None is forgotten: a reload must
+    /// invalidate every name that the kernel may have cached.
     private(set) var place: Place?
-    private(set) var otherPlaces: [Place] = []
+    private(set) var otherPlaces: Set<Place> = []
     /// None or one: that of an object that is open, or has something left to be told of that time.
     private var uses: [Use] = []
     /// What the kernel's pages hold is the file as of this change; nil where that is not known.
@@ -61,17 +62,15 @@ struct Node {
 
     // MARK: Places
 
-    var places: [Place] { otherPlaces + (place.map { [$0] } ?? []) }
+    var places: [Place] { Array(otherPlaces) + (place.map { [$0] } ?? []) }
 
-    /// Gives the oldest one where there are too many.
-    mutating func add(_ new: Place) -> Place? {
-        if let place { otherPlaces.append(place) }
+    mutating func add(_ new: Place) {
+        if let place { otherPlaces.insert(place) }
         place = new
-        return otherPlaces.count < NodeTable.placesKept ? nil : otherPlaces.removeFirst()
     }
 
     mutating func remove(_ gone: Place) {
-        if place == gone { place = otherPlaces.popLast() } else { otherPlaces.removeAll { $0 == gone } }
+        if place == gone { place = otherPlaces.popFirst() } else { otherPlaces.remove(gone) }
     }
 
     // MARK: Use
@@ -235,7 +234,6 @@ struct PendingWrites {
 /// The objects that the kernel knows: as many as it keeps, until it is asked to let go of some (`MountedFiles.letGo`).
 struct NodeTable {
     static let root: UInt64 = 1
-    static let placesKept = 16
 
     private(set) var nodes: [UInt64: Node] = [:]
     /// How many of them are directories.
@@ -349,7 +347,7 @@ struct NodeTable {
         if places[place] == number { return }
         drop(place)
         places[place] = number
-        if let oldest = update(number, { $0.add(place) }) ?? nil { places[oldest] = nil }
+        update(number) { $0.add(place) }
     }
 
     /// The name is gone, or names something else.

@@ -90,8 +90,8 @@ extension CachingSession {
 
     func openLocally(_ inode: InodeID) -> FileValue? {
         state.withLock { state in
-            // `pauseWrites` may have begun since the caller checked.
-            guard state.suspendedUntil == nil, let file = state.cache[inode], file.isSmallFile else { return nil }
+            // A reload may have begun since the caller checked.
+            guard state.reloads == 0, let file = state.cache[inode], file.isSmallFile else { return nil }
             return .opened(state.openLocally(inode, writes: false), file)
         }
     }
@@ -101,7 +101,7 @@ extension CachingSession {
         guard handle.rawValue >= Self.firstLocalHandle else { return nil }
         let end = offset + UInt64(length)
         let found = state.withLock { state -> (inode: InodeID, content: ByteBuffer?)? in
-            guard let file = state.files[handle], file.real == nil else { return nil }
+            guard let file = state.files[handle], file.real == nil, !file.isLost else { return nil }
             if let content = state.queue.content(of: file.inode) { return (file.inode, content) }
             guard !file.writes, state.cache[file.inode]?.isSmallFile == true else { return nil }
             return (file.inode, state.cache.takeContent(of: file.inode, upTo: end))

@@ -45,7 +45,9 @@ extension CachingSession {
 
     private func tryToEnqueue(_ operation: FileOperation) -> FileValue? {
         let (value, starts, alarm) = state.withLock { state -> (FileValue?, Bool, Flight?) in
-            guard state.suspendedUntil == nil, state.burst.hasRoom, let value = state.enqueue(operation) else { return (nil, false, nil) }
+            guard state.reloads == 0, state.sender.loss == nil, state.burst.hasRoom, let value = state.enqueue(operation) else {
+                return (nil, false, nil)
+            }
             return (value, !exchange(&state.sender.isRunning, with: true), state.queue.isUrgent ? state.sender.alarm : nil)
         }
         alarm?.end()
@@ -78,10 +80,8 @@ extension CachingSession {
         state.withLock { $0.burst.waited(until: .now) }
     }
 
-    /// Throws once for each loss, as fsync(2) does.
-    func reportLoss() throws(FileFailure) {
-        if let loss = state.withLock({ $0.sender.loss.take() }) { throw loss }
-    }
+    /// Later changes may depend on those that were dropped, so they fail until a commit or a reload has reported the loss.
+    func requireNoLoss() throws(FileFailure) { if let loss = state.withLock({ $0.sender.loss }) { throw loss } }
 
     // MARK: The sender
 

@@ -16,6 +16,8 @@ package final class CachingSession: MountableSession {
         let writes: Bool
         /// Its handle on the node, once it needs one.
         var real: HandleID?
+        /// A failover has lost staged changes, perhaps of this file, before it had that handle.
+        var isLost = false
     }
 
     struct State {
@@ -24,10 +26,11 @@ package final class CachingSession: MountableSession {
         var burst: Burst
         /// `SessionSnapshot.epoch` of the cache's content.
         var epoch: UInt64
+        var losses: UInt64 = 0
         /// Counts the times that what the mount has shown became invalid.
         var resets: UInt64 = 0
-        /// Until then the session may change unnoticed, and everything goes to the node.
-        var suspendedUntil: ContinuousClock.Instant?
+        /// Reloads in progress. Meanwhile everything goes to the node.
+        var reloads = 0
 
         var files: [HandleID: LocalFile] = [:]
         var nextHandle = CachingSession.firstLocalHandle
@@ -43,10 +46,6 @@ package final class CachingSession: MountableSession {
     }
 
     static let firstLocalHandle: UInt64 = 1 << 63
-    /// Longer than `volume commit` and `volume reload` wait for the node.
-    private static let suspensionMax = Duration.seconds(150)
-    private static let pauseWaitMax = Duration.seconds(10)
-
     let inner: any MountableSession
     let state: Mutex<State>
     /// Receives the trace of each batch, and one line for the mount's log.
@@ -82,12 +81,25 @@ package final class CachingSession: MountableSession {
         case .make, .remove, .rename, .link, .setAttributes:
             if isCaching, let value = try await enqueue(operation) { return Self.reply(value) }
         case .commit:
-            let reply = try await forward(operation)
-            try reportLoss()
-            return reply
+            return try await committing(operation) { () async throws(FileFailure) in try await inner.perform(operation, payload: nil) }
+        case .reload:
+            return try await reloading(operation) { () async throws(FileFailure) in try await inner.perform(operation, payload: nil) }
+
         default: break
         }
         return operation.isChange ? try await forwardChange(operation, object: object) : try await forward(operation)
+    }
+
+    package func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue {
+        func send() async throws(FileFailure) -> FileValue { try await inner.perform(operation, within: limit) }
+        switch operation {
+        case .commit: return try await committing(operation, send)
+        case .reload: return try await reloading(operation, send)
+        default:
+            // A status is given even while the queue is stuck.
+            if let attempt = state.withLock({ $0.queue.isEmpty ? nil : $0.sender.attempt }) { await attempt.wait(atMost: .seconds(1)) }
+            return try await send()
+        }
     }
 
     static func reply(_ value: FileValue, data: ByteBuffer? = nil) -> FileReply { (FileOutcome(value: value, cost: OperationCost()), data) }
@@ -102,12 +114,11 @@ package final class CachingSession: MountableSession {
                 state.epoch = snapshot.epoch
                 state.reset()
             }
-            if let end = state.suspendedUntil {
-                guard end <= .now else { return false }
-                state.suspendedUntil = nil
-                state.reset()
+            if snapshot.losses > state.losses {
+                state.losses = snapshot.losses
+                for (handle, file) in state.files where !file.writes && file.real == nil { state.files[handle]?.isLost = true }
             }
-            return snapshot.acceptsBatches
+            return snapshot.acceptsBatches && state.reloads == 0
         }
     }
 
@@ -117,33 +128,42 @@ package final class CachingSession: MountableSession {
         return state.withLock { $0.resets }
     }
 
-    package var snapshot: SessionSnapshot { inner.snapshot }
+    package var snapshot: SessionSnapshot {
+        var snapshot = inner.snapshot
+        snapshot.hasStaged = snapshot.hasStaged || state.withLock { !$0.queue.isEmpty }
+        return snapshot
+    }
 
-    package func confirm() async throws(FileFailure) {
+    // MARK: Commits and reloads
+
+    /// After a loss, nothing is published until a caller has been told. A background commit has no caller.
+    private func committing<Value>(_ operation: FileOperation, _ send: () async throws(FileFailure) -> Value) async throws(FileFailure)
+        -> Value
+    {
         try await drain()
-        try await inner.confirm()
-        try reportLoss()
+        guard case .commit(let options) = operation, options.leavesOutOpenFiles else { return try await reportingLoss(send) }
+        try requireNoLoss()
+        return try await send()
     }
 
     /// The node must know all open files before a reload, so that they keep their content.
-    package func pauseWrites() async {
-        state.withLock { $0.suspendedUntil = .now + Self.suspensionMax }
-        let ready = Flight()
-        let work = Task {
-            try? await drain()
-            for handle in state.withLock({ Array($0.files.keys) }) where !Task.isCancelled { _ = try? await realHandle(handle) }
-            ready.end()
+    private func reloading<Value>(_ operation: FileOperation, _ send: () async throws(FileFailure) -> Value) async throws(FileFailure)
+        -> Value
+    {
+        state.withLock { $0.reloads += 1 }
+        defer { state.withLock { $0.reloads -= 1 } }
+        try await drain()
+        for handle in state.withLock({ $0.files.filter { !$0.value.writes && !$0.value.isLost }.keys }) {
+            do throws(FileFailure) { _ = try await realHandle(handle) } catch { guard !error.isUndecided else { throw error } }
         }
-        await ready.wait(atMost: Self.pauseWaitMax)
-        work.cancel()
-        await inner.pauseWrites()
+        if case .reload(_, discard: true) = operation { state.withLock { $0.sender.loss = nil } }
+        return try await reportingLoss(send)
     }
 
-    package func resumeWrites() async -> Bool {
-        let isServed = await inner.resumeWrites()
-        // Without a reply it is unknown whether the snapshot has changed.
-        if isServed { state.withLock { $0.suspendedUntil = nil } }
-        return isServed
+    /// If the queue was dropped because the session had lost its changes, the session reports that itself.
+    private func reportingLoss<Value>(_ send: () async throws(FileFailure) -> Value) async throws(FileFailure) -> Value {
+        if let loss = state.withLock({ $0.sender.loss.take() }), !inner.snapshot.hasLoss { throw loss }
+        return try await send()
     }
 
     // MARK: Requests to the node
@@ -158,6 +178,7 @@ package final class CachingSession: MountableSession {
         let change = state.withLock { ForwardedChange(operation, &$0.cache) }
         do throws(FileFailure) {
             try await drain()
+            try requireNoLoss()
             let reply = try await inner.perform(operation, payload: nil, object: object)
             state.withLock { state in
                 change.end(reply.outcome.value, &state.cache)
@@ -166,11 +187,8 @@ package final class CachingSession: MountableSession {
             }
             return reply
         } catch {
-            state.withLock { state in
-                change.end(nil, &state.cache)
-                // The node may still apply it.
-                if error.isUndecided { state.suspendedUntil = max(state.suspendedUntil ?? .now, .now + Self.pauseWaitMax) }
-            }
+            state.withLock { change.end(nil, &$0.cache) }
+
             throw error
         }
     }
@@ -182,6 +200,7 @@ package final class CachingSession: MountableSession {
         try await drain()
         guard let file = state.withLock({ $0.files[handle] }) else { throw .refused(.badHandle, "use", "the file is not open") }
         if let real = file.real { return real }
+        guard !file.isLost else { throw .refused(.ioError, "read", "a failover has lost staged changes; see the mount's log") }
         guard !file.writes else { throw .refused(.ioError, "write", "the node refused to create the file; see the mount's log") }
         let opened = try await inner.open(FilePath(base: file.inode, components: []), .read).handle
         let kept = state.withLock { state -> HandleID? in

@@ -12,6 +12,7 @@ extension MountedFiles {
             else { return false }
             let start = appends ? node.size : offset
             guard volume.writeLocally(writer, offset: start, bytes) else { return false }
+            state.files[open]?.hasWritten = true
             state.nodes.hasChanged(file.node, until: start + UInt64(bytes.readableBytes))
             return true
         }
@@ -20,6 +21,6 @@ extension MountedFiles {
     /// Waits until the node has the changes that a volume's session has queued. Fails if some were dropped, until a commit reports that.
     func sendQueuedChanges() async throws(FileFailure) {
         try await volume?.drain()
-        if let loss = volume?.state.withLock({ $0.sender.loss }) { throw loss }
+        try volume?.requireNoLoss()
     }
 }

@@ -7,8 +7,12 @@ import Foundation
 import LocalCluster
 import Primitives
 
-/// The session of a mount, where a verb on volumes is given a mount point in the place of a name: names hold no `/`.
+/// The session of a mount whose process is of an earlier version, and takes no requests (`MountPoint.request`). The command pauses that
+/// mount and calls its node directly.
 struct MountedVolume {
+    /// The extended attributes by which such a mount flushes, pauses and resumes.
+    private static let (settlingAttribute, lendingAttribute, renewingAttribute) = ("atoll.settled", "atoll.lent", "atoll.renewed")
+
     let record: MountRecord
     private let point: MountPoint
 
@@ -52,22 +56,22 @@ struct MountedVolume {
         return target
     }
 
-    private struct Node: ClusterSelection {
+    struct Node: ClusterSelection {
         let endpoint: String?
         var tokenFile: String?
         var dataDirectory: String? { nil }
     }
 
     /// False for a pipe such as `<(…)`, which only the mount could read.
-    private static func isReadableFile(_ path: String) -> Bool {
+    static func isReadableFile(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && access(path, R_OK) == 0
     }
 
     /// The node has what programs wrote there, of files that are still open too. The session may be another node's by then.
     func settled(_ operation: String) throws -> MountedVolume? {
-        var refusal = [UInt8](repeating: 0, count: MountedFiles.refusalLimit)
-        let length = getxattr(point.path, MountedFiles.settlingAttribute, &refusal, refusal.count)
+        var refusal = [UInt8](repeating: 0, count: 1_024)
+        let length = getxattr(point.path, Self.settlingAttribute, &refusal, refusal.count)
         guard length >= 0 else {
             throw CommandFailure(operation, point.path, "the mount is not responding: \(MountPoint.words)", hint: "try again")
         }
@@ -78,10 +82,10 @@ struct MountedVolume {
     }
 
     /// Its programs change nothing until `giveBack`. No path may be looked at meanwhile: one that waits holds the kernel's lock of its directory.
-    func borrow() { _ = getxattr(point.path, MountedFiles.lendingAttribute, nil, 0) }
+    func borrow() { _ = getxattr(point.path, Self.lendingAttribute, nil, 0) }
 
     /// Its session may have moved to another version: programs see that from here on, whatever the kernel had kept.
-    func giveBack() { _ = getxattr(point.path, MountedFiles.renewingAttribute, nil, 0) }
+    func giveBack() { _ = getxattr(point.path, Self.renewingAttribute, nil, 0) }
 
     func session(_ connection: Connection, _ operation: String) throws -> SessionID {
         guard connection.client.address == record.address, let number = UInt64(record.session) else {

@@ -10,8 +10,15 @@ import Primitives
 /// `volume commit`, `reload` and `status`. `name` is a mount point, which selects the mount's session, or the name of a volume, which
 /// selects the staged session of this region.
 package enum VolumeSessionCommands {
-    /// `options` is called with the command's name once the connection is open.
+    /// `options` is called with the command's name.
     package static func commit(_ name: String, _ target: ClientTarget, options: (String) throws -> CommitOptions, json: Bool) async throws {
+        if name.contains("/") {
+            let clock = ContinuousClock.now
+            if let reply = try MountPoint(name).request(.commit(try options("volume commit")), for: "volume commit") {
+                guard case .receipt(let receipt) = try await reply.value("volume commit") else { return }
+                return Receipts.show(receipt, since: clock, json: json)
+            }
+        }
         let mount = try MountedVolume(name, "volume commit")?.settled("volume commit")
         let verb = FilesystemVerb(kind: .volume, verb: "commit", target: try mount?.target(target, "volume commit") ?? target)
         try await verb.run { connection in
@@ -37,6 +44,7 @@ package enum VolumeSessionCommands {
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
+        if try await showFromMount(name, .reload(mode, discard: discard), "volume reload", json) { return }
         let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
         let verb = FilesystemVerb(kind: .volume, verb: "reload", target: try mount?.target(target, "volume reload") ?? target)
         try await verb.run { connection in
@@ -55,6 +63,7 @@ package enum VolumeSessionCommands {
     }
 
     package static func status(_ name: String, _ target: ClientTarget, json: Bool) async throws {
+        if try await showFromMount(name, .sessionStatus, "volume status", json) { return }
         let mount = try MountedVolume(name, "volume status")
         let verb = FilesystemVerb(kind: .volume, verb: "status", target: try mount?.target(target, "volume status") ?? target)
         try await verb.run { connection in
@@ -73,12 +82,25 @@ package enum VolumeSessionCommands {
         }
     }
 
+    /// False if `name` is not the mount point of a volume whose process takes requests.
+    private static func showFromMount(_ name: String, _ operation: FileOperation, _ command: String, _ json: Bool) async throws -> Bool {
+        guard name.contains("/"), let reply = try MountPoint(name).request(operation, for: command) else { return false }
+        guard case .session(let status) = try await reply.value(command) else { return true }
+        if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
+        show(status, reply.volume, usage: try? reply.usage?.get(), json)
+        return true
+    }
+
+    private static func warnUnmeasured(_ failure: FileFailure) {
+        Terminal.error("warning: cannot measure live and history bytes: \(Terminal.escaped(failure.cause))")
+    }
+
     /// Nil, with a warning, if the node runs an older version or takes too long: the rest of the status is still shown.
     private static func measure(_ volume: FilesystemReport, _ connection: Connection) async -> VolumeUsage? {
         do {
             return try await connection.client.usage(of: volume.id, within: .seconds(10))
         } catch {
-            Terminal.error("warning: cannot measure live and history bytes: \(Terminal.escaped(error.cause))")
+            warnUnmeasured(error)
             return nil
         }
     }

@@ -36,11 +36,12 @@ extension MountRun {
         }
         guard var status = try await status(of: SessionID(number), node, connection) else { return nil }
         if status.openFiles > 0 {
-            try await closeFiles(of: status, node)
+            do throws(FileFailure) { try await node.closeFiles(of: status) } catch { throw silent(node, error) }
             guard let now = try await self.status(of: status.session, node, connection) else { return nil }
             status = now
         }
         guard status.staged > 0 else {
+            _ = try? await node.client.perform(.resume(.release), session: status.session, within: .seconds(2))
             try? await node.client.closeSession(status.session, isPatient: false)
             return nil
         }
@@ -87,23 +88,6 @@ extension MountRun {
             }
             guard ContinuousClock.now < end else { throw silent(node, failure) }
             try await Task.sleep(for: .milliseconds(500))
-        }
-    }
-
-    /// Nobody else will close what the last mount had open, and commits in the background leave such files out.
-    private func closeFiles(of status: SessionStatus, _ node: RegionNodes.Node) async throws {
-        for _ in 0..<status.openFiles {
-            do throws(FileFailure) {
-                _ = try await node.client.perform(
-                    .close(handle: .longestOpen, abandon: false), session: status.session, within: .seconds(20))
-            } catch {
-                switch error.code {
-                // None is left, or the node's program is older and knows no such handle.
-                case .badHandle: return
-                case .unavailable, .timedOut: throw silent(node, error)
-                default: Terminal.error("the latest writes to a file were lost: \(Terminal.escaped(error.description))")
-                }
-            }
         }
     }
 

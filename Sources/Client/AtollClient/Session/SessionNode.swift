@@ -1,0 +1,33 @@
+package import FileAPI
+package import FileService
+package import NIOCore
+package import Primitives
+
+/// A node as a `SessionEndpoint` uses it. No call is repeated: the endpoint decides what is safe to send again.
+package protocol SessionNode: Sendable {
+    var address: String { get }
+    func identity() async throws(FileFailure) -> NodeID
+    func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID
+    /// A failure is ignored, because the node ends idle sessions by itself.
+    func close(_ session: SessionID) async
+    /// Performs an operation that `breakOff` can end, and waits `slack` longer than the node may take. Nil if the node has no
+    /// connection for that; the caller then uses `perform`.
+    func stream(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, slack: Duration)
+        async throws(FileFailure) -> FileReply?
+    func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration) async throws(FileFailure)
+        -> FileReply
+    /// Requests the session's status on a connection on which no operation waits.
+    func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue
+    /// Fails the calls of `stream` that are in flight.
+    func breakOff()
+}
+
+/// The nodes of one region to which a session can fail over.
+package protocol SessionNodes: Sendable {
+    var region: String { get }
+    /// In order of preference.
+    var candidates: [any SessionNode] { get }
+    /// Updates the candidates from what a node knows of its region.
+    func learn(from address: String) async
+    func shutdown() async
+}

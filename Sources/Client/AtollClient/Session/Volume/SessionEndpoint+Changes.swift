@@ -1,0 +1,248 @@
+import FileAPI
+import FileService
+import NIOCore
+import Primitives
+import Synchronization
+
+// The operations of a volume's session. Each change takes a turn, is sent with a sequence number until the node replies, and is
+// journaled before its turn ends.
+
+extension SessionEndpoint {
+    func performOnVolume(_ operation: FileOperation, _ payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+        switch operation {
+        case .commit(let options): return Self.reply(.receipt(try await commitInsistently(options, reportsLoss: true)))
+        case .reload(let mode, let discard): return Self.reply(.session(try await reload(mode, discard: discard, until: timeoutPolicy.end)))
+        default: break
+        }
+        let (scope, unflushed) = try state.withLock { state throws(FileFailure) in
+            (try state.scope(of: operation, length: payload?.readableBytes ?? 0), state.unflushedWriters(before: operation))
+        }
+        for handle in unflushed { try await flushImplicitly(handle, for: operation) }
+        guard let scope else { return try await insistently(operation, nil, nil) }
+        let reply = try await change(operation, payload, in: scope)
+        if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) { try await flushImplicitly(handle, for: operation) }
+        await boundJournal()
+        return reply
+    }
+
+    /// If it fails, the handle's next flush fails too.
+    private func flushImplicitly(_ handle: HandleID, for operation: FileOperation) async throws(FileFailure) {
+        guard let object = state.withLock({ $0.files[handle]?.object }) else { return }
+        do throws(FileFailure) { _ = try await change(.flush(handle: handle), nil, in: .file(object), isImplicit: true) } catch {
+            // It has been closed meanwhile, which has flushed it.
+            guard error.code == .badHandle, operation.handle != handle else { throw error }
+        }
+    }
+
+    func change(_ operation: FileOperation, _ payload: ByteBuffer?, in scope: TurnQueue.Scope, isImplicit: Bool = false)
+        async throws(FileFailure) -> FileReply
+    {
+        var (batch, closes) = (UInt64?.none, false)
+        if case .batch(let changes) = operation { batch = changes.id }
+        if case .close = operation { closes = true }
+        let work: Uninterrupted<FileReply>
+        if let batch, let earlier = state.withLock({ $0.volume.batch?.id == batch ? $0.volume.batch?.work : nil }) {
+            work = earlier
+        } else {
+            // A batch holds changes that its sender has acknowledged, and no caller repeats a close.
+            work = Uninterrupted(mayBeDropped: batch == nil && !closes)
+            if let batch { state.withLock { $0.volume.batch = (batch, work) } }
+            work.start(
+                { [self] () async throws(FileFailure) in
+                    guard let turn = await turns.enter(scope) else { throw Self.cancelled(operation) }
+                    defer { turns.leave(turn) }
+                    return try await apply(operation, payload, work, isImplicit: isImplicit)
+                }, whenAbandoned: { [self] reply in await endAbandoned(reply?.outcome.value) })
+        }
+        return try await outcome(of: work, operation, until: timeoutPolicy.end)
+    }
+
+    func outcome<Value>(of work: Uninterrupted<Value>, _ operation: FileOperation, until end: ContinuousClock.Instant?)
+        async throws(FileFailure) -> Value
+    {
+        if let result = await work.result(until: end, willContinue: { state.withLock { $0.volume.abandoned += 1 } }) {
+            return try result.get()
+        }
+        guard !Task.isCancelled else { throw Self.cancelled(operation) }
+        throw FileFailure(
+            .timedOut, operation: operation.name, object: delegate.role, cause: "no node in \(nodes.region) responded in time",
+            hint: "see `atoll status`")
+    }
+
+    /// Caches have not seen the change, and no caller will close the file that it may have opened.
+    func endAbandoned(_ value: FileValue?) async {
+        state.withLock { ($0.volume.abandoned, $0.volume.snapshot.epoch) = ($0.volume.abandoned - 1, $0.volume.snapshot.epoch + 1) }
+        if case .opened(let handle, _) = value { _ = try? await performOnVolume(.close(handle: handle, abandon: true), nil) }
+    }
+
+    /// Sends a change until a session that is still in use replies.
+    private func apply(_ operation: FileOperation, _ payload: ByteBuffer?, _ work: Uninterrupted<FileReply>, isImplicit: Bool)
+        async throws(FileFailure) -> FileReply
+    {
+        let time = WallTime.current
+        var sent: (generation: UInt64, number: UInt64)?
+        defer { if let sent { state.withLock { _ = $0.volume.outstanding.remove(sent.number) } } }
+        var (pause, isUncertain) = (Duration.milliseconds(20), false)
+        while true {
+            let link = try await present(until: nil, operation)
+            if sent?.generation != link.generation {
+                guard work.begin(), sent == nil || !work.isUnwanted else { throw Self.cancelled(operation) }
+                let known = try state.withLock { state throws(FileFailure) in try state.localResult(of: operation, isImplicit: isImplicit) }
+                if let known { return Self.reply(known) }
+                (sent, isUncertain) = ((link.generation, state.withLock { $0.volume.takeSequence() }), false)
+            }
+            let (request, isResumable) = state.withLock { state in
+                let real = operation.handle.flatMap { state.files[$0]?.real }.map(operation.with) ?? operation
+                return (state.volume.marked(real, sent?.number ?? 0, at: time), state.volume.isResumable)
+            }
+            var result: Result<FileReply, FileFailure>
+            do throws(FileFailure) { result = .success(try await call(request, payload, link, nil)) } catch { result = .failure(error) }
+            if case .failure(let failure) = result, await mayGoOn(failure, operation, link, &isUncertain) {
+                let isIntact = state.withLock { $0.isPresent(link) }
+                if isResumable || !isIntact || !isUncertain || operation.mayBeRepeated || operation.takesPayload {
+                    delegate.willRetry(after: failure)
+                    tell(failure)
+                    if isIntact { try? await Task.sleep(for: pause) }
+                    pause = min(pause * 2, .seconds(2))
+                    continue
+                }
+                state.withLock { ($0.volume.hasStaged, $0.volume.plainVersion) = (true, nil) }
+                let cause = "its reply was lost, and nodes below feature level 7 cannot say whether it took effect"
+                result = .failure(FileFailure(.ioError, operation: operation.name, object: operation.object, cause: cause))
+            }
+            let recorded = state.withLock { state in
+                state.isPresent(link) ? state.record(operation, payload, result, at: time, isImplicit: isImplicit) : nil
+            }
+            switch recorded {
+            case nil: continue
+            case .success(let reply):
+                delegate.completed(operation, reply.outcome, node: link.node.address)
+                return reply
+            case .failure(let failure):
+                delegate.refused(operation, failure, node: link.node.address)
+                reportFullDisk(failure)
+                throw failure
+            }
+        }
+    }
+
+    /// The caller waits until the spool has the content that memory does not hold.
+    private func boundJournal() async {
+        let surplus = state.withLock { $0.volume.journal.takeSurplus() }
+        guard !surplus.isEmpty, await spool?.take(surplus) != true else { return }
+        // A checkpoint may have made these writes unnecessary meanwhile.
+        let isNeeded = state.withLock { state in
+            guard state.volume.journal.entries.contains(where: { $0.content.contains { $0 === surplus[0] } }) else { return false }
+            state.volume.journal.tear("they exceeded the \(delegate.role)'s spool")
+            return true
+        }
+        guard isNeeded else { return }
+        delegate.log("warning: staged data exceeds --spool-size or the spool's disk: a node failure before the commit would lose it")
+    }
+}
+
+extension SessionEndpoint.State {
+    /// Nil for an operation that leaves the session as it is.
+    fileprivate func scope(of operation: FileOperation, length: Int) throws(FileFailure) -> TurnQueue.Scope? {
+        if let handle = operation.handle {
+            guard let file = files[handle], file.writes else { return nil }
+            switch operation {
+            case .write(_, let offset):
+                guard offset < 1 << 63 else {
+                    throw FileFailure(.tooLarge, operation: "write", object: operation.object, cause: "invalid offset")
+                }
+                return .write(file.object, offset..<offset + UInt64(length))
+            case .flush, .sync, .close: return .file(file.object)
+            default: return nil
+            }
+        }
+        if case .open(let path, .write) = operation, path.components.isEmpty { return .file(path.base) }
+        return operation.isChange ? .tree : nil
+    }
+
+    /// The handles with acknowledged writes that `operation` must see.
+    fileprivate func unflushedWriters(before operation: FileOperation) -> [HandleID] {
+        var objects: [InodeID] = []
+        switch operation {
+        case .read(let handle, _, _): objects = files[handle].map { [$0.object] } ?? []
+        case .setAttributes, .zeroRange, .allocate, .copyRange, .seek, .extents, .readFiles:
+            objects = operation.paths.filter(\.components.isEmpty).map(\.base)
+        default: break
+        }
+        return objects.flatMap { volume.writers[$0] ?? [] }.filter { files[$0]?.unflushed.isEmpty == false }
+    }
+
+    /// The result of a change that need not or must not be sent; nil for any other.
+    fileprivate mutating func localResult(of operation: FileOperation, isImplicit: Bool) throws(FileFailure) -> FileValue? {
+        guard let handle = operation.handle else {
+            if let failure = volume.lostView ?? volume.loss { throw failure }
+            return nil
+        }
+        guard let file = files[handle] else {
+            throw FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "the file is not open")
+        }
+        if let failure = file.failure {
+            guard case .close = operation else { throw failure }
+            forget(handle)
+            return .done
+        }
+        switch operation {
+        case .flush, .sync: if !isImplicit, let failure = files[handle]?.flushFailure.take() { throw failure }
+        default: break
+        }
+        if case .flush = operation, file.unflushed.isEmpty { return .done }
+        return nil
+    }
+
+    /// Journals what the node has done, and returns the result with the client's handles.
+    fileprivate mutating func record(
+        _ operation: FileOperation, _ payload: ByteBuffer?, _ result: Result<FileReply, FileFailure>, at time: WallTime, isImplicit: Bool
+    ) -> Result<FileReply, FileFailure> {
+        var entry = SessionJournal.Entry(operation: operation, time: time)
+        var result = result
+        var touched = operation.paths.filter(\.components.isEmpty).map(\.base)
+        switch (operation, try? result.get()) {
+        case (.write(let handle, let offset), _?):
+            files[handle]?.unflushed.append(KeptWrite(offset: offset, bytes: payload ?? ByteBuffer()))
+            files[handle]?.unflushedBytes += payload?.readableBytes ?? 0
+            (volume.hasStaged, volume.plainVersion) = (true, nil)
+            return result
+        case (.flush(let handle), let reply), (.sync(let handle), let reply):
+            // A store that fails drops its writes.
+            entry.content = takeUnflushed(handle, .max)
+            if isImplicit, case .failure(let failure) = result { files[handle]?.flushFailure = failure }
+            guard reply != nil else { return result }
+        case (.close(let handle, let abandon), let reply):
+            let (writes, earlier) = (takeUnflushed(handle, .max), files[handle]?.flushFailure)
+            forget(handle)
+            if reply == nil || abandon { entry.operation = .close(handle: handle, abandon: true) } else { entry.content = writes }
+            // Without a sequence number, the first attempt may have closed it.
+            if case .failure(let failure) = result, failure.code == .badHandle { result = .success(SessionEndpoint.reply(.done)) }
+            if let earlier, !abandon { result = .failure(earlier) }
+        case (_, nil): return result
+        case (.batch(var batch), var reply?):
+            guard case .batch(var outcome) = reply.outcome.value else { return result }
+            batch.changes.removeLast(max(0, batch.changes.count - Int(outcome.applied)))
+            var left: [InodeID] = []
+            for change in batch.changes {
+                if case .make(_, let object, let inode, true) = change.action, object.form == .file { left.append(inode) }
+                if case .fill(let inode, _) = change.action { touched.append(inode) }
+            }
+            outcome.handles = zip(outcome.handles, left).map { open($0, of: $1, writes: true) }
+            reply.outcome.value = .batch(outcome)
+            result = .success(reply)
+            guard !batch.changes.isEmpty else { return result }
+            let bytes = payload.flatMap { $0.getSlice(at: $0.readerIndex, length: batch.length) } ?? ByteBuffer()
+            (entry.operation, entry.content, entry.opened) = (.batch(batch), [KeptWrite(offset: 0, bytes: bytes)], outcome.handles)
+        case (_, var reply?):
+            if case .attributes(let attributes) = reply.outcome.value { entry.object = attributes.inode }
+            guard case .opened(let real, let attributes) = reply.outcome.value else { break }
+            let handle = open(real, of: attributes.inode, writes: true)
+            (entry.opened, entry.object, reply.outcome.value) = ([handle], attributes.inode, .opened(handle, attributes))
+            result = .success(reply)
+        }
+        volume.journal.append(entry, touching: touched)
+        (volume.hasStaged, volume.plainVersion) = (true, nil)
+        return result
+    }
+}

@@ -1,0 +1,357 @@
+package import FileAPI
+import FileService
+import Foundation
+import NIOCore
+import Primitives
+import Synchronization
+
+// Commits, reloads and checkpoints of a volume's session. Each has the session to itself, so the journal knows what it includes.
+
+extension SessionEndpoint {
+    /// Bytes of a checkpoint that stay in memory if there is a spool.
+    private static let checkpointMemory = 16 << 20
+    /// Names the committer in the volume's history.
+    private static let process = "\(ProcessInfo.processInfo.hostName.prefix(64)):\(getpid())"
+
+    package func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue {
+        let end = ContinuousClock.now + limit
+        switch operation {
+        case .commit(let options): return .receipt(try await commit(options, until: end, reportsLoss: !options.leavesOutOpenFiles))
+        case .reload(let mode, let discard): return .session(try await reload(mode, discard: discard, until: end))
+        default: return try await once(operation, until: end)
+        }
+    }
+
+    /// Throws a loss of staged changes once, as fsync(2) reports a failed write. Changes are accepted again afterwards.
+    func reportLoss() throws(FileFailure) {
+        if let loss = state.withLock({ $0.volume.loss.take() }) { throw loss }
+    }
+
+    /// Fails if the node does, and repeats the request only in a session that has taken over.
+    private func once(_ operation: FileOperation, until end: ContinuousClock.Instant) async throws(FileFailure) -> FileValue {
+        while true {
+            let link = try await present(until: end, operation)
+            do throws(FileFailure) { return try await call(operation, nil, link, end).outcome.value } catch {
+                guard await isReplaced(link, after: error, operation), .now < end else { throw error }
+            }
+        }
+    }
+
+    private func isReplaced(_ link: Link, after failure: FileFailure, _ operation: FileOperation) async -> Bool {
+        var isUncertain = false
+        guard !Task.isCancelled, await mayGoOn(failure, operation, link, &isUncertain) else { return false }
+        return !state.withLock { $0.isPresent(link) }
+    }
+
+    private func withSession<Value: Sendable>(
+        _ operation: FileOperation, until end: ContinuousClock.Instant, _ body: () async throws(FileFailure) -> Value
+    ) async throws(FileFailure) -> Value {
+        let waiting = Task.immediate { [turns] in await turns.enter(.everything) }
+        let timer = Task {
+            try await Task.sleep(until: end)
+            waiting.cancel()
+        }
+        let turn = await withTaskCancellationHandler(operation: { await waiting.value }, onCancel: { waiting.cancel() })
+        timer.cancel()
+        guard let turn else {
+            throw FileFailure(.timedOut, operation: operation.name, object: delegate.role, cause: "an earlier change is still in progress")
+        }
+        defer { turns.leave(turn) }
+        return try await body()
+    }
+
+    /// Sends one sequenced request. Fails if the session has been replaced meanwhile; otherwise passes the reply to `note`.
+    @discardableResult
+    private func send(
+        _ operation: FileOperation, _ link: Link, until end: ContinuousClock.Instant?,
+        willSend: (inout State, UInt64, WallTime) -> Void = { _, _, _ in }, note: (inout State, FileValue) -> Void = { _, _ in }
+    ) async throws(FileFailure) -> FileValue {
+        let time = WallTime.current
+        let marked = state.withLock { state -> (number: UInt64, request: FileOperation)? in
+            guard state.isPresent(link) else { return nil }
+            let number = state.volume.takeSequence()
+            willSend(&state, number, time)
+            return (number, state.volume.marked(operation, number, at: time))
+        }
+        guard let marked else { throw Self.cancelled(operation) }
+        defer { state.withLock { _ = $0.volume.outstanding.remove(marked.number) } }
+        let outcome = try await call(marked.request, nil, link, end).outcome
+        delegate.completed(operation, outcome, node: link.node.address)
+        try state.withLock { state throws(FileFailure) in
+            guard state.isPresent(link) else { throw Self.cancelled(operation) }
+            note(&state, outcome.value)
+        }
+        return outcome.value
+    }
+
+    // MARK: Commits
+
+    /// Repeats a commit for as long as the timeout policy allows. Changes go on between the attempts.
+    func commitInsistently(_ options: CommitOptions, reportsLoss: Bool) async throws(FileFailure) -> CommitReceipt {
+        let end = timeoutPolicy.end
+        var pause = Duration.milliseconds(20)
+        var earlier: CommitReceipt?
+        while true {
+            do throws(FileFailure) {
+                return try await commit(options, until: end ?? .now + Self.longest, reportsLoss: reportsLoss, earlier: &earlier)
+            } catch {
+                guard !Task.isCancelled, [.unavailable, .timedOut, .overloaded].contains(error.code) else { throw error }
+                delegate.willRetry(after: error)
+                tell(error)
+                guard end.map({ .now + pause < $0 }) ?? true else { throw Self.late(.commit(options), error) }
+            }
+            do { try await Task.sleep(for: pause) } catch { throw Self.cancelled(.commit(options)) }
+            pause = min(pause * 2, .seconds(2))
+        }
+    }
+
+    private func commit(_ options: CommitOptions, until end: ContinuousClock.Instant, reportsLoss: Bool) async throws(FileFailure)
+        -> CommitReceipt
+    {
+        var earlier: CommitReceipt?
+        return try await commit(options, until: end, reportsLoss: reportsLoss, earlier: &earlier)
+    }
+
+    /// `earlier` holds the receipt of an attempt that turned out to be published.
+    private func commit(_ asked: CommitOptions, until end: ContinuousClock.Instant, reportsLoss: Bool, earlier: inout CommitReceipt?)
+        async throws(FileFailure) -> CommitReceipt
+    {
+        let operation = FileOperation.commit(asked)
+        let signature = "\(delegate.role) \(Self.process)"
+        var options = asked
+        let signed = options.message.isEmpty ? signature : "\(options.message) (\(signature))"
+        if signed.utf8.count <= 4_096 { options.message = signed }
+        // Syncing the open files instead makes the published tree a function of the journal.
+        options.leavesOutOpenFiles = true
+        if !asked.leavesOutOpenFiles { try await syncOpenFiles() }
+        let receipt = try await withSession(operation, until: end) { () async throws(FileFailure) -> CommitReceipt in
+            var mayRetry = true
+            while true {
+                let link = try await present(until: end, operation)
+                if reportsLoss { try reportLoss() }
+                if let failure = state.withLock({ $0.volume.loss ?? $0.volume.lostView }) { throw failure }
+                do throws(FileFailure) { return try await publish(options, link, end, &earlier) } catch {
+                    // A lost reply looks like a node's refusal, so the outcome is looked up once.
+                    let isReplaced = await isReplaced(link, after: error, operation)
+                    guard .now < end, !Task.isCancelled, isReplaced || error.code == .unavailable && exchange(&mayRetry, with: false)
+                    else { throw error }
+                }
+            }
+        }
+        guard let earlier else { return receipt }
+        var merged = receipt.changes == 0 ? earlier : receipt
+        if receipt.changes > 0 { merged.conflicts = earlier.conflicts + receipt.conflicts }
+        merged.completeRegions = receipt.completeRegions
+        return merged
+    }
+
+    private func syncOpenFiles() async throws(FileFailure) {
+        let open = state.withLock { state in state.files.filter { $0.value.writes && $0.value.failure == nil }.mapValues(\.object) }
+        for (handle, object) in open {
+            do throws(FileFailure) { _ = try await change(.sync(handle: handle), nil, in: .file(object), isImplicit: true) } catch {
+                // It has been closed meanwhile, or lost: the commit reports that.
+                guard state.withLock({ $0.files[handle].map { $0.failure != nil } ?? true }) else { throw error }
+            }
+        }
+    }
+
+    private func publish(_ options: CommitOptions, _ link: Link, _ end: ContinuousClock.Instant, _ earlier: inout CommitReceipt?)
+        async throws(FileFailure) -> CommitReceipt
+    {
+        if let found = try await settleAttempt(link, end) { earlier = found }
+        if state.withLock({ $0.volume.journal.attempt != nil || $0.volume.wantsCheckpoint }) { try await takeCheckpoint(link, end) }
+        let value = try await send(.commit(options), link, until: end) { state, number, time in
+            if state.volume.isResumable { state.volume.journal.beginAttempt(number, at: time) }
+        } note: { state, value in
+            state.volume.hasStaged = state.files.values.contains { !$0.unflushed.isEmpty }
+            if case .receipt(let receipt) = value, receipt.changes == 0 { state.volume.journal.dropAttempt() }
+        }
+        guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }
+        // The commit has succeeded either way. Until a checkpoint does, the journal and the volume's hold reproduce it.
+        if state.withLock({ $0.volume.isResumable && ($0.volume.journal.attempt != nil || $0.volume.journal.hasChanges) }) {
+            try? await takeCheckpoint(link, max(end, .now + Self.usual))
+        }
+        return receipt
+    }
+
+    /// Decides the commit whose outcome the journal does not have. Returns its receipt if it was published.
+    private func settleAttempt(_ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> CommitReceipt? {
+        guard let attempt = state.withLock({ $0.volume.journal.attempt }) else { return nil }
+        let value = try await send(
+            .resume(.settle(commit: attempt)), link, until: end, note: { if $1 == .done { $0.volume.journal.dropAttempt() } })
+        guard case .receipt(let receipt) = value else { return nil }
+        return receipt
+    }
+
+    // MARK: Checkpoints
+
+    private func takeCheckpoint(_ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) {
+        var (parts, received) = ([KeptWrite](), UInt32(0))
+        while true {
+            let operation = FileOperation.resume(.checkpoint(part: received))
+            guard case .bytes(let bytes) = try await send(operation, link, until: end), let page = try? CheckpointPage(xdr: bytes),
+                !page.parts.isEmpty
+            else { throw Self.unexpectedReply(operation) }
+            if received == 0 { parts = Array(state.withLock { $0.volume.checkpoint ?? [] }.prefix(Int(page.kept))) }
+            guard parts.count == page.kept + received else { throw Self.unexpectedReply(operation) }
+            let new = page.parts.map { KeptWrite(offset: 0, bytes: ByteBuffer(bytes: $0)) }
+            parts += new
+            received += UInt32(new.count)
+            // What the spool does not take stays in memory.
+            if parts.reduce(0, { $0 + $1.length }) > Self.checkpointMemory { _ = await spool?.take(new) }
+            if received >= page.total { break }
+        }
+        try await send(.resume(.confirm), link, until: end) { state, _, time in
+            state.beginJournal(on: parts, at: time)
+        } note: { state, _ in
+            state.volume.wantsCheckpoint = false
+        }
+    }
+
+    /// Makes the session resumable if the node allows it, and takes a checkpoint if one is missing or outdated. Returns false if that
+    /// failed. Call it before the first change; `keepAlive` repeats it.
+    @discardableResult
+    package func maintainCheckpoint() async -> Bool {
+        let end = ContinuousClock.now + .seconds(2)
+        let operation = FileOperation.resume(.begin)
+        do throws(FileFailure) {
+            try await withSession(operation, until: end) { () async throws(FileFailure) in
+                let link = try await present(until: end, operation)
+                try await becomeResumable(link)
+                guard state.withLock({ $0.volume.checkpoint == nil || $0.volume.wantsCheckpoint }) else { return }
+                _ = try await settleAttempt(link, end)
+                try await takeCheckpoint(link, state.withLock { $0.volume.hasStaged } ? end : nil)
+            }
+            return true
+        } catch { return false }
+    }
+
+    private func becomeResumable(_ link: Link) async throws(FileFailure) {
+        guard !state.withLock({ $0.volume.isResumable }) else { return }
+        let operation = FileOperation.resume(.begin)
+        var reply: FileValue?
+        while reply == nil {
+            // The node may have done it, and would then refuse changes without a sequence number.
+            do throws(FileFailure) { reply = try await call(operation, nil, link, nil).outcome.value } catch {
+                var isUncertain = false
+                guard !Task.isCancelled, await mayGoOn(error, operation, link, &isUncertain), state.withLock({ $0.isPresent(link) })
+                else { throw error }
+                try? await Task.sleep(for: .milliseconds(20))
+            }
+        }
+        guard case .bytes(let bytes) = reply, let start = try? ResumeStart(xdr: bytes) else { throw Self.unexpectedReply(operation) }
+        state.withLock { state in
+            guard state.isPresent(link) else { return }
+            (state.volume.isResumable, state.volume.wantsCheckpoint) = (true, true)
+            state.volume.sequence = max(state.volume.sequence, start.sequence)
+            if start.attempt > 0 { state.volume.journal.beginAttempt(start.attempt, at: .current) }
+        }
+    }
+
+    // MARK: Reloads
+
+    func reload(_ asked: ReloadMode, discard: Bool, until limit: ContinuousClock.Instant?, reportsLoss: Bool = true)
+        async throws(FileFailure) -> SessionStatus
+    {
+        let operation = FileOperation.reload(asked, discard: discard)
+        let end = limit ?? .now + Self.longest
+        var mode = asked
+        // The wait for the leader comes first, while reads and changes go on.
+        if state.withLock({ $0.volume.isResumable }) {
+            if state.withLock({ $0.volume.journal.attempt != nil }) {
+                try await withSession(operation, until: end) { () async throws(FileFailure) in
+                    _ = try await settling(operation, until: end) { _ in }
+                }
+            }
+            guard case .session(let status) = try await once(.resume(.prepareReload(asked, discard: discard)), until: end) else {
+                throw Self.unexpectedReply(operation)
+            }
+            if asked != .local { mode = .minimum(status.latest) }
+        }
+        let work = Uninterrupted<SessionStatus>(mayBeDropped: true)
+        work.start(
+            { [self, mode] () async throws(FileFailure) in
+                try await withSession(operation, until: end) { () async throws(FileFailure) in
+                    guard work.begin() else { throw Self.cancelled(operation) }
+                    return try await settling(operation, until: end) { link async throws(FileFailure) in
+                        if !discard, reportsLoss { try reportLoss() }
+                        if !discard, let loss { throw loss }
+                        return try await move(mode, discard: discard, link, end)
+                    }
+                }
+            }, whenAbandoned: { [self] _ in await endAbandoned(nil) })
+        return try await outcome(of: work, operation, until: limit.map { $0 + .seconds(2) })
+    }
+
+    /// Runs `body` once the last commit is decided, and again if another session takes over meanwhile.
+    private func settling<Value>(
+        _ operation: FileOperation, until end: ContinuousClock.Instant, _ body: (Link) async throws(FileFailure) -> Value
+    ) async throws(FileFailure) -> Value {
+        var mayRetry = true
+        while true {
+            let link = try await present(until: end, operation)
+            do throws(FileFailure) {
+                _ = try await settleAttempt(link, end)
+                return try await body(link)
+            } catch {
+                let isReplaced = await isReplaced(link, after: error, operation)
+                guard .now < end, isReplaced || error.code == .unavailable && exchange(&mayRetry, with: false) else { throw error }
+            }
+        }
+    }
+
+    /// Replies wait until the client has a checkpoint of the new version. If the node fails first, no caller has seen that version.
+    private func move(_ mode: ReloadMode, discard: Bool, _ link: Link, _ end: ContinuousClock.Instant) async throws(FileFailure)
+        -> SessionStatus
+    {
+        let operation = FileOperation.reload(mode, discard: discard)
+        let isResumable = state.withLock { state in
+            state.volume.isMoving = state.volume.isResumable
+            return state.volume.isResumable
+        }
+        defer { state.withLock { ($0.volume.isMoving, $0.volume.snapshot.epoch) = (false, $0.volume.snapshot.epoch + 1) } }
+        let value = try await persistently(link, retries: isResumable) { () async throws(FileFailure) in
+            try await send(operation, link, until: isResumable ? nil : end)
+        }
+        guard case .session(let status) = value else { throw Self.unexpectedReply(operation) }
+        if isResumable {
+            try await persistently(link, retries: true) { () async throws(FileFailure) in try await takeCheckpoint(link, nil) }
+        }
+        state.withLock { state in
+            for handle in state.files.keys { _ = state.takeUnflushed(handle, .max) }
+
+            state.volume.follow(status)
+            state.volume.plainVersion = state.files.isEmpty ? status.version : nil
+            (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
+        }
+        return status
+    }
+
+    /// Repeats `body` after lost replies, for as long as the session of `link` is in use.
+    private func persistently<Value>(_ link: Link, retries: Bool, _ body: () async throws(FileFailure) -> Value) async throws(FileFailure)
+        -> Value
+    {
+        while true {
+            do throws(FileFailure) { return try await body() } catch {
+                var isUncertain = false
+                guard retries, await mayGoOn(error, .sessionStatus, link, &isUncertain),
+                    state.withLock({ $0.isPresent(link) && $0.end == nil })
+                else { throw error }
+                try? await Task.sleep(for: .milliseconds(20))
+            }
+        }
+    }
+}
+
+extension SessionEndpoint.State {
+    /// A checkpoint has no handles, so the journal begins by opening the files that are open for writing.
+    fileprivate mutating func beginJournal(on checkpoint: [KeptWrite], at time: WallTime) {
+        (volume.checkpoint, volume.journal, volume.wantsCheckpoint) = (checkpoint, SessionJournal(), true)
+        for (handle, file) in files where file.writes && file.failure == nil {
+            // The reload has dropped them on the node.
+            if volume.isMoving { _ = takeUnflushed(handle, .max) }
+            let open = FileOperation.open(path: FilePath(base: file.object, components: []), mode: .write)
+            volume.journal.append(SessionJournal.Entry(operation: open, time: time, opened: [handle]), touching: [file.object])
+        }
+    }
+}

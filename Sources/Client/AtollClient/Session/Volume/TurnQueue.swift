@@ -1,0 +1,83 @@
+import FileAPI
+import Primitives
+import Synchronization
+
+/// Orders the changes of a volume session. Changes run side by side only if they commute, so the order in which their replies are
+/// journaled gives the state that the node has. Turns are granted in order of arrival.
+final class TurnQueue: Sendable {
+    enum Scope: Sendable {
+        /// Bytes on their way into a file's stage. They do not change the tree.
+        case write(InodeID, Range<UInt64>)
+        /// Opening, flushing or closing one file.
+        case file(InodeID)
+        /// Any other change of the tree.
+        case tree
+        /// A commit, a reload or a checkpoint.
+        case everything
+
+        func conflicts(with other: Scope) -> Bool {
+            switch (self, other) {
+            case (.everything, _), (_, .everything): true
+            case (.write(let one, let range), .write(let another, let others)): one == another && range.overlaps(others)
+            case (.write(let one, _), .file(let another)), (.file(let one), .write(let another, _)), (.file(let one), .file(let another)):
+                one == another
+            case (.write, .tree), (.tree, .write): false
+            case (.tree, .tree), (.tree, .file), (.file, .tree): true
+            }
+        }
+    }
+
+    private struct Turn {
+        let number: UInt64
+        let scope: Scope
+        var isGranted = false
+        var waiter: CheckedContinuation<Bool, Never>?
+    }
+
+    private let state = Mutex<(turns: [Turn], next: UInt64)>(([], 0))
+
+    /// Returns nil if the task is cancelled while it waits. Otherwise `leave` must follow.
+    func enter(_ scope: Scope) async -> UInt64? {
+        let (number, isFree) = state.withLock { state in
+            state.next += 1
+            let isFree = !state.turns.contains { $0.scope.conflicts(with: scope) }
+            state.turns.append(Turn(number: state.next, scope: scope, isGranted: isFree))
+            return (state.next, isFree)
+        }
+        if isFree { return number }
+        let isGranted = await withTaskCancellationHandler {
+            await withCheckedContinuation { waiter in
+                let known = state.withLock { state -> Bool? in
+                    guard let index = state.turns.firstIndex(where: { $0.number == number }) else { return false }
+                    guard !state.turns[index].isGranted else { return true }
+                    state.turns[index].waiter = waiter
+                    return nil
+                }
+                if let known { waiter.resume(returning: known) }
+            }
+        } onCancel: {
+            remove(number, ifWaiting: true)
+        }
+        return isGranted ? number : nil
+    }
+
+    func leave(_ number: UInt64) { remove(number, ifWaiting: false) }
+
+    private func remove(_ number: UInt64, ifWaiting: Bool) {
+        let resumed = state.withLock { state -> [(CheckedContinuation<Bool, Never>?, Bool)] in
+            guard let first = state.turns.firstIndex(where: { $0.number == number }), !ifWaiting || !state.turns[first].isGranted
+            else { return [] }
+            var resumed = [(state.turns.remove(at: first).waiter, false)]
+            for index in first..<state.turns.count where !state.turns[index].isGranted {
+                let scope = state.turns[index].scope
+                if !state.turns[..<index].contains(where: { $0.scope.conflicts(with: scope) }) {
+                    state.turns[index].isGranted = true
+                    resumed.append((state.turns[index].waiter.take(), true))
+                }
+                if case .everything = scope { break }
+            }
+            return resumed
+        }
+        for (waiter, isGranted) in resumed { waiter?.resume(returning: isGranted) }
+    }
+}

@@ -1,0 +1,94 @@
+import CFuse
+import FileAPI
+import Glibc
+import Synchronization
+
+/// Requests to the mount itself, made through extended attributes of its root (docs/internals/mount.md#requests-to-a-mount).
+///
+/// A caller submits a request by setting `atoll.request.ID`, so the kernel checks that it may write there. Reading `atoll.reply.ID.0`
+/// then runs the request and returns the first page of its reply. That is a second call because the kernel locks the root during the
+/// first. A caller that cannot set the attribute reads `atoll.request.ID.REQUEST` instead, and the mount checks its rights.
+package final class MountControl: Sendable {
+    /// A shorter page is the last.
+    package static let pageBytes = 60_000
+    private static let capacity = 256
+
+    package enum Call: Equatable {
+        case request(id: UInt64, inline: [UInt8])
+        case reply(id: UInt64, page: Int)
+
+        package var name: String {
+            switch self {
+            case .request(let id, let inline): "atoll.request.\(id)" + (inline.isEmpty ? "" : "." + String(decoding: inline, as: UTF8.self))
+            case .reply(let id, let page): "atoll.reply.\(id).\(page)"
+            }
+        }
+
+        init?(_ name: [UInt8]) {
+            guard name.starts(with: "atoll.re".utf8) else { return nil }
+            let parts = name.split(separator: UInt8(ascii: "."), maxSplits: 3, omittingEmptySubsequences: false)
+            let words = parts.map { String(decoding: $0, as: UTF8.self) }
+            guard parts.count >= 3, let id = UInt64(words[2]) else { return nil }
+            if words[1] == "request" {
+                self = .request(id: id, inline: parts.count > 3 ? Array(parts[3]) : [])
+            } else if words[1] == "reply", parts.count > 3, let page = UInt16(words[3]) {
+                self = .reply(id: id, page: Int(page))
+            } else {
+                return nil
+            }
+        }
+    }
+
+    /// Runs a request, and returns its reply. Without it the mount accepts no requests.
+    package let handler = Hook<@Sendable ([UInt8]) async -> [UInt8]>()
+    /// Requests that have not run, and replies that have not been read to their end; the oldest first.
+    private let entries = Mutex<[(id: UInt64, bytes: [UInt8], isReply: Bool)]>([])
+
+    func submit(_ id: UInt64, _ request: [UInt8]) -> Bool {
+        guard handler.function != nil else { return false }
+        keep(id, request, isReply: false)
+        return true
+    }
+
+    /// Nil if there is no such request or reply.
+    func page(_ page: Int, of id: UInt64) async -> [UInt8]? {
+        let entry = entries.withLock { entries in
+            entries.firstIndex { $0.id == id && $0.isReply == (page > 0) }.map { entries.remove(at: $0) }
+        }
+        guard let entry, let handler = handler.function else { return nil }
+        let reply = entry.isReply ? entry.bytes : await handler(entry.bytes)
+        let bytes = Array(reply.dropFirst(page * Self.pageBytes).prefix(Self.pageBytes))
+        if bytes.count == Self.pageBytes { keep(id, reply, isReply: true) }
+        return bytes
+    }
+
+    private func keep(_ id: UInt64, _ bytes: [UInt8], isReply: Bool) {
+        entries.withLock { $0 = $0.suffix(Self.capacity - 1) + [(id, bytes, isReply)] }
+    }
+}
+
+extension FUSESession {
+    func answer(_ request: fuse_req_t, _ call: MountControl.Call, room: Int) {
+        carryOut(request, .init(.getxattr, NodeTable.root)) { [self] asked throws(FileFailure) in
+            switch call {
+            case .request(let id, let inline):
+                guard try await mayControl(asked) else { throw .refused(.permissionDenied, "request", "the caller may not write here") }
+                guard control.submit(id, inline) else { throw .refused(.notSupported, "request", "this mount accepts no requests") }
+                asked.reply(attribute: [], room: room)
+            case .reply(let id, let page):
+                guard let bytes = await control.page(page, of: id) else { throw .refused(.noData, "request", "there is no such request") }
+                asked.reply(attribute: bytes, room: room)
+            }
+        }
+    }
+
+    /// For a caller whose setxattr(2) the kernel has refused. On a writable mount that refusal is final, as for a read-only bind mount,
+    /// unless the mounter is the only user there is.
+    private func mayControl(_ asked: FUSERequest) async throws(FileFailure) -> Bool {
+        if asked.caller.user == geteuid(), options.readOnly || !options.allowsOthers || !Self.knowsAllUsers { return true }
+        guard options.readOnly else { return false }
+        let root = try await files.status(NodeTable.root)
+        if asked.caller.user == root.owner { return root.mode & 0o200 != 0 }
+        return !root.hasACL && root.mode & (asked.isRootOrMember(of: root.group) ? 0o020 : 0o002) != 0
+    }
+}

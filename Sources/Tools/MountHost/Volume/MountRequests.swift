@@ -1,0 +1,136 @@
+import APIClient
+import APISchema
+import AtollClient
+import CLinux
+import Console
+import FUSEMount
+import FileAPI
+import FileCommands
+import Glibc
+import LocalCluster
+import Primitives
+
+/// The reply of a volume's mount to a commit, a reload or a status request. Requests are operations in the JSON of the API.
+struct MountReply {
+    let volume: FilesystemReport
+    let result: Result<FileValue, FileFailure>
+    /// With a status: the volume's usage, or why it could not be measured.
+    var usage: Result<VolumeUsage, FileFailure>?
+
+    var bytes: [UInt8] {
+        var writer = JSONWriter()
+        writer.object { writer in
+            writer.field("volume", volume)
+            switch result {
+            case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
+            case .failure(let failure): writer.field("failure", bytes: failure.xdrBytes)
+            }
+            switch usage {
+            case .success(let usage)?: writer.field("usage", usage)
+            case .failure(let failure)?: writer.field("usage_failure", bytes: failure.xdrBytes)
+            case nil: break
+            }
+        }
+        return writer.bytes
+    }
+}
+
+extension MountReply {
+    init(_ bytes: [UInt8]) throws {
+        let json = try JSON.document(bytes, of: "reply", values: 2_000_000)
+        guard let report = json["volume"] else { throw JSON.invalid("volume", "is missing") }
+        volume = try FilesystemReport(json: report)
+        if let outcome = json["outcome"] {
+            result = .success(try FileOutcome(json: outcome).value)
+        } else {
+            result = .failure(try FileFailure(xdr: try json.bytes("failure")))
+        }
+        if let measured = json["usage"] {
+            usage = .success(try VolumeUsage(json: measured))
+        } else if let failure = try? FileFailure(xdr: try json.bytes("usage_failure")) {
+            usage = .failure(failure)
+        }
+    }
+
+    /// Throws the mount's failure in the words of the command.
+    func value(_ command: String) async throws -> FileValue { try await FailureNames(volume, command).run { try result.get() } }
+}
+
+/// Serves those requests in the mount's process, under the mount's token.
+struct MountRequestHandler: Sendable {
+    let files: MountedFiles
+    let endpoint: SessionEndpoint
+    let nodes: RegionNodes
+    let volume: FilesystemReport
+
+    func reply(to request: [UInt8]) async -> [UInt8] {
+        var result: Result<FileValue, FileFailure>
+        var usage: Result<VolumeUsage, FileFailure>?
+        var current = volume
+        do throws(FileFailure) {
+            let operation = try FileOperation(json: try JSON.document(request, of: "request", values: 1_000))
+            result = .success(try await perform(operation))
+            let node = nodes.node(endpoint.link.node.address)
+            // It may have been renamed since it was mounted.
+            if case .success(.session) = result { current = (try? await node.probe.filesystem(volume.id)) ?? volume }
+            if operation == .sessionStatus {
+                do throws(FileFailure) { usage = .success(try await node.client.usage(of: volume.id, within: .seconds(10))) } catch {
+                    usage = .failure(error)
+                }
+            }
+        } catch { result = .failure(error) }
+        return MountReply(volume: current, result: result, usage: usage).bytes
+    }
+
+    private func perform(_ operation: FileOperation) async throws(FileFailure) -> FileValue {
+        switch operation {
+        case .commit(var options):
+            options.leavesOutOpenFiles = false
+            guard let receipt = try await files.commit(options, within: .seconds(120)) else {
+                throw FileFailure(.readOnly, operation: "commit", object: "session", cause: "the mount is read-only")
+            }
+            return .receipt(receipt)
+        case .reload(let mode, let discard): return .session(try await files.reload(mode, discard: discard, within: APILimits.timeout))
+        case .sessionStatus: return .session(try await files.sessionStatus(within: APILimits.timeout))
+        default: throw FileFailure(.notSupported, operation: operation.name, object: "mount", cause: "a mount does not accept this request")
+        }
+    }
+}
+
+extension MountPoint {
+    /// Sends a request to the volume that is mounted here. Nil if there is none, or if its process is of a version that takes no requests.
+    func request(_ operation: FileOperation, for command: String) throws -> MountReply? {
+        // Without /proc only the request can tell.
+        if Self.table() != nil, mounted.map({ $0.isOurs && $0.source.hasPrefix("volume/") }) != true { return nil }
+        var writer = JSONWriter()
+        operation.write(to: &writer)
+        let id = UInt64.random(in: 0 ... .max)
+        if setxattr(path, MountControl.Call.request(id: id, inline: []).name, writer.bytes, writer.bytes.count, 0) != 0 {
+            let isRefused = [EROFS, EACCES, EPERM].contains(errno)
+            if !isRefused || getxattr(path, MountControl.Call.request(id: id, inline: writer.bytes).name, nil, 0) < 0 {
+                if errno == EOPNOTSUPP { return nil }
+                guard isRefused else { throw unresponsive(command) }
+                var failure = CommandFailure(
+                    command, path, "permission denied", hint: "run it as a user who may write to this directory, on a writable mount point")
+                failure.code = .permissionDenied
+                throw failure
+            }
+        }
+        var (reply, page) = ([UInt8](), [UInt8](repeating: 0, count: MountControl.pageBytes))
+        while true {
+            let count = getxattr(path, MountControl.Call.reply(id: id, page: reply.count / page.count).name, &page, page.count)
+            guard count >= 0 else { throw unresponsive(command) }
+            reply += page[..<count]
+            if count < page.count { return try MountReply(reply) }
+        }
+    }
+
+    private func unresponsive(_ command: String) -> CommandFailure {
+        guard errno == ENOTCONN || errno == ECONNABORTED else {
+            return CommandFailure(command, path, "the mount is not responding: \(Self.words)", hint: "try again")
+        }
+        return CommandFailure(
+            command, path, "the mount's process has exited",
+            hint: "mount it again to recover its staged changes, or unmount it to commit them")
+    }
+}
