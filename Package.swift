@@ -264,7 +264,7 @@ let package = Package(
             "NodeCore",
             [
                 "Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement", "NFSProtocol",
-                "Simulation",
+                "Simulation", "APISchema", "FileService", "AtollClient", "FUSEMount", nioCore,
             ]),
         tests("S3Protocol", ["Primitives"]),
         tests("Storage", ["Primitives", "Chunks", "S3Client", "StorageSimulation"]),

@@ -1,0 +1,269 @@
+import AtollClient
+import FileAPI
+import FileService
+import Foundation
+import NIOCore
+import Namespace
+import NodeCore
+import Primitives
+
+/// A `TestCluster` that real client code can call. One thread runs its virtual time, and decides from a seed when each request
+/// arrives and which requests and replies are lost. The first region has two nodes, between which clients fail over.
+final class InProcessCluster: @unchecked Sendable {
+    enum Fault {
+        /// The caller gets an error at once; the request still arrives, later.
+        case lateRequest
+        case lostReply
+        /// The node executes the request and dies before it replies.
+        case deathAfterExecution
+        /// The node dies this long after the request has arrived.
+        case death(after: Duration)
+    }
+
+    private struct Call {
+        let node: Int
+        let id: RequestID
+        var fault: Fault?
+        var caller: CheckedContinuation<Result<(Reply, [UInt8]?), FileFailure>, Never>?
+    }
+
+    static let unreachable = FileFailure(.unavailable, operation: "call", object: "node", cause: "the connection broke")
+
+    let volume: FilesystemID
+    private let cluster: TestCluster
+    private let lock = NSLock()
+    private var generator: SeededGenerator
+    private var calls: [Call] = []
+    private var timeline: [(at: Instant, action: (InProcessCluster) -> Void)] = []
+    private var choose: (FileOperation, inout SeededGenerator) -> Fault? = { _, _ in nil }
+    private var isStopped = false
+    private var deathCount = 0
+    /// Nodes stay down while this is false.
+    private var restartsNodes = true
+
+    init(seed: UInt64, keptVersions: UInt32 = 1_000, mutant: NodeMutant? = nil, older: [Int] = []) throws {
+        generator = SeededGenerator(seed: seed)
+        cluster = TestCluster(
+            [.init(name: "eu", nodes: 2), .init(name: "us", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: { _, _ in 20 }, seed: seed,
+            older: older, settings: { ($0.mutant, $0.snapshotEntries) = (mutant, 16) })
+        precondition(cluster.settle())
+        volume = try cluster.create(.volume, "v", region: "us", on: 2, keptVersions: keptVersions)
+        cluster.run(for: .seconds(10))
+        cluster.storeTime = { [unowned self] _ in .microseconds(200 + generator.below(4_000)) }
+        Thread { [self] in while advance() {} }.start()
+    }
+
+    var deaths: Int { lock.withLock { deathCount } }
+
+    func stop() { lock.withLock { isStopped = true } }
+
+    /// Runs `body` while virtual time stands still, except as `body` advances it.
+    @discardableResult
+    func paused<Value>(_ body: (TestCluster) throws -> Value) rethrows -> Value { try lock.withLock { try body(cluster) } }
+
+    /// `choose` sees each operation without its sequence mark.
+    func inject(_ choose: @escaping (FileOperation, inout SeededGenerator) -> Fault?) { lock.withLock { self.choose = choose } }
+
+    /// Injects `fault` into the next operation that matches.
+    func injectOnce(_ fault: Fault, where matches: @escaping (FileOperation) -> Bool) {
+        var isDone = false
+        inject { operation, _ in matches(operation) && !exchange(&isDone, with: true) ? fault : nil }
+    }
+
+    /// Kills both nodes of the first region. They restart at once, or with `restart`.
+    func killRegion(restarts: Bool = true) {
+        lock.withLock {
+            restartsNodes = restarts
+            for node in 0..<2 { kill(node) }
+        }
+    }
+
+    func restart() { lock.withLock { restartsNodes = true } }
+
+    /// Cuts the first region off from the others, for a span of virtual time.
+    func isolate(for span: Duration) {
+        lock.withLock {
+            cluster.cut = { ($0 < 2) != ($1 < 2) }
+            timeline.append((cluster.now + span, { $0.cluster.cut = { _, _ in false } }))
+        }
+    }
+
+    /// The volume as a node of another region has it, once that has `version`.
+    func state(atLeast version: VersionID = VersionID(0)) -> NamespaceState {
+        paused { cluster in
+            precondition(cluster.run(for: .seconds(120)) { cluster.hosts[2].state.namespace(of: volume)!.version >= version })
+            return cluster.hosts[2].state.namespace(of: volume)!
+        }
+    }
+
+    /// The content of a file in a tree, from the disks of the other regions; nil if there is no such file.
+    func content(of path: String, in tree: NamespaceTree) -> [UInt8]? {
+        guard let id = try? tree.walk(FilePath(path)!, followLast: false).inode, let size = tree.inode(id)?.size else { return nil }
+        var bytes = (try? tree.inlineContent(of: id)) ?? []
+        bytes += [UInt8](repeating: 0, count: Int(size) - bytes.count)
+        paused { cluster in
+            for extent in (try? tree.extents(of: id, in: 0..<max(1, size))) ?? [] {
+                let chunk = cluster.hosts[2].chunks[extent.chunk.id] ?? cluster.hosts[3].chunks[extent.chunk.id] ?? []
+                let part = chunk.dropFirst(Int(extent.chunkOffset)).prefix(Int(extent.length))
+                bytes.replaceSubrange(Int(extent.offset)..<Int(extent.offset) + part.count, with: part)
+            }
+        }
+        return bytes
+    }
+
+    // MARK: The thread
+
+    private func advance() -> Bool {
+        let (isBusy, goesOn) = lock.withLock {
+            cluster.run(for: .milliseconds(1)) { calls.contains { cluster.hosts[$0.node].replies[$0.id] != nil } }
+            for call in calls {
+                if let reply = cluster.hosts[call.node].replies.removeValue(forKey: call.id) { end(call.id, call.node, reply) }
+            }
+            let due = timeline.filter { $0.at <= cluster.now }
+            timeline.removeAll { $0.at <= cluster.now }
+            for item in due { item.action(self) }
+            if isStopped { for node in 0..<4 { failCalls(to: node) } }
+            return (!calls.isEmpty, !isStopped)
+        }
+        if isBusy { sched_yield() } else { usleep(200) }
+        return goesOn
+    }
+
+    private func end(_ id: RequestID, _ node: Int, _ reply: Reply) {
+        guard let index = calls.firstIndex(where: { $0.id == id && $0.node == node }) else { return }
+        let call = calls.remove(at: index)
+        var bytes: [UInt8]?
+        if case .outcome(_, let buffer?) = reply { bytes = cluster.hosts[node].buffers.removeValue(forKey: buffer) }
+        switch call.fault {
+        case .deathAfterExecution?:
+            kill(node)
+            call.caller?.resume(returning: .failure(Self.unreachable))
+        case .lostReply?: call.caller?.resume(returning: .failure(Self.unreachable))
+        default: call.caller?.resume(returning: .success((reply, bytes)))
+        }
+    }
+
+    private func kill(_ node: Int) {
+        guard cluster.hosts[node].isUp else { return }
+        cluster.fail(node)
+        deathCount += 1
+        failCalls(to: node)
+        scheduleRestart(node)
+    }
+
+    private func scheduleRestart(_ node: Int) {
+        timeline.append(
+            (
+                cluster.now + .milliseconds(150 + generator.below(200)),
+                { $0.restartsNodes ? $0.cluster.restart(node) : $0.scheduleRestart(node) }
+            ))
+    }
+
+    private func failCalls(to node: Int) {
+        for call in calls where call.node == node { call.caller?.resume(returning: .failure(Self.unreachable)) }
+        calls.removeAll { $0.node == node }
+    }
+
+    fileprivate func call(
+        _ node: Int, _ operation: FileOperation?, payload: [UInt8]? = nil, _ make: (RequestID, Payload?, Instant) -> Event
+    ) async throws(FileFailure) -> (Reply, [UInt8]?) {
+        let (reply, bytes) = try await withCheckedContinuation { caller in
+            lock.withLock {
+                let host = cluster.hosts[node]
+                guard host.isUp, !isStopped else {
+                    return caller.resume(returning: Result<(Reply, [UInt8]?), FileFailure>.failure(Self.unreachable))
+                }
+                var plain = operation
+                if case .sequenced(let inner, _) = operation { plain = inner }
+                var call = Call(
+                    node: node, id: RequestID(host.nextRequest), fault: plain.flatMap { choose($0, &generator) }, caller: caller)
+                host.nextRequest += 1
+                var delay = Duration.microseconds(generator.below(500))
+                if case .lateRequest? = call.fault {
+                    delay = .milliseconds(generator.below(400))
+                    call.caller.take()?.resume(returning: .failure(Self.unreachable))
+                }
+                if case .death(let span)? = call.fault { timeline.append((cluster.now + delay + span, { $0.kill(node) })) }
+                cluster.post(make(call.id, payload.map(host.insert), cluster.now + delay), to: node, after: delay)
+                calls.append(call)
+            }
+        }.get()
+        if case .failed(let failure) = reply { throw failure }
+        return (reply, bytes)
+    }
+
+    // MARK: Clients
+
+    /// A session as a mount opens it.
+    func endpoint(on node: Int = 0, readOnly: Bool = false, log: @escaping @Sendable (String) -> Void = { _ in }) async throws
+        -> SessionEndpoint
+    {
+        var options = SessionOptions(readOnly: readOnly, idleLimit: .seconds(86_400))
+        (options.keepsNumbers, options.keepsSnapshot) = (true, true)
+        let nodes = Nodes(region: "test", candidates: (node < 2 ? [node, 1 - node] : [node]).map { Node(cluster: self, index: $0) })
+        let first = nodes.candidates[0]
+        let session = try await first.open(volume, options: options, within: .seconds(30))
+        guard case .session(let status) = try await first.status(of: session, within: .seconds(30)) else { throw Self.unreachable }
+        let link = SessionEndpoint.Link(generation: 1, node: first, nodeID: try await first.identity(), session: session)
+        let endpoint = SessionEndpoint(
+            nodes, volume, options, link: link, status: status, timeoutPolicy: .block, spool: nil, delegate: Delegate(write: log))
+        await endpoint.maintainCheckpoint()
+        return endpoint
+    }
+
+    private struct Delegate: SessionDelegate {
+        let role = "mount"
+        let write: @Sendable (String) -> Void
+
+        func log(_ message: String) { write(message) }
+    }
+
+    private struct Nodes: SessionNodes {
+        let region: String
+        let candidates: [any SessionNode]
+
+        func learn(from address: String) async {}
+        func shutdown() async {}
+    }
+
+    private struct Node: SessionNode {
+        let cluster: InProcessCluster
+        let index: Int
+
+        var address: String { "node\(index + 1)" }
+
+        func identity() async throws(FileFailure) -> NodeID { NodeID(UInt64(index) + 1) }
+
+        func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+            let (reply, _) = try await cluster.call(index, nil) { id, _, now in
+                .openSession(id, filesystem, options, deadline: now + within)
+            }
+            guard case .session(let id) = reply else { throw InProcessCluster.unreachable }
+            return id
+        }
+
+        func close(_ session: SessionID) async { cluster.paused { $0.post(.closeSession(session), to: index, after: .zero) } }
+
+        func stream(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, slack: Duration)
+            async throws(FileFailure) -> FileReply?
+        {
+            try await perform(operation, session: session, payload: payload, within: within)
+        }
+
+        func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration) async throws(FileFailure)
+            -> FileReply
+        {
+            let (reply, bytes) = try await cluster.call(index, operation, payload: payload.map { Array(buffer: $0) }) { id, payload, now in
+                .operation(id, session, operation, payload: payload, deadline: now + within)
+            }
+            guard case .outcome(let outcome, _) = reply else { throw InProcessCluster.unreachable }
+            return (outcome, bytes.map { ByteBuffer(bytes: $0) })
+        }
+
+        func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue {
+            try await perform(.sessionStatus, session: session, payload: nil, within: within).outcome.value
+        }
+
+        func breakOff() { cluster.lock.withLock { cluster.failCalls(to: index) } }
+    }
+}

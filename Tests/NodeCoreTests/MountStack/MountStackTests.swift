@@ -1,0 +1,25 @@
+import Foundation
+import NodeCore
+import Testing
+
+/// Threads on one mount of a volume, with lost replies, node deaths, failed commits, pruning and reloads. See `MountStackRun`.
+@Suite struct MountStackTests {
+    private static let seeds = ProcessInfo.processInfo.environment["ATOLL_STACK_SEEDS"].flatMap { UInt64($0) } ?? 6
+
+    @Test func everyReadAndEveryVersionIsExact() async throws {
+        var (steps, deaths) = (0, 0)
+        for seed in 1...Self.seeds {
+            let run = try await MountStackRun.run(seed: seed, steps: 150)
+            #expect(run.violations == [])
+            (steps, deaths) = (steps + run.steps, deaths + run.deaths)
+        }
+        #expect(deaths >= Self.seeds, "the faults must include failovers")
+        print("\(Self.seeds) seeds, \(steps) steps, \(deaths) node deaths")
+    }
+
+    @Test(arguments: [NodeMutant.syncForgotten, .restoredOnNewest, .attemptForgotten])
+    func theCheckerCatches(_ mutant: NodeMutant) async throws {
+        for seed in 1...UInt64(40) where try await !MountStackRun.run(seed: seed, steps: 150, mutant: mutant).violations.isEmpty { return }
+        Issue.record("40 seeds did not catch it")
+    }
+}
