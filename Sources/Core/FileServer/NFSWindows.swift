@@ -54,6 +54,10 @@ package struct NFSHandle: Sendable {
     package var readsInFlight = 0
     /// A COMMIT is under way: writes wait, so that none falls between what it names and what it ends.
     package var isFlushing = false
+    /// Another operation waits for this handle's writes to be committed. New writes wait behind it.
+    package var isCommitQueued = false
+    /// A close has committed or abandoned the writes, so no more are accepted.
+    package var isClosing = false
     /// What the writes sent behind the caller's back have cost, until a flush accounts for it.
     package var behind = OperationCost()
     /// A first write held back: if the file is closed before another comes, it goes in one
@@ -75,6 +79,9 @@ package struct NFSHandle: Sendable {
         guard let place = underWay.firstIndex(where: { $0.payload == payload }) else { return true }
         return !underWay[..<place].contains { $0.range.overlaps(underWay[place].range) }
     }
+
+    /// The handle has acknowledged writes that may still reach the file.
+    package var isDirty: Bool { isFlushing || failure == nil && (held != nil || writes > 0) }
 
     package var isWritable: Bool {
         switch mode {

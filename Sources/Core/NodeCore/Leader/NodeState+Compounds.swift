@@ -190,6 +190,11 @@ extension NodeState {
         }
         let place = Step(.write, number)
         if !progress.hasBegun(place) {
+            // A stage that outlived the leadership would count this write towards a commit of a later term.
+            guard groups.with(session.group, { $0.isLeader }) == true else {
+                throw .failure(
+                    FileFailure(.unavailable, operation: "write", object: "group \(session.group)", cause: "leadership has moved"))
+            }
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
             guard let stage = server.stages.noteWrite(name, now: now, &identifiers) else {
                 throw .failure(
@@ -216,7 +221,9 @@ extension NodeState {
                 throw .failure(
                     FileFailure(.unavailable, operation: "commit", object: "group \(session.group)", cause: "leadership has moved"))
             }
-            guard let stage = server.stages.take(name), stage.writes == writes else {
+            let taken = server.stages.take(name)
+            guard let stage = taken, stage.writes == writes else {
+                if let taken { effects.append(.dropStage(taken.id)) }
                 // RFC 8881 §18.3.4: a changed write verifier; what was not committed must be sent again.
                 throw .failure(
                     FileFailure(

@@ -305,29 +305,8 @@ extension NodeState {
             updateCaches(session.id) { $0.learn(name, in: parent, attributes, now: $1) }
             return opened(path, mode, attributes, session)
         case .create(let bits, let exclusive, let truncate):
-            // No LOOKUP before: OPEN with CREATE says whether the name was there (Linux's `nfs_atomic_open`).
-            let answer = try compoundOrFail(
-                Step(.call), [.create(directory: parent, name: name, mode: bits, exclusive: exclusive, truncate: truncate)], session,
-                operation,
-                change: true, &progress)
-            guard case .attributes(var attributes) = answer.results[0] else { throw .failure(unexpected(operation)) }
-            updateCaches(session.id) { [attributes] caches, now in
-                caches.forget(parent)
-                caches.learn(name, in: parent, attributes, now: now)
-            }
-            if attributes.type == .symlink {
-                // O_CREAT follows a symlink at the end; what it names is there, or this is refused.
-                let target = try resolve(path, followLast: true, session, operation, in: .linkTarget, &progress).inode
-                let request: FileRequest =
-                    truncate ? .setAttributes(target, AttributeChanges(size: 0)) : .open(target, write: true)
-                let again = try compoundOrFail(.openLinkTarget, [request], session, operation, change: truncate, &progress)
-                guard case .attributes(let followed) = again.results[0] else { throw .failure(unexpected(operation)) }
-                guard followed.type != .directory else {
-                    throw .failure(
-                        FileFailure(.isDirectory, operation: operation.name, object: operation.object, cause: "it is a directory"))
-                }
-                attributes = followed
-            }
+            let attributes = try nfsCreate(
+                name, in: parent, path, mode: bits, exclusive: exclusive, truncate: truncate, session, operation, &progress)
             return opened(path, mode, attributes, session)
         case .replace: preconditionFailure("handled above")
         }
@@ -364,7 +343,7 @@ extension NodeState {
             confirmReads(session.id, attributes)
             handle.wasKnown = remoteFiles.readCache.holds(NFSReadCache.File(session.id, attributes.inode))
         }
-        _ = sessions.update(session.id) { $0.nfs!.handles[id] = handle }
+        _ = sessions.update(session.id) { $0.nfs!.insert(handle) }
         return .opened(id, attributes)
     }
 

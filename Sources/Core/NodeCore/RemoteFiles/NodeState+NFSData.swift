@@ -15,10 +15,15 @@ extension NodeState {
         guard handle.isWritable else {
             throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is open read-only"))
         }
+        guard !handle.isClosing else {
+            throw .failure(FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is being closed"))
+        }
         if let failure = handle.failure { throw .failure(failure.about(operation)) }
         guard let payload, payload.length > 0 else { return .written(length: 0) }
+        try awaitChange(of: handle.inode, session)
+        try awaitWrites(to: handle.inode, except: id, session)
         let hasRoom = handle.hasRoom(for: payload, session.options, smallWindow: remoteFiles.smallWriteWindow)
-        guard !handle.isFlushing, hasRoom else { try requests.wait(for: .handle(id)) }
+        guard !handle.isFlushing, !handle.isCommitQueued, hasRoom else { try requests.wait(for: .handle(id)) }
         let position = offset == .max ? handle.size : offset
         let overwrites = position < handle.size
         dropReads(session.id, handle.inode)
@@ -86,6 +91,8 @@ extension NodeState {
     {
         let handle = try nfsHandle(id, session, operation)
         guard !handle.replaces else { throw .failure(unpublished(operation)) }
+        // As fsync(2), a sync covers the writes of every handle.
+        if case .sync = operation { try awaitWrites(to: handle.inode, except: id, session) }
         guard let attributes = try flush(handle, session, operation, &progress) else { return .done }
         return .attributes(attributes)
     }
@@ -98,7 +105,11 @@ extension NodeState {
         if abandon {
             let key = StageKey(session: session.id, handle: id)
             // Writes under way would begin the stage anew behind its end.
-            guard handle.writesInFlight == 0 else { try requests.wait(for: .handle(id)) }
+            guard handle.writesInFlight == 0, !handle.isFlushing, !handle.isCommitQueued else { try requests.wait(for: .handle(id)) }
+            updateHandle(session.id, id) {
+                $0.isClosing = true
+                $0.failure = FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "it is being closed")
+            }
             if handle.writes > 0 { _ = try compound(.dropStage, [.dropStage(key)], session, &progress) }
             removeHandle(session.id, id, into: &effects)
             return .done
@@ -108,6 +119,7 @@ extension NodeState {
             if let failure = handle.failure { throw Interrupt.failure(failure.about(operation)) }
             if handle.isWritable { attributes = try flush(handle, session, operation, &progress) }
             if waitsForClose(handle, session.options) {
+                updateHandle(session.id, id) { $0.isClosing = true }
                 _ = try compound(.closeFile, [.close(handle.inode)], session, &progress)
             }
         } catch .failure(let failure) {
@@ -127,7 +139,7 @@ extension NodeState {
     }
 
     private mutating func removeHandle(_ session: SessionID, _ handle: HandleID, into effects: inout [Effect]) {
-        let removed = sessions.update(session) { $0.nfs?.handles.remove(handle) } ?? nil
+        let removed = sessions.update(session) { $0.nfs?.remove(handle) } ?? nil
         if let held = removed?.held { effects.append(.dropBuffer(held.payload)) }
         remoteFiles.close(handle)
         requests.signal(.handle(handle), now: now)
@@ -145,6 +157,7 @@ extension NodeState {
         _ session: SessionID, _ operation: FileOperation, _ progress: RequestProgress, failed: Bool, into effects: inout [Effect]
     ) {
         releaseRead(progress, into: &effects)
+        endChange(session, progress)
         if let handle = progress.remote.reading {
             updateHandle(session, handle) { $0.readsInFlight -= 1 }
             requests.signal(.handle(handle), after: progress.account, now: now)
@@ -213,6 +226,7 @@ extension NodeState {
             $0.size = attributes.size
             $0.change = attributes.changeID
         }
+        if !handle.replaces { noteSize(of: handle.inode, session.id) { _ in attributes.size } }
         confirmReads(session.id, attributes)
         updateCaches(session.id) { caches, now in
             if handle.replaces { caches.forget(handle.inode) }

@@ -106,6 +106,7 @@ extension NodeState {
             updateCaches(session.id) { caches, _ in caches.forget(place.directory) }
             return .done
         case .copy(let from, let to, let recursive):
+            try awaitAllWrites(session, &progress)
             _ = try compoundOrFail(
                 Step(.call), [.copy(from: from, to: to, recursive: recursive)], session, operation, change: true, &progress)
             return .done
@@ -125,25 +126,32 @@ extension NodeState {
             return .link(target)
         case .setAttributes(let path, let changes):
             let inode = try resolve(path, followLast: changes.followsLinks, session, operation, &progress).inode
+            if changes.size != nil || changes.modified != nil { try beginChange(of: inode, at: Step(.call), session, &progress) }
             let answer = try compoundOrFail(Step(.call), [.setAttributes(inode, changes)], session, operation, change: true, &progress)
             guard case .attributes(let attributes) = answer.results[0] else { throw .failure(unexpected(operation)) }
+            if changes.size != nil { noteSize(of: inode, session.id) { _ in attributes.size } }
             confirmReads(session.id, attributes)
             updateCaches(session.id) { $0.learn(attributes, now: $1) }
             return .attributes(attributes)
         case .zeroRange(let path, let offset, let length, let extend):
             let inode = try resolve(path, followLast: true, session, operation, &progress).inode
+            try beginChange(of: inode, at: Step(.call), session, &progress)
             _ = try compoundOrFail(
                 Step(.call), [.zeroRange(inode, offset: offset, length: length, extend: extend)], session, operation, change: true,
                 &progress)
+            if extend { noteSize(of: inode, session.id) { max($0, offset &+ length) } }
             dropReads(session.id, inode)
             updateCaches(session.id) { caches, _ in caches.forget(inode) }
             return .done
         case .copyRange(let from, let to, let copy):
             let source = try resolve(from, followLast: true, session, operation, &progress).inode
             let target = try resolve(to, followLast: true, session, operation, in: .secondPath, &progress).inode
+            try beginChange(of: target, at: Step(.call), session, &progress)
+            if !progress.hasBegun(Step(.call)) { try awaitWrites(to: source, session) }
             let answer = try compoundOrFail(
                 Step(.call), [.copyRange(source: source, target: target, copy)], session, operation, change: true, &progress)
             guard case .copied(let length) = answer.results[0] else { throw .failure(unexpected(operation)) }
+            if length > 0 { noteSize(of: target, session.id) { max($0, copy.target &+ length) } }
             dropReads(session.id, target)
             updateCaches(session.id) { caches, _ in caches.forget(target) }
             return .copied(length: length)
@@ -160,11 +168,13 @@ extension NodeState {
             return .done
         case .seek(let path, let offset, let hole):
             let inode = try resolve(path, followLast: true, session, operation, &progress).inode
+            if !progress.hasBegun(Step(.call)) { try awaitWrites(to: inode, session) }
             let answer = try compoundOrFail(Step(.call), [.seek(inode, offset: offset, hole: hole)], session, operation, &progress)
             guard case .position(let found) = answer.results[0] else { throw .failure(unexpected(operation)) }
             return .position(found)
         case .extents(let path, let offset, let limit):
             let inode = try resolve(path, followLast: true, session, operation, &progress).inode
+            if !progress.hasBegun(Step(.call)) { try awaitWrites(to: inode, session) }
             let answer = try compoundOrFail(Step(.call), [.extents(inode, offset: offset, limit: limit)], session, operation, &progress)
             guard case .extents(let found) = answer.results[0] else { throw .failure(unexpected(operation)) }
             return .extents(found)

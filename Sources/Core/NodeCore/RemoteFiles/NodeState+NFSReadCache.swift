@@ -26,6 +26,8 @@ extension NodeState {
                 _ = try flush(handle, session, operation, &progress)
                 handle = try nfsHandle(id, session, operation)
             }
+            try awaitWrites(to: handle.inode, except: id, session)
+            try awaitChange(of: handle.inode, session)
             let file = NFSReadCache.File(session.id, handle.inode)
             if let hit = remoteFiles.readCache.find(
                 file, offset: offset, length: length, now: now, lifetime: session.options.attributeCache)

@@ -23,6 +23,12 @@ struct RemoteFileScratch {
     /// The buffer of the READ reply has been cached, attached or dropped.
     private(set) var hasConsumedData = false
     private(set) var batch: SentBatch?
+    /// The file from which this request excludes the rest of its session.
+    var changing: InodeID?
+    /// The files whose uncommitted writes this request still waits for.
+    var dirtyFiles: [InodeID]?
+    /// An open truncates its file in a second compound.
+    var defersTruncation = false
 
     init(client: UInt64? = nil) { self.client = client }
 

@@ -20,9 +20,11 @@ extension NodeState {
             throw .failure(unsupported(.allocation, operation: operation.name, object: operation.object))
         }
         let inode = try resolve(path, followLast: true, session, operation, &progress).inode
+        if extend { try beginChange(of: inode, at: Step(.call), session, &progress) }
         let request = FileRequest.allocate(inode, offset: offset, length: length, extend: extend)
         let answer = try compoundOrFail(Step(.call), [request], session, operation, change: true, &progress)
         guard case .attributes(let attributes) = answer.results[0] else { throw .failure(unexpected(operation)) }
+        if extend { noteSize(of: inode, session.id) { max($0, attributes.size) } }
         confirmReads(session.id, attributes)
         updateCaches(session.id) { $0.learn(attributes, now: $1) }
         return .attributes(attributes)

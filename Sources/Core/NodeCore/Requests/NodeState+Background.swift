@@ -12,6 +12,7 @@ extension NodeState {
         switch task {
         case .flush(let session, let handle, let offset, let overwrites, let payload):
             try performFlush(session, handle, offset: offset, overwrites: overwrites, payload, &progress)
+        case .commitFile(let session, let handle): try performFileCommit(session, handle, &progress)
         case .endSession(let session, let filesystem, let group):
             let context = SessionContext(id: session, filesystem: filesystem, group: group, options: SessionOptions())
             _ = try compound(Step(.call), [.endSession], context, change: true, &progress)
@@ -55,6 +56,7 @@ extension NodeState {
         switch task {
         case .flush(let session, let handle, _, _, let payload):
             finishFlush(session, handle, payload, failure, progress, into: &effects)
+        case .commitFile(let session, let handle): finishFileCommit(session, handle, failure, progress, into: &effects)
         case .bootstrap:
             if failure != nil, groups.with(.catalog, { $0.isLeader && !$0.knowsCluster }) == true {
                 begin(.background(.bootstrap), deadline: now + .seconds(30), into: &effects)

@@ -46,6 +46,10 @@ struct SessionContext {
 struct NFSClient {
     var caches: NFSCaches
     var handles = OrderedTable<HandleID, NFSHandle>()
+    /// The handles of each open file, except those that replace a file.
+    var handlesByFile: [InodeID: [HandleID]] = [:]
+    /// Files with a truncation or a similar change in flight.
+    var changingFiles: Set<InodeID> = []
     /// Whether this session ever took a lock: only then is it kept alive at the leader.
     var holdsLocks = false
 }

@@ -19,6 +19,8 @@ enum RequestKind {
 enum BackgroundWork {
     /// One window of a network file system's write-behind.
     case flush(SessionID, HandleID, offset: UInt64, overwrites: Bool, Payload)
+    /// Commits an open file of a network file system for an operation that must come after its writes.
+    case commitFile(SessionID, HandleID)
     case endSession(SessionID, FilesystemID, GroupID)
     /// Chunks that placement wants here and that were found missing.
     case repairChunks(GroupID, [ChunkReference])

@@ -50,6 +50,8 @@ struct RequestScheduler {
     enum Condition: Hashable {
         /// A read, write or commit of the open file has ended.
         case handle(HandleID)
+        /// A change that excluded the session from a file of a network file system has ended.
+        case remoteFile(SessionID, InodeID)
         /// The volume session has moved to another version.
         case version(SessionID)
     }
