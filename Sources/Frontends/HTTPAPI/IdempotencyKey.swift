@@ -49,9 +49,9 @@ struct IdempotencyKey: Sendable {
 
     /// Commits, unless another attempt with this key does so first.
     ///
-    /// Two attempts that write a file conflict under `ifUnchanged`, so only one succeeds, whichever nodes they run on. Simultaneous attempts
-    /// that only remove, rename or make directories merge instead: the later one adds a version with the same content. A refusal that no
-    /// other attempt explains is an ordinary conflict, and is handled as the caller asked.
+    /// Two attempts that write, remove or rename a file conflict under `ifUnchanged`, so only one succeeds, whichever nodes they run on.
+    /// Simultaneous attempts that only make directories merge instead: the later one adds a version with the same content. A refusal that
+    /// no other attempt explains is an ordinary conflict, and is handled as the caller asked.
     func commit(_ options: CommitOptions, in session: ServerSession, on volume: FilesystemID) async throws(FileFailure) -> (
         outcome: FileOutcome, isReplay: Bool
     ) {

@@ -33,7 +33,7 @@ extension VolumeMerge {
     /// Step 6. Objects that are exactly as the session saw them get the session's change time. All others keep the commit's, so
     /// that a program which compares change times notices the difference.
     mutating func keepSessionTimes() {
-        guard changes.form == .incremental else { return }
+        guard changes.form.isIncremental else { return }
         for change in changes.inodes where change.id.isProvisional && merged[change.id.rawValue] == nil {
             guard let id = mapping[change.id.rawValue] else { continue }
             setTimes(of: id, changed: change.inode.changed, modified: change.inode.modified, ifLike: change.inode)

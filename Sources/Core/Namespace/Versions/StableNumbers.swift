@@ -39,7 +39,7 @@ extension VolumeChanges {
 extension VolumeMerge {
     /// The volume's number for a new object of the session.
     mutating func allocateNumber(for provisional: InodeID) -> InodeID {
-        guard changes.form == .incremental, let number = provisional.stableNumber, !isInUse(number) else { return state.allocateInode() }
+        guard changes.form.isIncremental, let number = provisional.stableNumber, !isInUse(number) else { return state.allocateInode() }
         return number
     }
 
@@ -49,5 +49,5 @@ extension VolumeMerge {
     }
 
     /// Whether the volume can have given out this number.
-    func wasAllocated(_ id: InodeID) -> Bool { id.rawValue < state.nextInode || (changes.form == .incremental && id.isStable) }
+    func wasAllocated(_ id: InodeID) -> Bool { id.rawValue < state.nextInode || (changes.form.isIncremental && id.isStable) }
 }

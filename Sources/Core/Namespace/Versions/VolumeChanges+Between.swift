@@ -17,7 +17,7 @@ extension VolumeChanges {
         var changes = VolumeChanges(
             base: version, entries: builder.entries, inodes: builder.inodes, directories: builder.hints(isPublished))
         changes.form = form
-        if form == .incremental { changes.times = builder.times }
+        if form.isIncremental { changes.times = builder.times }
         return changes
     }
 }

@@ -12,6 +12,11 @@ package struct VolumeChanges: Hashable, Sendable {
         case original = 1
         /// May carry `patches` and `times`. New objects keep their stable numbers and change times. Requires feature level 6.
         case incremental = 2
+        /// As `incremental`. With `ifUnchanged`, every name that the changes remove or replace must still refer to what it did in the base,
+        /// so only one of two removals succeeds. Requires feature level 7.
+        case conditional = 3
+
+        package var isIncremental: Bool { self != .original }
     }
 
     package var form = Form.original
@@ -110,13 +115,13 @@ package struct DirectoryHint: Hashable, Sendable {
 
 extension VolumeChanges: XDRCodable {
     package func encode(to writer: inout XDRWriter) {
-        precondition(form == .incremental || (patches.isEmpty && times.isEmpty), "the original form has no patches or times")
+        precondition(form.isIncremental || (patches.isEmpty && times.isEmpty), "the original form has no patches or times")
         writer.write(form.rawValue)
         writer.write(base)
         writer.write(entries)
         writer.write(inodes)
         writer.write(directories)
-        guard form == .incremental else { return }
+        guard form.isIncremental else { return }
         writer.write(patches)
         writer.write(times)
     }
@@ -125,7 +130,7 @@ extension VolumeChanges: XDRCodable {
         guard let form = Form(rawValue: version) else { throw .badValue(what: "version of volume changes", value: UInt64(version)) }
         self.init(base: try reader.value(), entries: try reader.array(), inodes: try reader.array(), directories: try reader.array())
         self.form = form
-        guard form == .incremental else { return }
+        guard form.isIncremental else { return }
         patches = try reader.array()
         times = try reader.array()
     }

@@ -61,7 +61,7 @@ extension NamespaceState {
         guard !changes.isEmpty else { return .committed(emptyCommit()) }
         return try atomically { (state) throws(NamespaceError) in
             state.sealDirectChanges(context)
-            if changes.form == .incremental {
+            if changes.form.isIncremental {
                 // The session's change times are kept, so a state must not also get a counter that the session showed for an earlier one.
                 // The cap keeps malformed changes from exhausting the counter.
                 state.lastChange = min(max(state.lastChange, changes.highestChangeID), state.lastChange + (1 << 32))
@@ -69,13 +69,17 @@ extension NamespaceState {
             let stamp = state.stamp(context)
             var merge = VolumeMerge(state: state, changes: changes, stamp: stamp)
             let outcome = try merge.run()
-            let refused = outcome.conflicts
+            var refused = outcome.conflicts.map(\.path)
+            if changes.form == .conditional {
+                let known = Set(refused)
+                refused += merge.lostNames.filter { !known.contains($0) }
+            }
             if info.ifUnchanged, !refused.isEmpty {
                 throw NamespaceError(
                     .conflict, object: "\(changes.base)",
                     cause: "\(refused.count) \(refused.count == 1 ? "path was" : "paths were") changed by others since",
                     hint: "reload and make the changes again, or commit without --if-unchanged",
-                    paths: refused.prefix(NamespaceError.maximumPaths).map(\.path))
+                    paths: Array(refused.prefix(NamespaceError.maximumPaths)))
             }
             try merge.state.requireWithinLimits(since: state)
             state = merge.state

@@ -16,6 +16,14 @@ extension VolumeMerge {
         }
     }
 
+    /// The paths that the session removes or replaces, and that another commit has removed or given to something else.
+    var lostNames: [[UInt8]] {
+        changes.entries.compactMap { entry in
+            guard let old = entry.old, before.entry(entry.name.directory, entry.name.name)?.inode != old.inode else { return nil }
+            return Array((base?.path(of: entry.name) ?? path(of: entry.name)).suffix(ConflictRecord.pathBytes))
+        }
+    }
+
     /// The session replaced a file by a new one, and someone else has removed it since: it is back.
     private mutating func noteRevival(_ entry: EntryChange, _ old: EntryTarget, _ new: EntryTarget, _ current: EntryTarget?) {
         guard current == nil, new.inode.isProvisional, new.type != .directory, state.tree.inode(old.inode) == nil,

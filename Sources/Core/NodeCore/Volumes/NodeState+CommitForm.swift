@@ -10,8 +10,9 @@ extension NodeState {
         _ options: CommitOptions, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress,
         into effects: inout [Effect]
     ) throws(Interrupt) -> FileValue {
-        let form: VolumeChanges.Form = supports(.incrementalCommits) ? .incremental : .original
-        let sendsPatches = form == .incremental && !progress.commitsWholeContent
+        var form: VolumeChanges.Form = supports(.incrementalCommits) ? .incremental : .original
+        if options.ifUnchanged, supports(.conditionalRemovals) { form = .conditional }
+        let sendsPatches = form.isIncremental && !progress.commitsWholeContent
         _ = updateVolume(session.id) {
             $0.commitForm = form
             $0.sendsPatches = sendsPatches
