@@ -37,7 +37,8 @@ extension DelegationTable {
             for operation in operations { if let found = inTheWay(of: operation, by: own, in: tree) { return found } }
             return nil
         // Of volumes, which are not delegated; and what no client sees.
-        case .openReference, .releaseReference, .releaseReferences, .configure, .commitChanges, .rollback, .resolveConflict, .pruneVersions:
+        case .openReference, .releaseReference, .releaseReferences, .configure, .configureFields, .commitChanges, .rollback,
+            .resolveConflict, .pruneVersions:
             return nil
         }
     }

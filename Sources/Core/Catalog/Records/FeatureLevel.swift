@@ -24,6 +24,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let incrementalCommits = FeatureLevel(6)
     /// Commits with `ifUnchanged` that fail if another commit has taken away a name that they remove.
     package static let conditionalRemovals = FeatureLevel(7)
+    /// Changing some of a file system's settings without replacing the others.
+    package static let partialSettings = FeatureLevel(7)
 
     /// Holds: a volume keeps the version that a session stands on, and the outcome of that session's last commit.
     package static let sessionHolds = FeatureLevel(7)

@@ -95,6 +95,10 @@ extension NamespaceOperation: XDRCodable {
         case .configure(let settings):
             writer.write(UInt32(23))
             writer.write(settings)
+        case .configureFields(let settings, let fields):
+            writer.write(UInt32(29))
+            writer.write(settings)
+            writer.write(fields)
         case .commitChanges(let changes, let info):
             writer.write(UInt32(24))
             writer.write(changes)
@@ -142,6 +146,7 @@ extension NamespaceOperation: XDRCodable {
             }
             return .batch(operations)
         case 23: return .configure(try reader.value())
+        case 29: return .configureFields(try reader.value(), fields: try reader.value(NamespaceSettings.Fields.self))
         case 24: return .commitChanges(try reader.value(), try reader.value())
         case 25: return .rollback(to: try reader.value(), try reader.value())
         case 26: return .resolveConflict(id: try reader.uint64(), try reader.value())

@@ -55,6 +55,8 @@ package enum NamespaceOperation: Hashable, Sendable {
     /// All of them or none.
     case batch([NamespaceOperation])
     case configure(NamespaceSettings)
+    /// Takes only `fields` from the settings, so that concurrent changes of other fields are kept. Requires feature level 7.
+    case configureFields(NamespaceSettings, fields: NamespaceSettings.Fields)
     case commitChanges(VolumeChanges, CommitInfo)
     case rollback(to: VersionID, CommitInfo)
     case resolveConflict(id: UInt64, ConflictResolution)

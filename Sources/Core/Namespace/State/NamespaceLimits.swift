@@ -66,6 +66,34 @@ package struct NamespaceSettings: Hashable, Sendable {
     }
 }
 
+extension NamespaceSettings {
+    /// The raw values are wire numbers.
+    package struct Fields: OptionSet, Hashable, Sendable, XDRCodable {
+        package static let maximumInodes = Fields(rawValue: 1)
+        package static let maximumBytes = Fields(rawValue: 2)
+        package static let versionsKept = Fields(rawValue: 4)
+        package static let versionAgeKept = Fields(rawValue: 8)
+
+        package let rawValue: UInt32
+        package init(rawValue: UInt32) { self.rawValue = rawValue }
+
+        package func encode(to writer: inout XDRWriter) { writer.write(rawValue) }
+        package init(from reader: inout XDRReader) throws(XDRError) {
+            rawValue = try reader.uint32()
+            guard rawValue < 16 else { throw .badValue(what: "fields of settings", value: UInt64(rawValue)) }
+        }
+    }
+
+    func taking(_ fields: Fields, from other: NamespaceSettings) -> NamespaceSettings {
+        var merged = self
+        if fields.contains(.maximumInodes) { merged.maximumInodes = other.maximumInodes }
+        if fields.contains(.maximumBytes) { merged.maximumBytes = other.maximumBytes }
+        if fields.contains(.versionsKept) { merged.versionsKept = other.versionsKept }
+        if fields.contains(.versionAgeKept) { merged.versionAgeKept = other.versionAgeKept }
+        return merged
+    }
+}
+
 extension NamespaceSettings: XDRCodable {
     package func encode(to writer: inout XDRWriter) {
         writer.write(salt)

@@ -44,6 +44,7 @@ extension NamespaceState {
         case .releaseReferences(let owner): return releaseReferences(owner)
         case .batch(let operations): return try batch(operations, context)
         case .configure(let settings): return try configure(settings)
+        case .configureFields(let new, let fields): return try configure(settings.taking(fields, from: new))
         case .commitChanges(let changes, let info): return try commit(changes, info, context)
         case .rollback(let version, let info): return try rollback(to: version, info, context)
         case .resolveConflict(let id, let resolution): return try resolveConflict(id, resolution, context)
@@ -89,7 +90,7 @@ extension NamespaceState {
 extension NamespaceOperation {
     var mayBeBatched: Bool {
         switch self {
-        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .pruneVersions: false
+        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions: false
         default: true
         }
     }
@@ -117,7 +118,7 @@ extension NamespaceOperation {
         case .openReference: "open"
         case .releaseReference, .releaseReferences: "close"
         case .batch: "batch"
-        case .configure: "configure"
+        case .configure, .configureFields: "configure"
         case .commitChanges: "commit"
         case .rollback: "rollback"
         case .resolveConflict: "resolve conflict"

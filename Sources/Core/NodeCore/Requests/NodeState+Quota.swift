@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import FileServer
 import Namespace
@@ -6,14 +7,21 @@ import Primitives
 // Changing the quota of a file system, and applying it to open volume sessions.
 
 extension NodeState {
-    /// `configure` replaces all settings, so the caller must not run this concurrently with another change to them.
+    /// The command that changes `fields`. Below feature level 7 it replaces all settings, and can undo a concurrent change of others.
+    func configuring(_ fields: NamespaceSettings.Fields, to settings: NamespaceSettings) -> NamespaceOperation {
+        supports(.partialSettings) ? .configureFields(settings, fields: fields) : .configure(settings)
+    }
+
     mutating func configureQuota(
         _ change: QuotaChange, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress,
         into effects: inout [Effect]
     ) throws(Interrupt) -> FileValue {
         try followLeader(session.group, &progress, into: &effects)
         let settings = change.applied(to: try latest(session, operation).settings)
-        let applied = try proposeChange(.configure(settings), session, operation, Step(.propose, 1), &progress)
+        var fields: NamespaceSettings.Fields = []
+        if change.bytes != nil { fields.insert(.maximumBytes) }
+        if change.files != nil { fields.insert(.maximumInodes) }
+        let applied = try proposeChange(configuring(fields, to: settings), session, operation, Step(.propose, 1), &progress)
         try waitApplied(session.group, applied.index, Step(.applied, 1), &progress)
         return .done
     }

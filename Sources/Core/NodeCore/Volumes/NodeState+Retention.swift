@@ -20,7 +20,10 @@ extension NodeState {
         }
         try followLeader(session.group, &progress, into: &effects)
         let state = try latest(session, operation)
-        try applyRetentionCommand(.configure(change.applied(to: state.settings)), session, operation, &progress)
+        var fields: NamespaceSettings.Fields = []
+        if change.versions != nil { fields.insert(.versionsKept) }
+        if change.ageSeconds != nil { fields.insert(.versionAgeKept) }
+        try applyRetentionCommand(configuring(fields, to: change.applied(to: state.settings)), session, operation, &progress)
         return .done
     }
 
