@@ -105,4 +105,21 @@ import Testing
             ($0 as? FileFailure)?.code == .notFound
         }
     }
+
+    @Test func aCloneSucceedsWhenItsLeaderFailsAfterPublishing() throws {
+        let cluster = TestCluster([.init(name: "us", nodes: 3), .init(name: "ap", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 2)
+        try #require(cluster.settle())
+        let source = try fill(cluster, .nfs)
+        var options = FilesystemOptions()
+        options.origin = source
+        let target = try cluster.create(.nfs, "target", region: "ap", on: 3, options: options)
+        cluster.run(for: .seconds(2))
+        let (session, deadline) = (try cluster.open(source, on: 3), cluster.now + .seconds(60))
+        let request = cluster.begin(on: 3) { .operation($0, session, .clone(into: target, version: nil), payload: nil, deadline: deadline) }
+        try #require(cluster.run(for: .seconds(30)) { cluster.hosts[3].state.version(of: target) == VersionID(1) })
+        cluster.fail(try #require(cluster.leader(of: source)))
+        let reply = cluster.wait(request, on: 3)
+        if case .outcome? = reply {} else { Issue.record("the clone ended with \(String(describing: reply))") }
+        #expect(try get(cluster, cluster.open(target, on: 3), 90_000, on: 3) == ClusterDriver.bytes(90_000, seed: 0))
+    }
 }

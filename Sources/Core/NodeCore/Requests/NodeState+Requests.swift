@@ -80,8 +80,8 @@ extension NodeState {
         case .background(let task):
             try performBackground(task, &progress, into: &effects)
             return .value(.done)
-        case .clone(_, _, let order):
-            try serveClone(order, &progress, into: &effects)
+        case .clone(let from, let call, let order):
+            try serveClone(order, call: ServedCall(node: from, call: call), &progress, into: &effects)
             return .value(.done)
         }
     }

@@ -79,7 +79,10 @@ extension NodeState {
 
     // MARK: The leader of the source
 
-    mutating func serveClone(_ order: CloneOrder, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt) {
+    /// A resent `call` may find the clone already made by an earlier leader. The clone's first version records the call for that purpose.
+    mutating func serveClone(_ order: CloneOrder, call: ServedCall, _ progress: inout RequestProgress, into effects: inout [Effect])
+        throws(Interrupt)
+    {
         let known = try readIndex(.catalog, Step(.readIndex, 1), &progress, into: &effects)
         try waitApplied(.catalog, known, Step(.applied, 1), &progress)
         guard let source = catalogRecord(order.source), source.isActive, let target = catalogRecord(order.target), target.isActive else {
@@ -88,7 +91,7 @@ extension NodeState {
         if progress.clone == nil {
             let index = try readIndex(source.group, Step(.readIndex), &progress, into: &effects)
             try waitApplied(source.group, index, Step(.applied), &progress)
-            progress.clone = try cloneWork(order, source, target, &progress)
+            progress.clone = try cloneWork(order, call, source, target, &progress)
         }
         guard var work = progress.clone else { return }
         let session = SessionContext(id: SessionID(0), filesystem: order.target, group: target.group, options: SessionOptions())
@@ -112,12 +115,14 @@ extension NodeState {
     }
 
     private mutating func cloneWork(
-        _ order: CloneOrder, _ source: FilesystemRecord, _ target: FilesystemRecord, _ progress: inout RequestProgress
+        _ order: CloneOrder, _ call: ServedCall, _ source: FilesystemRecord, _ target: FilesystemRecord, _ progress: inout RequestProgress
     ) throws(Interrupt) -> CloneWork {
         guard let files = groups[source.group]?.machine.files else {
             throw .failure(cloneFailure(order, .unavailable, "it is no longer on this node", "try again"))
         }
-        let info = CommitInfo(author: order.author, message: "clone of \(source.label)\(order.version.map { " at \($0)" } ?? "")")
+        let info = CommitInfo(
+            session: max(1, SeededGenerator.mix(call.node.rawValue) ^ call.call.rawValue), author: order.author,
+            message: "clone of \(source.label)\(order.version.map { " at \($0)" } ?? "")")
         let wanted = ChunkPlacement(plan: target.plan, policy: target.policy, table: regionTable())
         let (namespace, time) = (files.namespace, civil)
         let tree = order.version.flatMap { try? namespace.tree(at: $0) } ?? namespace.tree
@@ -226,7 +231,10 @@ extension FilesMachine {
         func refuse(_ code: FileFailure.Code, _ cause: String) -> FilesResult {
             .failed(FileFailure(code, operation: "clone", object: filesystem.description, cause: cause))
         }
-        guard namespace.version == VersionID(0), namespace.statistics.inodes <= 1 else { return refuse(.exists, "it is not empty") }
+        guard namespace.version == VersionID(0), namespace.statistics.inodes <= 1 else {
+            let isRepeat = info.session != 0 && namespace.history[VersionID(1)]?.info.session == info.session
+            return isRepeat ? .done : refuse(.exists, "it is not empty")
+        }
         var state = try Self.decodeTree(bytes)
         // What the new one was made with holds, but for what its pages are made of.
         var settings = namespace.settings
