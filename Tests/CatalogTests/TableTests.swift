@@ -112,6 +112,16 @@ import Testing
         #expect(table.admit(first, index: 3, at: later) == .expired(horizon: 1))
     }
 
+    @Test func aSparingStampEvictsOnlyBeyondTheMostRecentClients() {
+        var table = ClientTable()
+        for client in UInt64(1)...300 { #expect(table.admit(stamp(client, 1), index: client, at: noon) == .fresh) }
+        let later = WallTime(nanoseconds: noon.nanoseconds + 86_400 * 1_000_000_000)
+        let sparing = ClientStamp(client: ClientID(high: 0, low: 300), sequence: 2, acknowledged: 0, opened: 0, sparesRecentClients: true)
+        #expect(table.admit(sparing, index: 301, at: later) == .fresh)
+        #expect(table.count == ClientTable.sparedSessions && table.horizon == 44)
+        #expect((try? ClientStamp(xdr: sparing.xdrBytes)) == sparing)
+    }
+
     @Test func boundsHold() {
         var limits = ClientTableLimits()
         limits.window = 4

@@ -113,4 +113,35 @@ import Testing
         cluster.run(for: .seconds(800))
         #expect(!isReadable())
     }
+
+    @Test func aStepDoesNotFailTheChangesOfOtherNodes() throws {
+        let (cluster, _) = try start()
+        try sendHeartbeats(2, on: 1, cluster)
+        setClock(of: 2, offBy: 86_400, cluster)
+        try sendHeartbeats(1, on: 2, cluster)
+        try sendHeartbeats(1, on: 1, cluster)
+    }
+
+    /// A node without a replica cannot prove that its first change is new, so an evicted result would make the retry apply again.
+    @Test func aRetriedChangeAppliesOnceAcrossAStep() throws {
+        let cluster = TestCluster([.init(name: "us", nodes: 3), .init(name: "ap", nodes: 1)], roundTrip: ClusterTests.roundTrip, seed: 3)
+        try #require(cluster.settle())
+        let id = try cluster.create(.nfs, "f", region: "us", on: 0)
+        cluster.run(for: .seconds(3))
+        let (leader, remote) = (try #require(cluster.leader(of: id)), 3)
+        let other = (leader + 1) % 3
+        let (first, second) = (try cluster.open(id, on: remote), try cluster.open(id, on: other))
+        let (path, deadline) = (FilePath("d")!, cluster.now + .seconds(60))
+        cluster.cut = { from, to in from == leader && to == remote }
+        let make = FileOperation.makeDirectory(path: path, mode: 0o755, parents: false)
+        let request = cluster.begin(on: remote) { .operation($0, first, make, payload: nil, deadline: deadline) }
+        try #require(cluster.run(for: .seconds(20)) { cluster.hosts[leader].state.namespace(of: id)?.statistics.inodes == 2 })
+        setClock(of: leader, offBy: 86_400, cluster)
+        _ = try cluster.perform(.remove(path: path, recursive: false), second, on: other)
+        cluster.fail(leader)
+        let reply = cluster.wait(request, on: remote)
+        if case .outcome? = reply {} else { Issue.record("the change ended with \(String(describing: reply))") }
+        cluster.run(for: .seconds(1))
+        #expect(cluster.hosts[other].state.namespace(of: id)?.statistics.inodes == 1)
+    }
 }

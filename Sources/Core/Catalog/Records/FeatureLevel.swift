@@ -26,6 +26,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let conditionalRemovals = FeatureLevel(7)
     /// Changing some of a file system's settings without replacing the others.
     package static let partialSettings = FeatureLevel(7)
+    /// Stamps with `sparesRecentClients`.
+    package static let clockTolerantStamps = FeatureLevel(7)
 
     /// Holds: a volume keeps the version that a session stands on, and the outcome of that session's last commit.
     package static let sessionHolds = FeatureLevel(7)

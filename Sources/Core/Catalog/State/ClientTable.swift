@@ -28,27 +28,36 @@ package struct ClientStamp: Hashable, Sendable, XDRCodable {
     package let acknowledged: UInt64
     /// The index that the client's node had applied of this log when the client began its session.
     package let opened: UInt64
+    /// The proposal's time evicts none of the `ClientTable.sparedSessions` most recent clients, so a step of the wall clock cannot make the
+    /// table forget proposals in flight. Requires feature level 7.
+    package let sparesRecentClients: Bool
 
-    package init(client: ClientID, sequence: UInt64, acknowledged: UInt64, opened: UInt64) {
+    /// Encodes `sparesRecentClients` in the word of the sequence.
+    private static let sparingBit: UInt64 = 1 << 63
+
+    package init(client: ClientID, sequence: UInt64, acknowledged: UInt64, opened: UInt64, sparesRecentClients: Bool = false) {
         precondition(sequence > acknowledged, "proposal \(sequence) of \(client) is acknowledged already")
         self.client = client
         self.sequence = sequence
         self.acknowledged = acknowledged
         self.opened = opened
+        self.sparesRecentClients = sparesRecentClients
     }
 
     package func encode(to writer: inout XDRWriter) {
         writer.write(client)
-        writer.write(sequence)
+        writer.write(sparesRecentClients ? sequence | Self.sparingBit : sequence)
         writer.write(acknowledged)
         writer.write(opened)
     }
     package init(from reader: inout XDRReader) throws(XDRError) {
         let client: ClientID = try reader.value()
-        let sequence = try reader.uint64()
+        let word = try reader.uint64()
+        let sequence = word & ~Self.sparingBit
         let acknowledged = try reader.uint64()
         guard sequence > acknowledged else { throw .badValue(what: "sequence of a client", value: sequence) }
-        self.init(client: client, sequence: sequence, acknowledged: acknowledged, opened: try reader.uint64())
+        self.init(
+            client: client, sequence: sequence, acknowledged: acknowledged, opened: try reader.uint64(), sparesRecentClients: word != sequence)
     }
 }
 
@@ -115,6 +124,8 @@ package struct ClientTable: Sendable, Equatable {
         static func < (a: Use, b: Use) -> Bool { (a.index, a.client) < (b.index, b.client) }
     }
 
+    package static let sparedSessions = 256
+
     package let limits: ClientTableLimits
     package internal(set) var horizon: UInt64 = 0
     package internal(set) var resultBytes = 0
@@ -128,7 +139,7 @@ package struct ClientTable: Sendable, Equatable {
 
     /// Decides about a proposal. `index` is that of its log entry, `at` the time written in it.
     package mutating func admit(_ stamp: ClientStamp, index: UInt64, at time: WallTime) -> ClientAdmission {
-        evictIdle(at: time)
+        evictIdle(at: time, sparing: stamp.sparesRecentClients ? Self.sparedSessions : 0)
         guard let session = sessions[stamp.client] else {
             guard stamp.opened >= horizon, stamp.acknowledged == 0 else { return .expired(horizon: horizon) }
             guard stamp.sequence <= UInt64(limits.window) else { return .tooFarAhead(window: limits.window) }
@@ -174,8 +185,10 @@ package struct ClientTable: Sendable, Equatable {
         resultBytes -= freed
     }
 
-    private mutating func evictIdle(at time: WallTime) {
-        while let oldest = byUse.first, let session = sessions[oldest.key.client], session.lastTime + limits.idle < time { evictOldest() }
+    private mutating func evictIdle(at time: WallTime, sparing spared: Int) {
+        while count > spared, let oldest = byUse.first, let session = sessions[oldest.key.client], session.lastTime + limits.idle < time {
+            evictOldest()
+        }
     }
 
     private mutating func evictOldest() {

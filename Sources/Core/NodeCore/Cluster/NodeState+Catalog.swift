@@ -168,7 +168,7 @@ extension NodeState {
             let opened = groups.with(group) { $0.applied } ?? .max
             proposers.beginClient(client, of: group, opened: opened, at: time)
         }
-        return proposers.makeStamp(group, at: time)
+        return proposers.makeStamp(group, at: time, sparesRecentClients: supports(.clockTolerantStamps))
     }
 
     /// The log has forgotten this node as a client: a new one begins with its next change.

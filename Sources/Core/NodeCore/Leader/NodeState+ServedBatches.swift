@@ -43,7 +43,7 @@ extension NodeState {
             var stamped = session
             stamped.stamp = ClientStamp(
                 client: first.client, sequence: first.sequence + UInt64(batch.schedule.used), acknowledged: first.acknowledged,
-                opened: first.opened)
+                opened: first.opened, sparesRecentClients: first.sparesRecentClients)
             let plan = batch.plan ?? planEntry(portion.changes[range], batch.contents[range], session)
             batch.plan = plan
             let refusal = try proposeEntry(plan, batch.schedule.used, number, stamped, &progress)
