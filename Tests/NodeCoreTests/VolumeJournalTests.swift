@@ -25,6 +25,7 @@ import Testing
         private(set) var session = SessionID(0)
         private(set) var entries: [[UInt8]] = []
         private var place: JournalPart.Place?
+        var isDiskFailing = false
 
         init(_ cluster: TestCluster, _ volume: FilesystemID) throws {
             (self.cluster, self.volume) = (cluster, volume)
@@ -40,7 +41,8 @@ import Testing
         }
 
         func keep() {
-            guard let part = cluster.hosts[0].state.journal(of: session, after: place)?.part else { return }
+            guard let part = cluster.hosts[0].state.journalToWrite(of: session, after: place)?.part else { return }
+            guard !isDiskFailing else { return place = nil }
             entries = part.beginsAnew ? part.entries : entries + part.entries
             place = part.end
         }
@@ -133,6 +135,27 @@ import Testing
         else { throw Wrong() }
         #expect(Set(entries.map { String(decoding: $0.name, as: UTF8.self) }) == ["staged", "moved", "new"])
         #expect(entries.allSatisfy { !$0.attributes.inode.isProvisional })
+    }
+
+    @Test func contentIsKeptWhileTheJournalOnDiskRefersToIt() throws {
+        let keeper = try Keeper(cluster, volume)
+        let text = String(repeating: "long ", count: 2_000)
+        let chunk = SHA256.hash(Array(text.utf8))
+        func collect(_ id: UInt64) {
+            cluster.run(for: .seconds(10))
+            cluster.post(.chunks(.collect(CollectionRequest(id: id, idle: .zero))), to: 0, after: .zero)
+            #expect(cluster.run(for: .seconds(120)) { cluster.hosts[0].state.lastCollection?.id == id })
+        }
+        try keeper.write("x", text)
+        keeper.isDiskFailing = true
+        try keeper.ask(.remove(path: FilePath("x")!, recursive: false))
+        collect(1)
+        #expect(cluster.hosts[0].chunks[chunk] != nil)
+
+        keeper.isDiskFailing = false
+        for _ in 0..<2 { keeper.keep() }
+        collect(2)
+        #expect(cluster.hosts[0].chunks[chunk] == nil)
     }
 
     /// A file that is open for reading is read as it is now, under the number that it had.

@@ -178,6 +178,8 @@ actor WorkingCopy {
                 let open = try await session.connectedID()
                 id = open
                 try await look(open)
+                // Retries a failed write, and confirms the last one so that the node can free the content of older states.
+                try? await persist(open)
             } catch {
                 if let id, error.code == .badHandle { session.invalidate(id) }
                 guard error.code == .stale else { continue }

@@ -108,7 +108,7 @@ extension LiveNode: NodeService {
 
     package func journal(of session: SessionID, after place: JournalPart.Place?) async -> JournalPart? {
         // The bytes are made here, off the node's loop.
-        await loop.read { $0.journal(of: session, after: place) }?.part
+        await loop.journalToWrite(of: session, after: place)?.part
     }
 
     package func change(_ command: CatalogCommand, within: Duration) async throws(FileFailure) -> CatalogResult {

@@ -43,6 +43,13 @@ final class NodeLoop: @unchecked Sendable {
         }
     }
 
+    /// See `NodeState.journalToWrite`, which has no effects to interpret.
+    func journalToWrite(of session: SessionID, after place: JournalPart.Place?) async -> JournalSource? {
+        await withCheckedContinuation { continuation in
+            loop.execute { continuation.resume(returning: self.state.journalToWrite(of: session, after: place)) }
+        }
+    }
+
     /// What the core can say at once to a front end that is on this loop, and `body` makes an answer of; nil where the operation has to be posted.
     func localAnswer<Answer>(_ operation: FileOperation, in session: SessionID, now: Instant, _ body: (LocalAnswer) -> Answer?) -> Answer? {
         guard loop.inEventLoop, !isStopped else { return nil }

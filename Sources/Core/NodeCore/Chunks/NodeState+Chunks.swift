@@ -84,7 +84,7 @@ extension NodeState {
         guard pusher.pins.isDue(now: now) else { return }
         var trees: [(group: GroupID, tree: NamespaceTree, present: NamespaceTree?)] = []
         for (_, session) in sessions where !session.isDeleted {
-            for tree in session.volume?.trees ?? [] { trees.append((session.group, tree, liveTree(of: session.group))) }
+            for tree in session.trees { trees.append((session.group, tree, liveTree(of: session.group))) }
         }
         for (group, tree) in server.openFiles.trees { trees.append((group, tree, liveTree(of: group))) }
         pusher.pins.begin(trees, interval: vouchInterval, now: now)

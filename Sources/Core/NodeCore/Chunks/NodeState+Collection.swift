@@ -57,9 +57,9 @@ extension NodeState {
     package var sessionChunks: SessionChunks {
         var chunks = SessionChunks()
         for (_, session) in sessions {
-            guard let volume = session.volume, !session.isDeleted else { continue }
+            guard session.volume != nil, !session.isDeleted else { continue }
             let current = groups[session.group]?.machine.files?.namespace.tree
-            for tree in volume.trees { chunks.scans.append(ChunkScan(tree, besides: current)) }
+            for tree in session.trees { chunks.scans.append(ChunkScan(tree, besides: current)) }
         }
         for (_, tree) in server.openFiles.trees { chunks.scans.append(ChunkScan(tree, besides: nil)) }
         return chunks

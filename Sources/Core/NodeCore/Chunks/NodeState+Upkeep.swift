@@ -98,9 +98,9 @@ extension NodeState {
         }
         upkeep.keepMarked(states, now: now)
         for (_, session) in sessions {
-            guard let volume = session.volume, !session.isDeleted else { continue }
+            guard session.volume != nil, !session.isDeleted else { continue }
             // Where the replica has left this node, nothing else here names what the session sees.
-            for tree in volume.trees { upkeep.markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
+            for tree in session.trees { upkeep.markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
         }
         for (group, tree) in server.openFiles.trees where groups.contains(group) { upkeep.markOnly(.scan(ChunkScan(tree, besides: nil))) }
         for (_, placement) in pusher.placements where placement.pushesLeft > 0 { upkeep.markOnly(.list(placement.chunks[...])) }

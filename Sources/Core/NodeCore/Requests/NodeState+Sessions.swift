@@ -26,6 +26,7 @@ struct ClientSession {
     var batches = BatchLedger()
     /// Set once a volume session is resumable. It is kept outside `volume` for the same reason.
     var resume: ResumeState?
+    var journalPins = JournalPins()
 
     var context: SessionContext { SessionContext(id: id, filesystem: filesystem, group: group, options: options) }
 }

@@ -28,6 +28,35 @@ struct VolumeJournal {
     }
 }
 
+/// The trees that a crash could restore from a journal's file. Their chunks must be kept, even if the session has dropped them since.
+struct JournalPins {
+    /// Beyond this many failed writes in a row, those in the middle are assumed not to have reached the disk.
+    private static let capacity = 64
+
+    /// The last one known to be durable comes first. A write that failed may have reached the disk nevertheless.
+    private var offered: [(end: JournalPart.Place?, tree: NamespaceTree)] = []
+
+    var trees: [NamespaceTree] { offered.map(\.tree) }
+
+    mutating func offer(_ tree: NamespaceTree, at end: JournalPart.Place?) {
+        if offered.last?.tree.records.isIdentical(to: tree.records) == true { offered.removeLast() }
+        if offered.count == Self.capacity { offered.remove(at: Self.capacity / 2) }
+        offered.append((end, tree))
+    }
+
+    mutating func noteDurable(_ place: JournalPart.Place) {
+        if let index = offered.lastIndex(where: { $0.end == place }) { offered.removeFirst(index) }
+    }
+}
+
+extension ClientSession {
+    /// The trees whose chunks the session keeps from garbage collection.
+    var trees: [NamespaceTree] {
+        guard let volume else { return [] }
+        return volume.trees + journalPins.trees.filter { !$0.records.isIdentical(to: volume.staged.tree.records) }
+    }
+}
+
 /// A part of a journal as values: what makes bytes of it takes its time, and does that elsewhere.
 package struct JournalSource: Sendable {
     struct Start {
@@ -153,6 +182,16 @@ extension VolumeSession {
 }
 
 extension NodeState {
+    /// As `journal(of:after:)`, for the caller that writes it to disk. `place` confirms that the journal is durable up to there.
+    package mutating func journalToWrite(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
+        guard let source = journal(of: session, after: place), let tree = sessions[session]?.volume?.staged.tree else { return nil }
+        _ = sessions.update(session) {
+            if let place { $0.journalPins.noteDurable(place) }
+            $0.journalPins.offer(tree, at: source.end)
+        }
+        return source
+    }
+
     /// What a session's journal has beyond `place`, and all of it where it has begun anew since. Nil where there is no such session.
     package func journal(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
         guard let volume = sessions[session]?.volume, let journal = volume.journal else { return nil }
