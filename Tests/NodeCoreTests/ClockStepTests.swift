@@ -1,5 +1,6 @@
 import Catalog
 import FileAPI
+import Namespace
 import NodeCore
 import Placement
 import Primitives

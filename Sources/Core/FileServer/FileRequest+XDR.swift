@@ -212,6 +212,10 @@ extension FileRequest: XDRCodable {
             writer.write(UInt32(38))
             writer.write(UInt32(groups.count))
             for group in groups { writer.write(group) }
+        case .ifLocked(let inode, let owner):
+            writer.write(UInt32(44))
+            writer.write(inode)
+            writer.write(owner)
         case .asClient(let number):
             writer.write(UInt32(40))
             writer.write(number)
@@ -309,6 +313,7 @@ extension FileRequest: XDRCodable {
             var groups: [UInt32] = []
             for _ in 0..<(try reader.count(limit: 64)) { groups.append(try reader.uint32()) }
             self = .enforce(groups: groups)
+        case 44: self = .ifLocked(try reader.value(), owner: try reader.uint64())
         case 40: self = .asClient(try reader.uint64())
         case 39: self = .extents(try reader.value(), offset: try reader.uint64(), limit: try reader.uint32())
         case 37: self = .copyRange(source: try reader.value(), target: try reader.value(), try reader.value())

@@ -63,6 +63,8 @@ package enum FileRequest: Hashable, Sendable {
     /// Before everything else in a compound: it is done for a registered client of the NFS server there, whose own delegations for
     /// writing are not in its way.
     case asClient(UInt64)
+    /// Last in a compound, and without a result: the compound fails unless this owner holds a lock on the file. Requires feature level 7.
+    case ifLocked(InodeID, owner: UInt64)
     /// Ends the locks and stages of a session.
     case endSession
     /// Changes in order, up to the first that fails; their content comes beside the compound. Answered with a `BatchResult` as bytes.

@@ -28,6 +28,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let partialSettings = FeatureLevel(7)
     /// Stamps with `sparesRecentClients`.
     package static let clockTolerantStamps = FeatureLevel(7)
+    /// Reads, changes and locks that fail if their session has lost its lock on the file.
+    package static let lockFences = FeatureLevel(7)
 
     /// Holds: a volume keeps the version that a session stands on, and the outcome of that session's last commit.
     package static let sessionHolds = FeatureLevel(7)

@@ -311,12 +311,14 @@ extension NodeState {
             byGroup[session.group] = (byGroup[session.group] ?? []) + [id]
         }
         for (group, ids) in byGroup {
-            guard let leader = groups[group]?.leader ?? calls.leaderHint(group) ?? knownVoters(of: group).first else { continue }
-            if leader == settings.id {
-                for id in ids { server.leases.renew(ServerSessionKey(group: group, node: leader, session: id), now: now) }
-            } else {
-                effects.append(
-                    .send(to: leader, .control, .call(CallID(0), .renew([SessionLease(group: group, sessions: ids)])), attachment: nil))
+            // An idle node without a replica does not learn of a new leader, so it renews at every voter.
+            for node in groups[group]?.leader.map({ [$0] }) ?? knownVoters(of: group) {
+                if node == settings.id {
+                    for id in ids { server.leases.renew(ServerSessionKey(group: group, node: node, session: id), now: now) }
+                } else {
+                    effects.append(
+                        .send(to: node, .control, .call(CallID(0), .renew([SessionLease(group: group, sessions: ids)])), attachment: nil))
+                }
             }
         }
     }

@@ -9,6 +9,10 @@ extension FilesCommand: XDRCodable {
         writer.write(Self.wireVersion)
         writer.write(stamp)
         writer.write(at)
+        if let fence {
+            writer.write(UInt32(14))
+            writer.write(fence)
+        }
         Self.encode(body, to: &writer)
     }
 
@@ -84,7 +88,10 @@ extension FilesCommand: XDRCodable {
         guard version == Self.wireVersion else { throw .badValue(what: "version of a file system's command", value: UInt64(version)) }
         let stamp: ClientStamp? = try reader.optional()
         let at: WallTime = try reader.value()
-        self.init(stamp: stamp, at: at, body: try Self.body(tagged: try reader.uint32(), from: &reader))
+        var tag = try reader.uint32()
+        let fence: LockFence? = tag == 14 ? try reader.value(LockFence.self) : nil
+        if fence != nil { tag = try reader.uint32() }
+        self.init(stamp: stamp, at: at, body: try Self.body(tagged: tag, from: &reader), fence: fence)
     }
 
     private static func body(tagged tag: UInt32, from reader: inout XDRReader) throws(XDRError) -> Body {

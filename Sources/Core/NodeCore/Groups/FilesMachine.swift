@@ -41,7 +41,10 @@ package struct FilesCommand: Hashable, Sendable {
     package let stamp: ClientStamp?
     package let at: WallTime
     package let body: Body
-    package init(stamp: ClientStamp?, at: WallTime, body: Body) {
+    /// The command fails unless this lock is still held. Requires feature level 7.
+    package let fence: LockFence?
+    package init(stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil) {
+        self.fence = fence
         self.stamp = stamp
         self.at = at
         self.body = body
@@ -127,6 +130,7 @@ package struct FilesMachine: Sendable {
     }
 
     mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
+        if let fence = command.fence, !fence.holds(in: locks) { return .failed(fence.failure) }
         if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
         switch command.body {
         case .namespace(let change), .clientChange(_, let change):

@@ -31,9 +31,15 @@ extension NodeState {
             context: SessionContext(
                 id: compound.session, filesystem: compound.filesystem, group: group,
                 options: SessionOptions(userID: compound.userID, groupID: compound.groupID)), stamp: stamp, groups: compound.enforcedGroups,
-            client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests))
+            client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests), fence: compound.fence(from: node))
         try awaitDelegations(for: compound.requests, of: group, &progress)
-        while progress.compound.results.count < compound.requests.count {
+        // The log checks the fence of a change. A resent change must get its recorded result.
+        if stamp == nil, let fence = session.fence, progress.compound.content(ofRead: 0) == nil,
+            groups.with(group, { $0.machine.files.map { fence.holds(in: $0.locks) } }) == false
+        {
+            throw .failure(fence.failure)
+        }
+        while progress.compound.results.count < compound.requests.count - (session.fence == nil ? 0 : 1) {
             let number = progress.compound.results.count
             let result: FileResult
             do {
@@ -115,7 +121,7 @@ extension NodeState {
             var statistics = try served(session) { (tree) throws(FileFailure) in tree.fileStatistics }
             statistics.maximumBytes = groups[session.group]?.machine.files?.namespace.settings.maximumBytes
             return .statistics(statistics)
-        case .close, .enforce, .asClient: return .done
+        case .close, .enforce, .asClient, .ifLocked: return .done
         case .write(let key, let offset, let length, let overwrites):
             return try serveWrite(key, offset, length, overwrites: overwrites, number: number, session, payload, &progress)
         case .dropStage(let key):
@@ -307,7 +313,7 @@ extension NodeState {
         let value: StepValue
         do throws(Interrupt) {
             value = try step(place, &progress) { node, token in
-                let envelope = FilesCommand(stamp: session.stamp, at: node.civil, body: body).xdrBytes
+                let envelope = FilesCommand(stamp: session.stamp, at: node.civil, body: body, fence: session.fence).xdrBytes
                 node.call(session.group, .propose(envelope: envelope), fixed: node.settings.id, token: token)
             }
         } catch {
@@ -367,10 +373,17 @@ struct ServedSession {
     let client: UInt64?
     /// The file version on which the compound's change is conditional.
     let expectedFile: FileVersion?
+    /// The lock on which the compound is conditional.
+    let fence: LockFence?
 }
 
 extension Compound {
     fileprivate var client: UInt64? { if case .asClient(let number)? = requests.first { number } else { nil } }
+
+    fileprivate func fence(from node: NodeID) -> LockFence? {
+        guard case .ifLocked(let inode, let owner)? = requests.last else { return nil }
+        return LockFence(inode: inode, owner: LockOwner(node: node, session: session, owner: owner))
+    }
 
     fileprivate var enforcedGroups: [UInt32]? {
         if case .enforce(let groups)? = requests.dropFirst(client == nil ? 0 : 1).first { groups } else { nil }

@@ -15,6 +15,13 @@ extension NodeState {
         var place = place
         while true {
             let answer = try compoundOnce(place, requests, session, payload: payload, change: change, &progress)
+            // The session's own unlock overtook the request. Commits precede an unlock, so a commit is never repeated here.
+            if case .failed(let failure)? = answer.results.last, failure.isLockLoss,
+                progress.hasBegun(place.afterRecall) || progress.remote.committing == nil && hasReleased(progress.remote.fence)
+            {
+                place = place.afterRecall
+                continue
+            }
             // Nothing of it was done: an NFS client has to give the file back first. What is being committed can not be given up for that.
             let waits = session.options.waitsForRecalls || progress.remote.committing != nil
             if case .failed(let failure)? = answer.results.last, failure.isRecall, waits {
@@ -37,11 +44,14 @@ extension NodeState {
         }
         let checked = change || progress.remote.checked?.isQuestion == true ? progress.remote.checked : nil
         let client = progress.remote.client.map { [FileRequest.asClient($0)] } ?? []
+        if !progress.hasBegun(place) { progress.remote.fence = self.fence(for: requests.last, session.id) }
+        let fence = progress.remote.fence
         let value = try step(place, &progress) { node, token in
-            let compound = Compound(
+            var compound = Compound(
                 filesystem: session.filesystem, session: session.id, userID: checked?.user.user ?? session.options.userID,
                 groupID: checked?.user.group ?? session.options.groupID,
                 requests: client + (checked?.around(requests) ?? requests))
+            if let fence { compound.requests.append(.ifLocked(fence.inode, owner: fence.owner.owner)) }
             let stamp = change ? node.makeStamp(session.group) : nil
             if let stamp { node.proposers.track(stamp, of: session.group, until: token) }
             if case .batch(let portion)? = requests.last { node.proposers.reserve(portion.stamps - 1, in: session.group) }
@@ -181,11 +191,7 @@ extension NodeState {
         case .close(let handle, let abandon): return try nfsClose(handle, abandon: abandon, session, operation, &progress, into: &effects)
         case .lock(let handle, let range, let exclusive, let wait):
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
-        case .unlock(let handle, let range):
-            let open = try nfsHandle(handle, session, operation)
-            _ = try compoundOrFail(
-                Step(.call), [.unlock(open.inode, range: range, owner: handle.rawValue)], session, operation, change: true, &progress)
-            return .done
+        case .unlock(let handle, let range): return try nfsUnlock(handle, range, session, operation, &progress)
         case .testLock(let handle, let range, let exclusive):
             let open = try nfsHandle(handle, session, operation)
             let answer = try compoundOrFail(
@@ -345,31 +351,6 @@ extension NodeState {
         }
         _ = sessions.update(session.id) { $0.nfs!.insert(handle) }
         return .opened(id, attributes)
-    }
-
-    private mutating func nfsLock(
-        _ handle: HandleID, _ range: LockRange, exclusive: Bool, wait: Bool, _ session: SessionContext, _ operation: FileOperation,
-        _ progress: inout RequestProgress
-    ) throws(Interrupt) -> FileValue {
-        let open = try nfsHandle(handle, session, operation)
-        _ = sessions.update(session.id) { $0.nfs?.holdsLocks = true }
-        // A waiting lock asks again, as NFS clients do: after 0.1 s, then less often (RFC 8881 §9.6
-        // lets the client poll). Each attempt is a change of its own.
-        let attempt = progress.remote.lockAttempt
-        let answer = try compound(
-            Step(.call, attempt: attempt), [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)], session,
-            change: true,
-            &progress)
-        if case .failed(let failure)? = answer.results.last {
-            guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
-            let pause = Duration.milliseconds(100 * min(attempt, 10))
-            try backOff(Step(.wait, attempt: attempt), for: pause, &progress)
-            progress.remote.retryLock()
-            return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
-        }
-        // Who takes a lock sees what its last holder has written, as Linux's client does.
-        dropReads(session.id, open.inode)
-        return .done
     }
 }
 

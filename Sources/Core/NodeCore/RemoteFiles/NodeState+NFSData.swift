@@ -141,6 +141,7 @@ extension NodeState {
     private mutating func removeHandle(_ session: SessionID, _ handle: HandleID, into effects: inout [Effect]) {
         let removed = sessions.update(session) { $0.nfs?.remove(handle) } ?? nil
         if let held = removed?.held { effects.append(.dropBuffer(held.payload)) }
+        if let removed { forgetLock(LockRange(start: 0, length: .max), of: handle, on: removed.inode, session) }
         remoteFiles.close(handle)
         requests.signal(.handle(handle), now: now)
     }

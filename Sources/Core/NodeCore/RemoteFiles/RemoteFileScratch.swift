@@ -1,5 +1,6 @@
 import FileAPI
 import FileServer
+import Primitives
 
 /// Scratch state of an operation on a network file system, at the client's node.
 struct RemoteFileScratch {
@@ -29,6 +30,8 @@ struct RemoteFileScratch {
     var dirtyFiles: [InodeID]?
     /// An open truncates its file in a second compound.
     var defersTruncation = false
+    /// The lock on which the last compound depended.
+    var fence: LockFence?
 
     init(client: UInt64? = nil) { self.client = client }
 

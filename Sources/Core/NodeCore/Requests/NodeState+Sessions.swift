@@ -53,6 +53,8 @@ struct NFSClient {
     var changingFiles: Set<InodeID> = []
     /// Whether this session ever took a lock: only then is it kept alive at the leader.
     var holdsLocks = false
+    /// The ranges that the session was granted and has not released.
+    var locks = LockTable()
 }
 
 extension NodeState {

@@ -1,0 +1,87 @@
+import Catalog
+import FileAPI
+import FileServer
+import Primitives
+
+// Locks of a session of a network file system. The leader releases them when their lease expires, which the session cannot notice
+// during a partition. Each request on a locked file therefore names one of its lock owners, and fails unless that owner still has a lock.
+// A session loses all its locks at once, so one owner is enough.
+
+extension NodeState {
+    mutating func nfsLock(
+        _ handle: HandleID, _ range: LockRange, exclusive: Bool, wait: Bool, _ session: SessionContext, _ operation: FileOperation,
+        _ progress: inout RequestProgress
+    ) throws(Interrupt) -> FileValue {
+        let open = try nfsHandle(handle, session, operation)
+        _ = sessions.update(session.id) { $0.nfs?.holdsLocks = true }
+        // A waiting lock polls, as NFS clients do (RFC 8881 §9.6): after 0.1 s, then less often. Each attempt is a change of its own.
+        let attempt = progress.remote.lockAttempt
+        let answer = try compound(
+            Step(.call, attempt: attempt), [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)], session,
+            change: true, &progress)
+        if case .failed(let failure)? = answer.results.last {
+            guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
+            let pause = Duration.milliseconds(100 * min(attempt, 10))
+            try backOff(Step(.wait, attempt: attempt), for: pause, &progress)
+            progress.remote.retryLock()
+            return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
+        }
+        // Only the ranges matter here. Recorded as shared, they never conflict.
+        let owner = lockOwner(handle, session.id)
+        _ = sessions.update(session.id) { $0.nfs?.locks.grant(open.inode, range, exclusive: false, owner: owner) }
+        // The new holder must see what the last one wrote.
+        dropReads(session.id, open.inode)
+        return .done
+    }
+
+    mutating func nfsUnlock(
+        _ handle: HandleID, _ range: LockRange, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
+    ) throws(Interrupt) -> FileValue {
+        let inode = try nfsHandle(handle, session, operation).inode
+        if !progress.hasBegun(Step(.call)) {
+            // Changes made under the lock must reach the file before its next holder does.
+            try awaitChange(of: inode, session)
+            try awaitWrites(to: inode, session)
+        }
+        // This runs again with the reply, which also covers a lock that was granted while the request was in flight.
+        forgetLock(range, of: handle, on: inode, session.id)
+        _ = try compoundOrFail(
+            Step(.call), [.unlock(inode, range: range, owner: handle.rawValue)], session, operation, change: true, &progress)
+        return .done
+    }
+
+    mutating func forgetLock(_ range: LockRange, of handle: HandleID, on inode: InodeID, _ session: SessionID) {
+        guard !range.isEmpty, nfsClient(session, { $0.locks.count }) ?? 0 > 0 else { return }
+        let owner = lockOwner(handle, session)
+        _ = sessions.update(session) { $0.nfs?.locks.release(inode, range, owner: owner) }
+    }
+
+    private func lockOwner(_ handle: HandleID, _ session: SessionID) -> LockOwner {
+        LockOwner(node: settings.id, session: session, owner: handle.rawValue)
+    }
+
+    /// The lock on which a compound that ends with `request` depends; nil if the session has none on that file.
+    func fence(for request: FileRequest?, _ session: SessionID) -> LockFence? {
+        guard let inode = request?.fencedFile, let lock = nfsClient(session, { $0.locks.locks(on: inode).first }), supports(.lockFences)
+        else { return nil }
+        return LockFence(inode: inode, owner: lock.owner)
+    }
+
+    /// Whether the session itself has released the lock since it sent the fence.
+    func hasReleased(_ fence: LockFence?) -> Bool {
+        guard let fence else { return false }
+        return nfsClient(fence.owner.session) { fence.holds(in: $0.locks) } == false
+    }
+}
+
+extension FileRequest {
+    fileprivate var fencedFile: InodeID? {
+        switch self {
+        case .read(let inode, _, _), .extents(let inode, _, _), .commit(let inode, _, _), .zeroRange(let inode, _, _, _),
+            .copyRange(_, let inode, _), .lock(let inode, _, _, _):
+            inode
+        case .setAttributes(let inode, let changes): changes.size == nil ? nil : inode
+        default: nil
+        }
+    }
+}
