@@ -159,7 +159,8 @@ final class ConcurrentClients {
         let (payload, deadline) = (content.map { cluster.hosts[node].insert($0) }, cluster.now + .seconds(20))
         let id = cluster.begin(on: node) { .operation($0, observer ?? session, operation, payload: payload, deadline: deadline) }
         inFlight.append(
-            Request(id: id, node: node, file: file, operation: operation, invoked: tick(), recorded: recorded, isObservation: observer != nil)
+            Request(
+                id: id, node: node, file: file, operation: operation, invoked: tick(), recorded: recorded, isObservation: observer != nil)
         )
     }
 
@@ -243,7 +244,8 @@ final class ConcurrentClients {
             views.append(try content(of: file, options))
         }
         for cells in views {
-            histories[file].entries.append(.init(operation: .read(offset: 0, length: .max, result: cells), invoked: tick(), returned: tick()))
+            histories[file].entries.append(
+                .init(operation: .read(offset: 0, length: .max, result: cells), invoked: tick(), returned: tick()))
         }
     }
 

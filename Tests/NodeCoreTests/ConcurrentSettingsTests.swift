@@ -18,7 +18,9 @@ import Testing
         ]
         cluster.syncTime = { _ in .milliseconds(50) }
         let deadline = cluster.now + .seconds(30)
-        for node in 0..<3 { _ = cluster.begin(on: node) { .operation($0, sessions[node], changes[node], payload: nil, deadline: deadline) } }
+        for node in 0..<3 {
+            _ = cluster.begin(on: node) { .operation($0, sessions[node], changes[node], payload: nil, deadline: deadline) }
+        }
         cluster.run(for: .seconds(5))
         for host in cluster.hosts {
             let settings = try #require(host.state.namespace(of: volume)?.settings)

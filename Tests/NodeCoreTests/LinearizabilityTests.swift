@@ -16,7 +16,9 @@ import Testing
 
     @Test func theCheckerAllowsOnlyConcurrentOperationsToBeReordered() {
         let write = FileHistory.Operation.write(offset: 0, cells: [1])
-        let (old, new) = (FileHistory.Operation.read(offset: 0, length: 1, result: []), FileHistory.Operation.read(offset: 0, length: 1, result: [1]))
+        let (old, new) = (
+            FileHistory.Operation.read(offset: 0, length: 1, result: []), FileHistory.Operation.read(offset: 0, length: 1, result: [1])
+        )
         #expect(isLinearizable([(write, 1...4), (old, 2...3), (new, 5...6)]))
         #expect(!isLinearizable([(write, 1...2), (old, 3...4)]))
         #expect(!isLinearizable([(write, 1...6), (new, 2...3), (old, 4...5)]))

@@ -57,7 +57,8 @@ package struct ClientStamp: Hashable, Sendable, XDRCodable {
         let acknowledged = try reader.uint64()
         guard sequence > acknowledged else { throw .badValue(what: "sequence of a client", value: sequence) }
         self.init(
-            client: client, sequence: sequence, acknowledged: acknowledged, opened: try reader.uint64(), sparesRecentClients: word != sequence)
+            client: client, sequence: sequence, acknowledged: acknowledged, opened: try reader.uint64(),
+            sparesRecentClients: word != sequence)
     }
 }
 
