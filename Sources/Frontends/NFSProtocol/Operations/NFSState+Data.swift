@@ -71,6 +71,7 @@ extension NFSState {
     private mutating func readHandle(_ key: ObjectKey, _ run: inout CompoundRun) throws(Stop) -> SeamHandle {
         if let chosen = run.handle { return chosen }
         try requireReturned(key, run.client)
+        if run.answers[2] == nil { try requireNotClosing(key) }
         let object = objects[key]
         if run.answers[2] == nil, let handle = object?.pending != nil ? object?.writer : object?.reader ?? object?.writer {
             run.handle = handle
@@ -83,6 +84,11 @@ extension NFSState {
         try Self.requireRegular(found.type, minor: run.minor)
         run.handle = SeamHandle(user: user, handle: id)
         return run.handle!
+    }
+
+    /// A handle that is being closed in the background may hold acknowledged writes. Nothing may overtake them through another handle.
+    private func requireNotClosing(_ key: ObjectKey) throws(Stop) {
+        guard !closing.values.contains(key) else { throw .status(.delay) }
     }
 
     /// A handle that the operation has opened for itself is closed; it may have failed before it came to look at it.
@@ -173,6 +179,7 @@ extension NFSState {
     private mutating func writeHandle(_ key: ObjectKey, _ run: inout CompoundRun) throws(Stop) -> SeamHandle {
         if let chosen = run.handle { return chosen }
         try requireReturned(key, run.client)
+        if run.answers[2] == nil { try requireNotClosing(key) }
         if run.answers[2] == nil, let writer = objects[key]?.writer, run.caller.isRoot || !writer.isRoots {
             run.handle = writer
             return writer
@@ -223,8 +230,7 @@ extension NFSState {
     mutating func settle(_ key: ObjectKey, _ run: inout CompoundRun, _ step: Int) throws(Stop) {
         if run.answers[step] == nil {
             guard let object = objects[key], let pending = object.pending else { return }
-            // A handle that was closed behind everybody's back may have to write still.
-            guard !closing.values.contains(key) else { throw .status(.delay) }
+            try requireNotClosing(key)
             guard let writer = object.writer else { return }
             try requireReturned(key, run.client)
             run.settling = pending.last
