@@ -17,13 +17,11 @@ struct MountFaults: Sendable {
 
     /// Until it is cancelled; how many there were. All nodes run and hear each other when it returns.
     func run() async throws -> Int {
-        let (near, far) = (cluster.file.nodes.filter { $0.region != Self.home }, cluster.file.nodes.filter { $0.region == Self.home })
+        let far = cluster.file.nodes.filter { $0.region == Self.home }
         var count = 0
         while !Task.isCancelled {
             switch count % 3 {
-            case 0:
-                let serving = MountRecord.read(mount)?.address
-                try await endAndStart(near.first { $0.http == serving } ?? near[0])
+            case 0: try await endAndStart(servingNode)
             case 1: try await cutOff()
             default: try await endAndStart(far[count / 3 % far.count])
             }
@@ -31,6 +29,24 @@ struct MountFaults: Sendable {
             try? await Task.sleep(for: .seconds(seconds))
         }
         return count
+    }
+
+    /// Kills and restarts only the node that serves the mount: once, and then until it is cancelled. Returns the number of kills.
+    func killServingNodes() async throws -> Int {
+        var count = 0
+        try? await Task.sleep(for: .seconds(seconds / 2))
+        repeat {
+            try await endAndStart(servingNode)
+            count += 1
+            try? await Task.sleep(for: .seconds(seconds))
+        } while !Task.isCancelled
+        return count
+    }
+
+    private var servingNode: ClusterFile.Node {
+        let near = cluster.file.nodes.filter { $0.region != Self.home }
+        let address = MountRecord.read(mount)?.address
+        return near.first { $0.http == address } ?? near[0]
     }
 
     private func endAndStart(_ node: ClusterFile.Node) async throws {

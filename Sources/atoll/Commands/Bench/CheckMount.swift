@@ -17,7 +17,15 @@ struct CheckMount: AsyncParsableCommand {
             With two directories, which must be mounts of one network file system, it checks close-to-open consistency instead: the mounts \
             rewrite, read and append in turns while background threads list, stat and follow the files. Without a directory and without \
             --faults, that check follows the histories on the network file system.
+
+            With --threads, it runs concurrent operations instead. The threads share descriptors and files of up to 20 MB, and every \
+            read must return bytes that the file held during the call. Without a directory, the cluster has two regions, and every \
+            version of the volume is read from the other region: it must be a state that a crash could have left. --faults then kills \
+            only the mount's node, and no call may fail. The seed fixes each thread's random numbers, but not the thread schedule.
             """)
+
+    private static let defaultProcesses = 2
+    private static let defaultParallel = 8
 
     @Option(
         parsing: .unconditional, help: "Seed of the first history, 0 to 2^63-1. Later histories use consecutive seeds.",
@@ -26,9 +34,11 @@ struct CheckMount: AsyncParsableCommand {
     @Option(help: "Number of operations per file system kind, 1 to 1,000,000,000.")
     var operations = 20_000
     @Option(help: "Number of processes that take turns in each history, 1 to 16.")
-    var processes = 2
+    var processes = Self.defaultProcesses
     @Option(help: "Number of concurrent histories, each with its own directory and processes, 1 to 64.")
-    var parallel = 8
+    var parallel = Self.defaultParallel
+    @Option(help: "Run concurrent operations on shared files in this many threads, 1 to 64, instead of histories.")
+    var threads: Int?
     @Option(help: "Test only one file system kind: nfs or volume.")
     var kind: MountTrial.Kind?
     @Option(
@@ -52,13 +62,22 @@ struct CheckMount: AsyncParsableCommand {
                 "--kind, --faults and --scratch apply only to the temporary cluster that starts when no directory is given")
         }
         if let faults, !(0.5...3_600).contains(faults) { throw ValidationError("--faults takes 0.5 to 3600 seconds") }
+        guard let threads else { return }
+        guard (1...64).contains(threads) else { throw ValidationError("--threads must be 1 to 64") }
+        guard secondDirectory == nil else { throw ValidationError("--threads tests one directory; remove the second one") }
+        guard processes == Self.defaultProcesses, parallel == Self.defaultParallel else {
+            throw ValidationError("--processes and --parallel apply only to histories; remove them or --threads")
+        }
     }
 
     func run() async throws {
-        let trial = MountTrial(
-            seed: seed, operations: operations, processes: processes, parallel: parallel,
-            kinds: kind.map { [$0] } ?? MountTrial.Kind.allCases,
-            faults: faults)
+        let kinds = kind.map { [$0] } ?? MountTrial.Kind.allCases
+        if let threads {
+            let trial = ThreadedTrial(seed: seed, operations: operations, threads: threads, faults: faults)
+            guard let directory else { return try await trial.runOnTemporaryCluster(kinds: kinds, scratch: scratch) }
+            return try await trial.run(in: directory)
+        }
+        let trial = MountTrial(seed: seed, operations: operations, processes: processes, parallel: parallel, kinds: kinds, faults: faults)
         guard let directory else { return try await trial.runOnTemporaryCluster(scratch: scratch) }
         try await trial.run(in: directory, and: secondDirectory)
     }
