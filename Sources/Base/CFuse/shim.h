@@ -16,18 +16,20 @@ static inline struct fuse_session *atoll_fuse_session_new(struct fuse_args *argu
     return fuse_session_new(arguments, table, sizeof *table, data);
 }
 
-static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int keeps_cache) {
+static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int keeps_cache, int is_direct) {
     struct fuse_file_info info;
     memset(&info, 0, sizeof info);
     info.fh = handle;
     info.keep_cache = keeps_cache != 0;
+    info.direct_io = is_direct != 0;
     return fuse_reply_open(request, &info);
 }
 
-static inline int atoll_fuse_reply_create(fuse_req_t request, const struct fuse_entry_param *entry, uint64_t handle) {
+static inline int atoll_fuse_reply_create(fuse_req_t request, const struct fuse_entry_param *entry, uint64_t handle, int is_direct) {
     struct fuse_file_info info;
     memset(&info, 0, sizeof info);
     info.fh = handle;
+    info.direct_io = is_direct != 0;
     return fuse_reply_create(request, entry, &info);
 }
 

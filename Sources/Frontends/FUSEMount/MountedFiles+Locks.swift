@@ -90,7 +90,15 @@ extension MountedFiles {
             state.nodes.hasChanged(key.node)
             state.nodes.update(key.node) { $0.use.isSizeOld = true }
         }
+        // A later invalidation would discard the reply that brings the kernel the new size. So no page may be left that the file has
+        // outgrown, and another reader must not cache one before the mount knows that size.
+        let hasOtherReaders = state.withLock { state -> Bool in
+            guard let node = state.nodes[key.node] else { return false }
+            return node.opens > 1 && node.endsInsidePage
+        }
+        if hasOtherReaders { try? await learnSize(open) }
         if let tell = notify.function { await tell(key.node, .content) }
+        await invalidateOutgrownPages(key.node, atAnySize: true)
     }
 
     /// To be called before something is appended: what the last holder of a lock has appended is not written over.

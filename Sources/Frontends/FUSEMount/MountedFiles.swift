@@ -85,6 +85,8 @@ package final class MountedFiles: Sendable {
         var loss: FileFailure?
         /// Whether it has changed the file's content or size.
         var hasWritten = false
+        /// Its writes bypass the kernel's page cache (`chooseDirectIO`).
+        var isDirect = false
     }
 
     let endpoint: any MountableSession

@@ -104,6 +104,7 @@ extension MountedFiles {
                 node.use.checked = (asked, .now)
                 isKernelBehind = exchange(&node.isKernelBehind, with: false)
                 size = node.newest?.size ?? size
+                if keeps, node.endsInsidePage { node.limitValidPages(to: size) }
                 guard writes else { return }
                 node.use.writers += 1
                 if node.writer == nil { node.use.writer = handle } else { surplus = handle }
@@ -121,6 +122,8 @@ extension MountedFiles {
             state.withLock { if $0.invalidations[number] === own { $0.invalidations[number] = nil } }
             own.end()
         }
+        // Now, because a later invalidation would discard the reply that brings the kernel this open's size.
+        await invalidateOutgrownPages(number)
         if let surplus { await abandon(surplus) }
         return opened
     }

@@ -10,7 +10,7 @@ extension FUSEOperations {
             let flags = info!.pointee.flags
             let subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
-                await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags, thread: asked.thread))
+                await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags, thread: asked.thread), flags: flags)
             }
         }
         table.create = { request, parent, name, mode, info in
@@ -18,13 +18,14 @@ extension FUSEOperations {
             let flags = info!.pointee.flags
             FUSESession.of(request!).carryOut(request!, .init(.create, UInt64(parent), name)) { asked throws(FileFailure) in
                 let made = try await asked.session.files.create(UInt64(parent), name, mode: mode, flags: flags, by: asked.caller)
-                await asked.reply(created: made.entry, handle: made.handle)
+                await asked.reply(created: made.entry, handle: made.handle, flags: flags)
             }
         }
         table.read = { request, number, size, offset, info in
             let handle = info!.pointee.fh
             let session = FUSESession.of(request!)
             let subject = RequestSubject(.read, UInt64(number), detail: .at(UInt64(offset)))
+            session.files.willRead(handle, offset: UInt64(offset), length: UInt32(clamping: size))
             if let kept = session.files.readKept(handle, offset: UInt64(offset), length: UInt32(clamping: size)) {
                 return session.answer(request!, subject, kept)
             }
@@ -44,7 +45,9 @@ extension FUSEOperations {
                 return session.answer(request!, subject, written: size)
             }
             session.carryOut(request!, subject) { asked throws(FileFailure) in
-                asked.reply(written: try await asked.session.files.write(handle, offset: UInt64(offset), buffer, appends: appends))
+                let count = try await asked.session.files.write(handle, offset: UInt64(offset), buffer, appends: appends)
+                if appends { await asked.session.files.didAppend(handle, offset: UInt64(offset), length: count) }
+                asked.reply(written: count)
             }
         }
         table.flush = { request, number, info in

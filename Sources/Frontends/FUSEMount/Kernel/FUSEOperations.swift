@@ -34,6 +34,8 @@ enum FUSEOperations {
             FUSE_CAP_WRITEBACK_CACHE, FUSE_CAP_READDIRPLUS_AUTO,
         ]
         for flag in unwanted { connection.pointee.want &= ~UInt32(flag) }
+        // The parts of a long direct append must arrive in order, because the mount positions each of them.
+        if session.options.kind == .nfs { connection.pointee.want &= ~UInt32(FUSE_CAP_ASYNC_DIO) }
         // The kernel checks access control lists, and leaves to the file system what a new entry has of its directory's, and the umask
         // with that (libfuse, FUSE_CAP_POSIX_ACL and FUSE_CAP_DONT_MASK).
         let wanted = FUSESession.knowsAllUsers ? [FUSE_CAP_POSIX_ACL, FUSE_CAP_DONT_MASK] : [FUSE_CAP_DONT_MASK]
@@ -55,7 +57,9 @@ enum FUSEOperations {
             FUSESession.of(request!).carryOut(request!, .init(.lookup, UInt64(parent), name)) { asked throws(FileFailure) in
                 let moment = asked.session.files.moment()
                 do throws(FileFailure) {
-                    asked.reply(try await asked.session.files.lookup(UInt64(parent), name, thread: asked.thread))
+                    let entry = try await asked.session.files.lookup(UInt64(parent), name, thread: asked.thread)
+                    await asked.session.files.invalidateOutgrownPages(entry.number)
+                    asked.reply(entry)
                 } catch {
                     guard error.code == .notFound,
                         let seconds = asked.session.files.believesMissing(Place(parent: UInt64(parent), name: name), asked: moment)
@@ -95,7 +99,9 @@ enum FUSEOperations {
         table.link = { request, number, parent, name in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.link, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.link(UInt64(number), UInt64(parent), name))
+                let entry = try await asked.session.files.link(UInt64(number), UInt64(parent), name)
+                await asked.session.files.invalidateOutgrownPages(entry.number)
+                asked.reply(entry)
             }
         }
         table.unlink = { request, parent, name in FUSEOperations.remove(.unlink, request!, UInt64(parent), FUSEOperations.bytes(name)) }
@@ -130,6 +136,7 @@ enum FUSEOperations {
         table.getattr = { request, number, _ in
             FUSESession.of(request!).carryOut(request!, .init(.getattr, UInt64(number))) { asked throws(FileFailure) in
                 let (attributes, seconds) = try await asked.session.files.recentStatus(UInt64(number))
+                await asked.session.files.invalidateOutgrownPages(UInt64(number))
                 asked.reply(attributes, for: seconds)
             }
         }
@@ -141,6 +148,7 @@ enum FUSEOperations {
                     try await files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
                 }
                 let changed = try await files.change(UInt64(number), changes)
+                if changes.size == nil { await files.invalidateOutgrownPages(UInt64(number)) }
                 asked.reply(changed, for: files.lifetime(ofAttributes: UInt64(number)))
             }
         }

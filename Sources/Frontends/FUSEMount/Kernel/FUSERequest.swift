@@ -43,20 +43,22 @@ struct FUSERequest: @unchecked Sendable {
         fuse_reply_entry(request, &told)
     }
 
-    func reply(created entry: Entry, handle: UInt64) async {
+    func reply(created entry: Entry, handle: UInt64, flags: Int32) async {
         var told = session.parameters(entry)
-        guard atoll_fuse_reply_create(request, &told, handle) != 0 else { return }
+        let isDirect = files.chooseDirectIO(handle, flags: flags)
+        guard atoll_fuse_reply_create(request, &told, handle, isDirect ? 1 : 0) != 0 else { return }
         await files.release(handle)
         files.forget(entry.number, 1)
     }
 
-    func reply(_ opened: MountedFiles.Opened) async {
-        guard atoll_fuse_reply_open(request, opened.handle, opened.keepsCache ? 1 : 0) != 0 else { return }
+    func reply(_ opened: MountedFiles.Opened, flags: Int32) async {
+        let isDirect = files.chooseDirectIO(opened.handle, flags: flags)
+        guard atoll_fuse_reply_open(request, opened.handle, opened.keepsCache ? 1 : 0, isDirect ? 1 : 0) != 0 else { return }
         await files.release(opened.handle)
     }
 
     func reply(directory handle: UInt64) {
-        if atoll_fuse_reply_open(request, handle, 0) != 0 { files.releaseDirectory(handle) }
+        if atoll_fuse_reply_open(request, handle, 0, 0) != 0 { files.releaseDirectory(handle) }
     }
 
     func reply(_ attributes: FileAttributes, for seconds: Double) {

@@ -97,8 +97,12 @@ extension MountedFiles {
             state.nodes.number(of: item.attributes.inode).flatMap { state.nodes[$0] }.map { max($0.known, $0.touched) }
         }
         guard !item.isDot, known ?? 0 <= item.asked else { return nil }
-        return give(
+        let entry: Entry = give(
             item.attributes, at: Place(parent: parent, name: item.name), asked: item.asked, age: (.now - item.came) / .seconds(1))
+        guard hasOutgrownPages(entry.number) else { return entry }
+        // A listing does not wait for an invalidation, so the kernel gets only the name.
+        forget(entry.number, 1)
+        return nil
     }
 
     /// Attributes as they are told in a listing, and the number that programs see.

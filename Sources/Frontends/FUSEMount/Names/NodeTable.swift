@@ -94,6 +94,10 @@ struct Node {
         var earlyRead: EarlyRead?
         /// When the attributes were last requested from the leader, by `NodeTable.tick` and by the clock.
         var checked: (asked: UInt64, at: ContinuousClock.Instant)?
+        /// The kernel's pages may be wrong from this offset on, once its size is larger (`invalidateOutgrownPages`).
+        var validEnd: UInt64?
+        /// The latest invalidation of such pages.
+        var invalidation: Flight?
         /// The directory and the name under which a file that was removed while it is open lives on.
         var hidden: (directory: InodeID, name: [UInt8])?
 

@@ -1,0 +1,110 @@
+import FileAPI
+import Glibc
+import Primitives
+import Synchronization
+
+// Keeps the kernel's page cache correct while another host extends a file of a network file system that is open here.
+//
+// A cached page is valid only up to the size that the file had when the page was read. Beyond that it holds zeros, or an append that the
+// kernel copied to its own, older end of file. The kernel raises its size first and invalidates its pages afterwards
+// (`fuse_change_attributes` in fs/fuse/inode.c), and a concurrent reader gets those bytes.
+//
+// Invariant: such a page is invalidated before the mount sends a reply that can raise the kernel's size.
+
+extension Node {
+    fileprivate static let pageSize = UInt64(getpagesize())
+
+    var endsInsidePage: Bool { size % Self.pageSize != 0 }
+
+    /// The kernel's pages may be wrong from `offset` on, once its size is larger.
+    mutating func limitValidPages(to offset: UInt64) {
+        let end = min(use.validEnd ?? offset, offset)
+        use.validEnd = end
+    }
+}
+
+extension MountedFiles {
+    /// How long a write through the page cache waits for an invalidation, which may itself be waiting for that write.
+    private static let invalidationTimeout = Duration.milliseconds(100)
+
+    /// Call before serving a READ. Its reply will reach at least to the size that the mount knows now.
+    func willRead(_ open: UInt64, offset: UInt64, length: UInt32) {
+        guard options.kind == .nfs else { return }
+        state.withLock { state in
+            guard let number = state.files[open]?.node, let node = state.nodes[number] else { return }
+            let size = node.size
+            guard node.endsInsidePage, offset + UInt64(length) > size else { return }
+            state.nodes.update(number) { $0.limitValidPages(to: size) }
+        }
+    }
+
+    /// Whether a reply with the file's size would have to wait for `invalidateOutgrownPages`.
+    func hasOutgrownPages(_ number: UInt64) -> Bool {
+        guard options.kind == .nfs else { return false }
+        return state.withLock { state -> Bool in
+            guard let node = state.nodes[number], node.opens > 0 else { return false }
+            if let end = node.use.validEnd, end < node.size { return true }
+            return node.use.invalidation?.isOver == false
+        }
+    }
+
+    /// Returns when the kernel has no page that is wrong below the size that the mount knows, or with `atAnySize` beyond it either.
+    ///
+    /// An invalidation makes the kernel discard the attribute replies in flight. Concurrent callers therefore share one. The caller's
+    /// request must not hold a page lock or block writeback, as a cached WRITE and a truncation do.
+    func invalidateOutgrownPages(_ number: UInt64, atAnySize: Bool = false) async {
+        guard options.kind == .nfs else { return }
+        let (own, earlier) = state.withLock { state -> (Flight?, Flight?) in
+            guard let node = state.nodes[number], node.opens > 0 else { return (nil, nil) }
+            let earlier = node.use.invalidation
+            guard let end = node.use.validEnd, atAnySize || end < node.size else { return (nil, earlier) }
+            let own = Flight()
+            state.nodes.update(number) { node in
+                node.use.validEnd = nil
+                node.use.invalidation = own
+            }
+            return (own, earlier)
+        }
+        if own != nil, let notify = notify.function { await notify(number, .content) }
+        await earlier?.wait()
+        own?.end()
+    }
+
+    /// Decides whether a file that was just opened gets FOPEN_DIRECT_IO, so that its appends never enter the page cache.
+    ///
+    /// A readable descriptor does not, because it could not be mapped. Nor does a set-id file: a direct write leaves those bits set.
+    func chooseDirectIO(_ open: UInt64, flags: Int32) -> Bool {
+        guard options.kind == .nfs, flags & O_ACCMODE == O_WRONLY, flags & O_APPEND != 0 else { return false }
+        return state.withLock { state -> Bool in
+            guard let number = state.files[open]?.node, let mode = state.nodes[number]?.attributes?.mode, mode & 0o6000 == 0 else {
+                return false
+            }
+            state.files[open]?.isDirect = true
+            return true
+        }
+    }
+
+    /// Call before replying to an append, after which the kernel raises its size. `offset` is the kernel's, not the mount's.
+    func didAppend(_ open: UInt64, offset: UInt64, length: UInt32) async {
+        guard options.kind == .nfs else { return }
+        let found = state.withLock { state -> (number: UInt64, isDirect: Bool)? in
+            guard let file = state.files[open], let size = state.nodes[file.node]?.size else { return nil }
+            if file.isDirect { return (file.node, true) }
+            // The kernel has copied the bytes to the right place.
+            if offset + UInt64(length) == size { return nil }
+            // A write that fills a page makes it readable without a READ.
+            if UInt64(length) >= Node.pageSize { state.nodes.update(file.node) { $0.limitValidPages(to: offset) } }
+            return (file.node, false)
+        }
+        guard let (number, isDirect) = found, hasOutgrownPages(number) else { return }
+        if isDirect { return await invalidateOutgrownPages(number) }
+        // The writer keeps a page locked until the reply if, and only if, that page is not readable. The invalidation then blocks, and
+        // is not needed. FUSE does not say which case applies.
+        let done = Flight()
+        Task {
+            await invalidateOutgrownPages(number)
+            done.end()
+        }
+        await done.wait(atMost: Self.invalidationTimeout)
+    }
+}
