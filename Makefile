@@ -29,7 +29,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees \
-    install uninstall dist test-dist test-operator test-containers test-s3 test-upgrade bench-s3
+    install uninstall dist test-dist test-operator test-mounts test-containers test-s3 test-upgrade bench-s3
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -72,7 +72,7 @@ ifdef ATOLL_BINARY
 TESTED_ATOLL := $(ATOLL_BINARY)
 else
 TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/debug debug)
-docs docs-check test-python test-browser test-operator test-client test-containers test-s3 test-upgrade: build test-packages
+docs docs-check test-python test-browser test-operator test-mounts test-client test-containers test-s3 test-upgrade: build test-packages
 endif
 
 # Regenerates docs/reference/cli.md from the program's help.
@@ -99,6 +99,10 @@ test-browser: python-environment test-packages
 # Operator tasks on nodes set up as in the deploy guide: HTTPS, certificates, tokens, quotas, backup, monitoring, packages.
 test-operator: python-environment test-packages
 	PROMTOOL_DIRECTORY=$(abspath $(SCRATCH))/promtool $(PYTEST) Tests/OperatorTests $(PYTEST_ARGS)
+
+# Real programs, threads, failovers and published versions on mounts. ATOLL_MOUNT_SCALE multiplies the counts.
+test-mounts: python-environment test-packages
+	$(PYTEST) Tests/MountTests $(PYTEST_ARGS)
 
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client:

@@ -72,7 +72,7 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
     commands = swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])
-    waiting[1:1] = [make("test-python"), commands, make("test-browser"), make("test-operator")]
+    waiting[1:1] = [make("test-python"), make("test-mounts"), commands, make("test-browser"), make("test-operator")]
     if shutil.which("micromamba"):
         waiting.insert(2, make("test-s3"))
     else:

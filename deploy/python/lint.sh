@@ -5,7 +5,8 @@ tools=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 ./deploy/install-packages.sh shellcheck
 
-set -- Sources/PythonSDK Tests/PythonSDKTests Tests/BrowserTests Tests/OperatorTests Tests/S3Tests docs/examples deploy/python deploy/ci deploy/dist deploy/s3
+set -- Sources/PythonSDK Tests/PythonSDKTests Tests/BrowserTests Tests/OperatorTests Tests/MountTests Tests/S3Tests \
+    docs/examples deploy/python deploy/ci deploy/dist deploy/s3
 "$tools/venv/bin/ruff" check --no-cache "$@"
 "$tools/venv/bin/ruff" format --no-cache --diff "$@"
 "$tools/venv/bin/mypy" --strict --config-file Sources/PythonSDK/pyproject.toml --cache-dir "$tools/mypy-cache" \

@@ -1,0 +1,55 @@
+"""One cluster of the program that ATOLL_BINARY names, with one node in each of three regions and no added latency."""
+
+import os
+import uuid
+
+import pytest
+
+from clusters import running_cluster
+from mounts import Faults, Filesystem
+
+
+@pytest.fixture(scope="session")
+def cluster(tmp_path_factory):
+    """Tests share it and run in turn. They inject faults only through the `faults` fixture, which clears them."""
+    binary = os.environ.get("ATOLL_BINARY")
+    assert binary, "set ATOLL_BINARY to the atoll program, or run `make test-mounts`"
+    with pytest.MonkeyPatch.context() as patch:
+        for name in [name for name in os.environ if name.startswith("ATOLL_")]:
+            patch.delenv(name)
+        patch.setenv("ATOLL_BINARY", os.path.abspath(binary))
+        patch.setenv("XDG_DATA_HOME", str(tmp_path_factory.mktemp("data-home")))
+        with running_cluster(tmp_path_factory.mktemp("shared") / "cluster") as shared:
+            yield shared
+
+
+@pytest.fixture
+def create(cluster, tmp_path):
+    """Creates a file system of a kind, with options of `atoll KIND create`. Its mounts end with the test."""
+    created = []
+
+    def create(kind, *options):
+        created.append(Filesystem(cluster, kind, f"test-{uuid.uuid4().hex[:12]}", tmp_path, options))
+        return created[-1]
+
+    yield create
+    for filesystem in created:
+        filesystem.close()
+
+
+@pytest.fixture
+def volume(create):
+    return create("volume")
+
+
+@pytest.fixture(params=["volume", "nfs"])
+def filesystem(create, request):
+    return create(request.param)
+
+
+@pytest.fixture
+def faults(cluster, create):
+    """Depends on `create`, so that the faults are cleared before the mounts end."""
+    injected = Faults(cluster)
+    yield injected
+    injected.clear()
