@@ -50,7 +50,14 @@ import Testing
         .setXattr(path: path, name: [0x61], value: [], rule: .create), .setXattr(path: path, name: [0x61], value: [1], rule: .replace),
         .testLock(handle: HandleID(6), range: range, exclusive: false), .extents(path: odd, offset: 1 << 62, limit: 4_096),
         .batch(ChangeBatch(id: .max, changes: changes)), .readFiles([odd, FilePath(base: InodeID(12), components: [])]),
+        .sequenced(.write(handle: HandleID(3), offset: 9), mark), .sequenced(.batch(ChangeBatch(id: 1, changes: changes)), mark),
+        .sequenced(.commit(CommitOptions(message: "m")), SequenceMark(number: 1, floor: 1, time: WallTime(nanoseconds: -1))),
+        .resume(.begin), .resume(.prepareReload(.minimum(VersionID(7)), discard: true)), .resume(.reopen(InodeID(.max))), .resume(.release),
+        .sequenced(.resume(.settle(commit: 1 << 60)), mark), .sequenced(.resume(.checkpoint(part: .max)), mark),
+        .sequenced(.resume(.confirm), mark), .sequenced(.resume(.restore([0, 0xff])), mark),
+        .sequenced(.resume(.attempt(commit: 5)), mark), .sequenced(.resume(.dropUnsynced), mark),
     ]
+    static let mark = SequenceMark(number: 1 << 61, floor: 4, time: WallTime(nanoseconds: 5), isReplay: true)
 
     static let actions: [ChangeBatch.Action] = [
         .make(odd, NewObject(.file, mode: 0o640, owner: 1, group: 2), inode: InodeID(InodeID.chosenNumbers.lowerBound), staysOpen: true),

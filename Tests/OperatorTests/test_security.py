@@ -102,11 +102,11 @@ def test_the_survey_and_the_probe_skip_a_node_without_https(mixed):
 
 
 @pytest.mark.skipif(not os.access("/dev/fuse", os.W_OK), reason="needs FUSE")
-def test_an_https_client_does_not_commit_through_a_plain_mount(mixed, tmp_path):
+def test_an_https_client_sends_no_token_to_commit_a_plain_mount(mixed, tmp_path):
     mixed.cli("volume", "create", "mounted")
-    script = f'ATOLL_ENDPOINT={url(mixed.nodes[0])} "$ATOLL_BINARY" volume commit {tmp_path}'
+    script = f'ATOLL_TOKEN=invalid ATOLL_ENDPOINT={url(mixed.nodes[0])} "$ATOLL_BINARY" volume commit {tmp_path}'
     result = mixed.cli("run", "--mount", f"volume/mounted:{tmp_path}", "--", "sh", "-c", script, check=False)
-    assert result.returncode == 1 and "this mount uses plain HTTP" in result.stderr
+    assert result.returncode == 0, result.stderr
 
 
 def test_a_forwarded_session_outlives_the_token_that_opened_it(deploy):

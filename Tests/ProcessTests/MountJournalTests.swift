@@ -73,22 +73,20 @@ extension Processes {
             }
         }
 
-        /// Once, to whoever commits next: a commit in the background has nobody to tell it to.
+        /// Changes fail until a commit has reported the loss, so nothing is built on the state that was lost.
         @Test func aLossIsTold() async throws {
-            try await withMount(["--commit-every", "1", "--spool-size", "0"]) { mount in
+            try await withMount(["--commit-every", "0", "--spool-size", "0"]) { mount in
                 let tellers = [{ LiveMount.shell("sync .", in: mount.path) }, { mount.cluster.run(["volume", "commit", mount.path]) }]
                 for (round, commit) in tellers.enumerated() {
-                    // While it is open it stays staged.
-                    let file = open(mount.at("model"), O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
                     let length = SessionJournal.memoryLimit + 1 << 20
                     #expect(LiveMount.shell("head -c \(length) /dev/zero >> model", in: mount.path).status == 0)
                     try loseSession(mount)
-                    try mount.write("later-\(round)", "text")
-                    close(file)
-                    #expect(await LocalCluster.eventually { published(mount).contains("later-\(round)") }, "\(mount.log)")
+                    #expect(LiveMount.shell("echo text > refused", in: mount.path).status != 0, "\(mount.log)")
                     let told = commit()
                     #expect(told.status == 1 && (told.output.contains("Input/output") || told.errors.contains("were lost")), "\(told)")
+                    try mount.write("later-\(round)", "text")
                     #expect(commit().status == 0)
+                    #expect(published(mount) == (0...round).map { "later-\($0)\n" }.joined())
                 }
             }
         }

@@ -50,7 +50,7 @@ extension Processes {
             for verb in ["kill", "restart"] { try #require(cluster.run(["fault", verb, cluster.nodes[0].name]).status == 0) }
             #expect(LiveMount.shell("sync .", in: job.path).status == 0, "\(job.log)")
             #expect(cluster.run(["volume", "ls", "data"]).output == "mine\ntheirs\n")
-            #expect(job.log.contains("no longer kept"))
+            #expect(LiveMount.shell("ls", in: job.path).output == "mine\n")
         }
 
         @Test func replacedAndRemovedObjects() throws {

@@ -11,7 +11,7 @@ TIMED = PROCESSES + r".*/(FailoverTests/|RegionsTests/|StartTests/nineNodesStart
 # These talk over sockets inside the test process. Beside tests that compute, their connections would time out.
 SOCKETS = r"^(AtollClient|FileService|HTTPAPI|NFSServer|Transport)Tests\."
 # These have time limits, so they must not run at a low priority.
-THREADS = r"^(FUSEMount|NodeRuntime|PacketRouter|Storage)Tests\."
+THREADS = r"^(FUSEMount|NodeRuntime|PacketRouter|Storage)Tests\.|^NodeCoreTests\.MountStack"
 TIDY = r"^TidyTests\."
 
 # Process tests, longest first. The suites of one job run in turn: the NFS tests share the name of their client kernel.
@@ -26,7 +26,7 @@ PROCESS_JOBS = {
 }
 COMPUTING_JOBS = {
     "simulation": r"^(Storage)?SimulationTests\.",
-    "node-core": r"^NodeCoreTests\.",
+    "node-core": r"^NodeCoreTests\.(?!MountStack)",
 }
 
 

@@ -8,7 +8,7 @@ struct SessionJournal: Sendable {
     /// Bytes of content that are kept in memory; the rest goes to the spool.
     static let memoryLimit = 128 << 20
     /// Beyond these, and beyond what the spool takes, the journal is torn until the next checkpoint.
-    static let (entryLimit, writeLimit) = (200_000, 1_000_000)
+    static let (entryLimit, writeLimit) = (400_000, 1_000_000)
 
     struct Entry: Sendable {
         /// With the client's handles.
@@ -49,7 +49,7 @@ struct SessionJournal: Sendable {
         for write in entry.content where write.isInMemory {
             if bytes + write.length <= Self.memoryLimit { bytes += write.length } else { surplus.append(write) }
         }
-        guard max(changeCount, entries.count) < Self.entryLimit * 2, writeCount <= Self.writeLimit else {
+        guard max(changeCount, entries.count) < Self.entryLimit, writeCount <= Self.writeLimit else {
             return tear("they exceeded the journal's \(Self.entryLimit) changes or \(Self.writeLimit) writes")
         }
         entries.append(entry)
