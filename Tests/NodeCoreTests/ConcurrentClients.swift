@@ -93,8 +93,10 @@ final class ConcurrentClients {
         for file in paths.indices { try recordFinalContent(file) }
         for commit in commits { try record(commit) }
         if cluster.stagesHeld() > 0 { failures.append("\(cluster.stagesHeld()) stages were left behind") }
-        return failures + cluster.faults + histories.compactMap(\.violation)
+        return failures + cluster.faults + violations
     }
+
+    var violations: [String] { histories.compactMap(\.violation) }
 
     // MARK: Requests
 
@@ -108,7 +110,7 @@ final class ConcurrentClients {
         let length = 1 + generator.below(min(cellLimit - offset, [2, cellLimit][generator.below(2)]))
         switch generator.below(100) {
         case ..<34: write(handle, file, offset: offset, length: length)
-        case ..<37: write(handle, file, offset: kind.isVolume ? offset : nil, length: 1)
+        case ..<37: write(handle, file, offset: nil, length: 1)
         case ..<48: submit(.read(handle: handle, offset: bytes(offset), length: UInt32(bytes(length))), file)
         case ..<58: submit(.read(handle: handle, offset: 0, length: Self.wholeFile), file)
         case ..<64: submit(.flush(handle: handle), file)

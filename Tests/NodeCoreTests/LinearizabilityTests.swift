@@ -10,6 +10,16 @@ import Testing
         }
     }
 
+    @Test(arguments: ConcurrentClients.Kind.allCases.filter(\.isVolume))
+    func theCheckerCatchesAForgottenStore(kind: ConcurrentClients.Kind) throws {
+        let isCaught = try (UInt64(1)...10).contains { seed in
+            let clients = try ConcurrentClients(kind, seed: seed, mutant: .storeForgotten)
+            _ = try clients.run(operations: 150)
+            return !clients.violations.isEmpty
+        }
+        #expect(isCaught)
+    }
+
     private func isLinearizable(_ entries: [(FileHistory.Operation, ClosedRange<Int>)]) -> Bool {
         FileHistory(entries: entries.map { .init(operation: $0.0, invoked: $0.1.lowerBound, returned: $0.1.upperBound) }).violation == nil
     }
