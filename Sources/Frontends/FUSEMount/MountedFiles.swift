@@ -259,6 +259,7 @@ package final class MountedFiles: Sendable {
     }
 
     func change(_ number: UInt64, _ changes: AttributeChanges) async throws(FileFailure) -> FileAttributes {
+        if changes.size != nil { await awaitWriterCloses() }
         // What was written before must not change size or times afterwards.
         try await flush(number)
         var changes = changes

@@ -51,6 +51,74 @@ import Testing
         }
     }
 
+    @Test func aReopenedTemporaryFileIsNotPublishedEmpty() async throws {
+        try await run { cluster, mount in
+            try await mount.put([1], as: "settings")
+            try await mount.put([], as: "temporary")
+            let file = try await mount.open("temporary", writes: true)
+            try await mount.write([2, 2], at: 0, to: file)
+            try await mount.rename("temporary", to: "settings")
+            try await mount.commitInBackground()
+            #expect(cluster.content(of: "settings", in: cluster.state(atLeast: VersionID(1)).tree) == [2, 2])
+            try await mount.close(file)
+        }
+    }
+
+    @Test func aRemovalFollowsTheCloseBeforeIt() async throws {
+        try await run { cluster, mount in
+            try await mount.put([1], as: "plain")
+            try await mount.commit()
+            let file = try await mount.create("packed")
+            try await mount.write([2], at: 0, to: file)
+            try await mount.files.close(file.open, owner: 1)
+            mount.files.willRelease(file.open)
+            let removal = Task { try await mount.remove("plain") }
+            for _ in 0..<20 { #expect(try await mount.names().contains("plain")) }
+            await mount.files.release(file.open)
+            try await removal.value
+        }
+    }
+
+    @Test func aWriterOfAReplacedFileFailsAndLosesNoOtherChange() async throws {
+        try await run { cluster, mount in
+            try await mount.put([1], as: "log")
+            try await mount.commit()
+            let (reader, writer) = (try await mount.open("log", writes: false), try await mount.open("log", writes: true))
+            #expect(try await mount.read(reader) == [1])
+            let other = TestMount(try await cluster.endpoint(on: 3))
+            let theirs = try await other.open("log", writes: true)
+            try await other.write([2, 2], at: 0, to: theirs)
+            try await other.close(theirs)
+            try await other.commit()
+            await other.endpoint.end()
+            try await mount.reload()
+            try await mount.put([3], as: "mine")
+            let refusal = await code {
+                try await mount.write([4], at: 1, to: writer)
+                try await mount.sync(writer)
+            }
+            #expect(refusal == .stale)
+            cluster.killRegion()
+            #expect(try await mount.read(reader) == [1])
+            try await mount.commit()
+            let tree = cluster.state(atLeast: VersionID(3)).tree
+            #expect(cluster.content(of: "mine", in: tree) == [3] && cluster.content(of: "log", in: tree) == [2, 2])
+        }
+    }
+
+    @Test func aReleasedHoldStillRefusesADecidedCommit() {
+        var holds = HoldTable()
+        let time = WallTime(nanoseconds: 1)
+        let old = HoldRequest(id: 1, key: .zero, order: 5, versions: [VersionID(1)], acknowledged: 0)
+        var successor = old
+        successor.order = 9
+        _ = holds.renew(successor, versions: successor.versions, commits: true, at: time)
+        holds.fence(1, at: 11)
+        holds.release(successor, at: time)
+        _ = holds.renew(old, versions: old.versions, commits: true, at: time)
+        #expect(holds[1]?.fence == 11 && holds.versions.isEmpty)
+    }
+
     @Test func stagedFilesKeepTheirNumbersAndTimes() async throws {
         try await run { cluster, mount in
             try await mount.put(large, as: "committed")

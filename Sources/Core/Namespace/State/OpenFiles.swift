@@ -57,7 +57,12 @@ package struct OpenFiles: Sendable {
     }
 
     private mutating func noteReplacement(of name: EntryName, by source: EntryName, in tree: NamespaceTree) {
-        guard let new = tree.entry(source.directory, source.name)?.inode, isUnpublishable(new) else { return }
+        guard let new = tree.entry(source.directory, source.name)?.inode else { return }
+        guard isUnpublishable(new) else {
+            // Its settled state may be the empty file that mktemp(1) left. As on ext4, replacing a file syncs the replacement.
+            if tree.entry(name.directory, name.name) != nil { settle(new, in: tree) }
+            return
+        }
         var earlier: NamespaceTree?
         if let old = tree.entry(name.directory, name.name), old.type != .directory {
             earlier = isUnpublishable(old.inode) ? files[old.inode]?.replaced.last { $0.name == name }?.tree : tree

@@ -108,10 +108,14 @@ extension VolumeSession {
             var trial = staged
             if trial.apply(change, context: context).error == nil { openFiles.willApply(change, to: staged.tree) }
         }
-        let result = FilesResult(staged.apply(change, context: context))
+        let applied = staged.apply(change, context: context)
+        // A recursive removal that stops at its limit has changed the tree, although its caller gets an error.
+        if applied.error == nil {
+            changes += 1
+            journal?.append(NamespaceCommand(change, context: context), staged, count: changes)
+        }
+        let result = FilesResult(applied)
         if case .failed(let failure) = result { throw failure }
-        changes += 1
-        journal?.append(NamespaceCommand(change, context: context), staged, count: changes)
         return result
     }
 

@@ -18,7 +18,7 @@ extension FilesMachine {
     {
         defer { namespace.hold(holds.versions, pruningAt: time) }
         if action == .release {
-            holds.release(request)
+            holds.release(request, at: time)
             return .done
         }
         // A version that was dropped before its hold arrived is replaced by the newest, on which the session takes its next checkpoint.

@@ -120,8 +120,12 @@ struct HoldTable: Sendable {
         return holds.remove(lapsed.key) != nil
     }
 
-    mutating func release(_ request: HoldRequest) {
-        if let hold = holds[request.id], request.order >= hold.order { _ = holds.remove(request.id) }
+    /// The fence outlasts the hold's versions: a node that was cut off may still propose a commit that has been decided.
+    mutating func release(_ request: HoldRequest, at time: WallTime) {
+        guard var hold = holds[request.id], request.order >= hold.order else { return }
+        (hold.order, hold.versions, hold.outcome, hold.renewed) = (request.order, [], nil, time)
+        if hold.fence > 0 { holds[request.id] = hold } else { _ = holds.remove(request.id) }
+        nextLapse = WallTime(nanoseconds: .min)
     }
 
     /// No commit up to `number` is applied from now on.

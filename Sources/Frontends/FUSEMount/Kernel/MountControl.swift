@@ -82,13 +82,14 @@ extension FUSESession {
         }
     }
 
-    /// For a caller whose setxattr(2) the kernel has refused. On a writable mount that refusal is final, as for a read-only bind mount,
-    /// unless the mounter is the only user there is.
+    /// For a caller whose setxattr(2) the kernel has refused. On a writable mount that refusal is final, as for a read-only bind mount.
+    /// The exception is a mounter who is its only user, and may not write to its root.
     private func mayControl(_ asked: FUSERequest) async throws(FileFailure) -> Bool {
-        if asked.caller.user == geteuid(), options.readOnly || !options.allowsOthers || !Self.knowsAllUsers { return true }
-        guard options.readOnly else { return false }
+        let isMounter = asked.caller.user == geteuid()
+        if isMounter, options.readOnly || !Self.knowsAllUsers { return true }
+        guard options.readOnly || isMounter && !options.allowsOthers && asked.caller.user != 0 else { return false }
         let root = try await files.status(NodeTable.root)
-        if asked.caller.user == root.owner { return root.mode & 0o200 != 0 }
-        return !root.hasACL && root.mode & (asked.isRootOrMember(of: root.group) ? 0o020 : 0o002) != 0
+        let bit: UInt32 = asked.caller.user == root.owner ? 0o200 : root.hasACL ? 0 : asked.isRootOrMember(of: root.group) ? 0o020 : 0o002
+        return (root.mode & bit != 0) == options.readOnly
     }
 }

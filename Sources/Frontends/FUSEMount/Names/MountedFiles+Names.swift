@@ -81,6 +81,7 @@ extension MountedFiles {
     func remove(_ parent: UInt64, _ name: [UInt8]) async throws(FileFailure) {
         let place = Place(parent: parent, name: name)
         try await requireUnkept(place, "remove")
+        await awaitWriterCloses()
         defer { hasLeft(place) }
         if let open = try await openTarget(place) {
             let hidden = Self.hiddenName()

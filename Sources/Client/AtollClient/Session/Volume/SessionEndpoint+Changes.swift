@@ -49,12 +49,34 @@ extension SessionEndpoint {
             if let batch { state.withLock { $0.volume.batch = (batch, work) } }
             work.start(
                 { [self] () async throws(FileFailure) in
-                    guard let turn = await turns.enter(scope) else { throw Self.cancelled(operation) }
-                    defer { turns.leave(turn) }
-                    return try await apply(operation, payload, work, isImplicit: isImplicit)
+                    try await applyInTurn(operation, payload, in: scope, work, isImplicit: isImplicit)
                 }, whenAbandoned: { [self] reply in await endAbandoned(reply?.outcome.value) })
         }
-        return try await outcome(of: work, operation, until: timeoutPolicy.end)
+        do throws(FileFailure) { return try await outcome(of: work, operation, until: timeoutPolicy.end) } catch {
+            // A refused flush counts as reported only now, when a caller has received it.
+            if !isImplicit, let handle = operation.handle {
+                state.withLock { if $0.files[handle]?.flushFailure == error { $0.files[handle]?.flushFailure = nil } }
+            }
+            throw error
+        }
+    }
+
+    /// An open that finds the node's handle table full leaves its turn, so that closes can pass it.
+    private func applyInTurn(
+        _ operation: FileOperation, _ payload: ByteBuffer?, in scope: TurnQueue.Scope, _ work: Uninterrupted<FileReply>, isImplicit: Bool
+    ) async throws(FileFailure) -> FileReply {
+        while true {
+            guard let turn = await turns.enter(scope) else { throw Self.cancelled(operation) }
+            do throws(FileFailure) {
+                defer { turns.leave(turn) }
+                return try await apply(operation, payload, work, isImplicit: isImplicit)
+            } catch {
+                guard error.code == .overloaded, operation.needsHandle, !work.isUnwanted else { throw error }
+                delegate.willRetry(after: error)
+                tell(error)
+            }
+            try? await Task.sleep(for: .milliseconds(200))
+        }
     }
 
     func outcome<Value>(of work: Uninterrupted<Value>, _ operation: FileOperation, until end: ContinuousClock.Instant?)
@@ -96,22 +118,24 @@ extension SessionEndpoint {
                 return (state.volume.marked(real, sent?.number ?? 0, at: time), state.volume.isResumable)
             }
             var result: Result<FileReply, FileFailure>
-            do throws(FileFailure) { result = .success(try await call(request, payload, link, nil)) } catch { result = .failure(error) }
-            if case .failure(let failure) = result, await mayGoOn(failure, operation, link, &isUncertain) {
-                let isIntact = state.withLock { $0.isPresent(link) }
-                if isResumable || !isIntact || !isUncertain || operation.mayBeRepeated || operation.takesPayload {
-                    delegate.willRetry(after: failure)
-                    tell(failure)
-                    if isIntact { try? await Task.sleep(for: pause) }
-                    pause = min(pause * 2, .seconds(2))
-                    continue
-                }
+            if isResumable || !isUncertain || operation.mayBeRepeated || operation.takesPayload {
+                do throws(FileFailure) { result = .success(try await call(request, payload, link, nil)) } catch { result = .failure(error) }
+            } else {
                 state.withLock { ($0.volume.hasStaged, $0.volume.plainVersion) = (true, nil) }
                 let cause = "its reply was lost, and nodes below feature level 7 cannot say whether it took effect"
                 result = .failure(FileFailure(.ioError, operation: operation.name, object: operation.object, cause: cause))
             }
+            if case .failure(let failure) = result, await mayGoOn(failure, operation, link, &isUncertain) {
+                if failure.code == .overloaded, !isUncertain, operation.needsHandle { throw failure }
+                delegate.willRetry(after: failure)
+                tell(failure)
+                if state.withLock({ $0.isPresent(link) }) { try? await Task.sleep(for: pause) }
+                pause = min(pause * 2, .seconds(2))
+                continue
+            }
+
             let recorded = state.withLock { state in
-                state.isPresent(link) ? state.record(operation, payload, result, at: time, isImplicit: isImplicit) : nil
+                state.isPresent(link) ? state.record(operation, payload, result, at: time) : nil
             }
             switch recorded {
             case nil: continue
@@ -187,7 +211,7 @@ extension SessionEndpoint.State {
             return .done
         }
         switch operation {
-        case .flush, .sync: if !isImplicit, let failure = files[handle]?.flushFailure.take() { throw failure }
+        case .flush, .sync: if !isImplicit, let failure = file.flushFailure { throw failure }
         default: break
         }
         if case .flush = operation, file.unflushed.isEmpty { return .done }
@@ -196,7 +220,7 @@ extension SessionEndpoint.State {
 
     /// Journals what the node has done, and returns the result with the client's handles.
     fileprivate mutating func record(
-        _ operation: FileOperation, _ payload: ByteBuffer?, _ result: Result<FileReply, FileFailure>, at time: WallTime, isImplicit: Bool
+        _ operation: FileOperation, _ payload: ByteBuffer?, _ result: Result<FileReply, FileFailure>, at time: WallTime
     ) -> Result<FileReply, FileFailure> {
         var entry = SessionJournal.Entry(operation: operation, time: time)
         var result = result
@@ -210,7 +234,7 @@ extension SessionEndpoint.State {
         case (.flush(let handle), let reply), (.sync(let handle), let reply):
             // A store that fails drops its writes.
             entry.content = takeUnflushed(handle, .max)
-            if isImplicit, case .failure(let failure) = result { files[handle]?.flushFailure = failure }
+            if case .failure(let failure) = result { files[handle]?.flushFailure = failure }
             guard reply != nil else { return result }
         case (.close(let handle, let abandon), let reply):
             let (writes, earlier) = (takeUnflushed(handle, .max), files[handle]?.flushFailure)
@@ -219,6 +243,9 @@ extension SessionEndpoint.State {
             // Without a sequence number, the first attempt may have closed it.
             if case .failure(let failure) = result, failure.code == .badHandle { result = .success(SessionEndpoint.reply(.done)) }
             if let earlier, !abandon { result = .failure(earlier) }
+        case (.remove, nil):
+            guard case .failure(let failure) = result, failure.code == .tooLarge else { return result }
+            entry.isPartial = true
         case (_, nil): return result
         case (.batch(var batch), var reply?):
             guard case .batch(var outcome) = reply.outcome.value else { return result }
@@ -244,5 +271,14 @@ extension SessionEndpoint.State {
         volume.journal.append(entry, touching: touched)
         (volume.hasStaged, volume.plainVersion) = (true, nil)
         return result
+    }
+}
+
+extension FileOperation {
+    fileprivate var needsHandle: Bool {
+        switch self {
+        case .open, .make: true
+        default: false
+        }
     }
 }

@@ -133,6 +133,9 @@ extension SessionEndpoint {
                 do throws(FileFailure) { return try await publish(options, link, end, &earlier) } catch {
                     // A lost reply looks like a node's refusal, so the outcome is looked up once.
                     let isReplaced = await isReplaced(link, after: error, operation)
+                    if !isReplaced, ![.unavailable, .timedOut, .overloaded].contains(error.code), !Task.isCancelled {
+                        _ = try? await settleAttempt(link, end)
+                    }
                     guard .now < end, !Task.isCancelled, isReplaced || error.code == .unavailable && exchange(&mayRetry, with: false)
                     else { throw error }
                 }
@@ -185,7 +188,8 @@ extension SessionEndpoint {
 
     // MARK: Checkpoints
 
-    private func takeCheckpoint(_ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) {
+    /// `stale` are writers that the node has closed. They fail from this checkpoint on.
+    private func takeCheckpoint(_ link: Link, _ end: ContinuousClock.Instant?, stale: [HandleID] = []) async throws(FileFailure) {
         var (parts, received) = ([KeptWrite](), UInt32(0))
         while true {
             let operation = FileOperation.resume(.checkpoint(part: received))
@@ -202,6 +206,8 @@ extension SessionEndpoint {
             if received >= page.total { break }
         }
         try await send(.resume(.confirm), link, until: end) { state, _, time in
+            let failure = FileFailure(.stale, operation: "write", object: "open file", cause: "a reload has replaced it")
+            for handle in stale { state.files[handle]?.failure = failure }
             state.beginJournal(on: parts, at: time)
         } note: { state, _ in
             state.volume.wantsCheckpoint = false
@@ -315,7 +321,9 @@ extension SessionEndpoint {
         }
         guard case .session(let status) = value else { throw Self.unexpectedReply(operation) }
         if isResumable {
-            try await persistently(link, retries: true) { () async throws(FileFailure) in try await takeCheckpoint(link, nil) }
+            let stale = try await closeStaleWriters(link)
+            try await persistently(link, retries: true) { () async throws(FileFailure) in try await takeCheckpoint(link, nil, stale: stale)
+            }
         }
         state.withLock { state in
             for handle in state.files.keys { _ = state.takeUnflushed(handle, .max) }
@@ -325,6 +333,24 @@ extension SessionEndpoint {
             (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
         }
         return status
+    }
+
+    /// Closes the writers of files that the new version lacks, or whose readers keep the old content. Their writes would not be read back.
+    private func closeStaleWriters(_ link: Link) async throws(FileFailure) -> [HandleID] {
+        var stale: [HandleID] = []
+        for (handle, file) in state.withLock({ $0.files.filter { $0.value.writes && $0.value.failure == nil } }) {
+            try await persistently(link, retries: true) { () async throws(FileFailure) in
+                let probe = FileOperation.listXattrs(path: FilePath(base: file.object, components: []))
+                do throws(FileFailure) { _ = try await call(probe, nil, link, nil) } catch {
+                    guard error.code == .stale else { throw error }
+                    do throws(FileFailure) { try await send(.close(handle: file.real, abandon: true), link, until: nil) } catch {
+                        guard error.code == .badHandle, !error.isOfSession else { throw error }
+                    }
+                    stale.append(handle)
+                }
+            }
+        }
+        return stale
     }
 
     /// Repeats `body` after lost replies, for as long as the session of `link` is in use.

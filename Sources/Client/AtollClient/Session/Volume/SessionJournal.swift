@@ -20,6 +20,8 @@ struct SessionJournal: Sendable {
         var opened: [HandleID] = []
         /// The object that it opened or created. A replay must return the same.
         var object: InodeID?
+        /// A recursive removal that stopped at the node's limit, and failed with `tooLarge`.
+        var isPartial = false
     }
 
     private(set) var entries: [Entry] = []

@@ -44,6 +44,7 @@ struct SessionReplay {
     mutating func replay(_ entries: [SessionJournal.Entry]) async throws(FileFailure) {
         for entry in entries {
             do throws(FileFailure) { try await replay(entry) } catch {
+                if entry.isPartial, error.code == .tooLarge { continue }
                 // The file had been removed while it was open. Content for it would fail below.
                 guard error.code == .stale, case .open = entry.operation, entry.object == nil else { throw error }
             }
@@ -76,7 +77,9 @@ struct SessionReplay {
             opened = result.handles
         default: break
         }
-        guard opened.count == entry.opened.count, entry.object == nil || entry.object == object else { throw Self.diverged(operation) }
+        guard !entry.isPartial, opened.count == entry.opened.count, entry.object == nil || entry.object == object else {
+            throw Self.diverged(operation)
+        }
         for (handle, real) in zip(entry.opened, opened) { handles[handle] = real }
     }
 
