@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -15,6 +16,8 @@
 static inline struct fuse_session *atoll_fuse_session_new(struct fuse_args *arguments, const struct fuse_lowlevel_ops *table, void *data) {
     return fuse_session_new(arguments, table, sizeof *table, data);
 }
+
+static inline int atoll_syncfs(int descriptor) { return (int)syscall(SYS_syncfs, descriptor); }
 
 static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int keeps_cache, int is_direct) {
     struct fuse_file_info info;

@@ -8,10 +8,9 @@ import Synchronization
 extension MountedFiles {
     private static let closedAtOnce = 64
 
-    /// Flushes every file, with its dirty mapped pages. Throws the first failure once all were tried.
+    /// Flushes every file. Throws the first failure once all were tried.
     func flushAll() async throws(FileFailure) {
         await awaitWriterCloses()
-        for number in state.withLock({ Set($0.files.values.filter(\.writes).map(\.node)) }) { await writeMappings(number) }
         // In any order: the files are independent.
         let dirty = state.withLock { state in Set(state.files.values.filter(\.writes).map(\.node) + state.closing.values.map(\.node)) }
         var failure: FileFailure?

@@ -139,7 +139,7 @@ extension MountedFiles {
 
     /// What programs have changed in mappings reaches the mount, as with Linux's NFS client (`do_unlk` in fs/nfs/file.c): the kernel writes changed
     /// pages before it lets go of them (`invalidate_inode_pages2_range` in mm/truncate.c). Only those who may write have any.
-    func writeMappings(_ number: UInt64) async {
+    private func writeMappings(_ number: UInt64) async {
         guard let tell = notify.function, state.withLock({ $0.nodes[number]?.writer }) != nil else { return }
         await tell(number, .content)
     }

@@ -129,8 +129,12 @@ extension MountedFiles {
                         isCurrent = found.map { old?.looksLike($0) == true } ?? false
                     }
                     guard !isCurrent else { return }
-                    self.state.withLock { state in state.nodes.update(number) { $0.lists?.until = .now } }
-                    await tell(number, .attributes)
+                    let isWritten = self.state.withLock { state in
+                        state.nodes.update(number) { $0.lists?.until = .now }
+                        return state.nodes[number]?.writer != nil
+                    }
+                    // Readers keep their content, and the next open drops the pages. Only writers move to the new version.
+                    await tell(number, isWritten ? .content : .attributes)
                 }
             }
         }

@@ -87,6 +87,7 @@ extension MountedFiles {
     private func keep(
         _ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool, early: EarlyRead? = nil
     ) async -> Opened {
+        let epoch = volume?.pageEpoch ?? 0
         let (opened, surplus, own, pending) = state.withLock { state -> (Opened, HandleID?, Flight?, Flight?) in
             state.nodes.learn(number, attributes, asked: asked)
             state.spreadLoss(number)
@@ -99,6 +100,7 @@ extension MountedFiles {
                 // Pages of another state of the file are dropped now. Those that programs here share are the newest.
                 let change = node.newest?.change
                 keeps = node.cachedChange == change && node.pending == nil || hasMemory && node.opens > 1
+                if exchange(&node.pageEpoch, with: epoch) == epoch, epoch != 0 { keeps = true }
                 if node.pending == nil { node.cachedChange = change }
                 if let early { node.keep(early) }
                 node.use.checked = (asked, .now)

@@ -34,6 +34,12 @@ enum FUSEOperations {
             FUSE_CAP_WRITEBACK_CACHE, FUSE_CAP_READDIRPLUS_AUTO,
         ]
         for flag in unwanted { connection.pointee.want &= ~UInt32(flag) }
+        // The kernel would drop a file's pages whenever its own writes have changed the time or the size. A page that is read again while a
+        // write to it is in flight then lacks that write. A volume's files change in no other way between reloads.
+        if session.options.kind == .volume {
+            connection.pointee.want &= ~UInt32(FUSE_CAP_AUTO_INVAL_DATA)
+            connection.pointee.want |= UInt32(FUSE_CAP_EXPLICIT_INVAL_DATA) & connection.pointee.capable
+        }
         // The parts of a long direct append must arrive in order, because the mount positions each of them.
         if session.options.kind == .nfs { connection.pointee.want &= ~UInt32(FUSE_CAP_ASYNC_DIO) }
         // The kernel checks access control lists, and leaves to the file system what a new entry has of its directory's, and the umask

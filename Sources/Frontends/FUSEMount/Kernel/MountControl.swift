@@ -44,6 +44,15 @@ package final class MountControl: Sendable {
     /// Requests that have not run, and replies that have not been read to their end; the oldest first.
     private let entries = Mutex<[(id: UInt64, bytes: [UInt8], isReply: Bool)]>([])
 
+    /// Called by the sender of a commit or a reload, whose reply reports any page that the node refuses. The mount itself could have dirty
+    /// pages written only by invalidating them, which races with writes in flight.
+    package static func writeMappedPages(at path: String) {
+        let root = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard root >= 0 else { return }
+        _ = atoll_syncfs(root)
+        close(root)
+    }
+
     func submit(_ id: UInt64, _ request: [UInt8]) -> Bool {
         guard handler.function != nil else { return false }
         keep(id, request, isReply: false)

@@ -39,6 +39,8 @@ struct Node {
     var isKernelBehind = false
     /// Here it takes no room of its own.
     let type: FileType
+    /// `CachingSession.pageEpoch` at its last open.
+    var pageEpoch: UInt32 = 0
     /// Its size as this mount knows it, with what programs here have written. What is appended goes there.
     private(set) var size: UInt64 = 0
     /// When the mount last learned or changed that (`NodeTable.clock`).

@@ -122,6 +122,12 @@ package final class CachingSession: MountableSession {
         }
     }
 
+    /// While this stays the same, files change only through the kernel, whose pages therefore stay valid. It is 0 during a reload.
+    var pageEpoch: UInt32 {
+        _ = isCaching
+        return state.withLock { $0.reloads > 0 ? 0 : UInt32(truncatingIfNeeded: $0.resets + 1) }
+    }
+
     /// Changes whenever the kernel's caches have to be checked against the session.
     var resets: UInt64 {
         _ = isCaching

@@ -102,6 +102,7 @@ extension MountPoint {
     func request(_ operation: FileOperation, for command: String) throws -> MountReply? {
         // Without /proc only the request can tell.
         if Self.table() != nil, mounted.map({ $0.isOurs && $0.source.hasPrefix("volume/") }) != true { return nil }
+        if operation != .sessionStatus { MountControl.writeMappedPages(at: path) }
         var writer = JSONWriter()
         operation.write(to: &writer)
         let id = UInt64.random(in: 0 ... .max)
