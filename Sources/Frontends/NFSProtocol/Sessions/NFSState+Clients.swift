@@ -23,6 +23,8 @@ struct ClientRecord: Sendable {
     var renewed: Instant
     /// Since when it was silent, and how many states it had left, as its working copies were closed last.
     var closedCopies: (silentSince: Instant, states: Int)?
+    /// `renewed` when its uncommitted writes were last discarded.
+    var discardedAfter: Instant?
     var hasReclaimed = false
     /// The id that it had at another node before.
     var former: ClientID?
@@ -161,6 +163,7 @@ extension NFSState {
     /// Ends a client with all that it has.
     mutating func end(_ id: ClientID) {
         guard let client = clients[id] else { return }
+        discardGuardedWrites(of: client)
         // Its locks and delegations end with its registrations, in one step for each file system.
         clients[id]!.registrations = [:]
         for state in client.states.sorted() {
@@ -197,6 +200,11 @@ extension NFSState {
         for id in clients.keys.sorted() {
             guard let client = clients[id] else { continue }
             let silent = now - client.renewed
+            // Early enough that a commit in flight has timed out when the leader can grant the client's locks to another.
+            if silent > limit / 3, client.discardedAfter != client.renewed {
+                clients[id]?.discardedAfter = client.renewed
+                discardGuardedWrites(of: client)
+            }
             guard silent > limit else { continue }
             if !client.isConfirmed || silent > NFSClientLimits.courtesy { end(id) } else { closeWorkingCopies(of: client) }
         }
@@ -208,6 +216,15 @@ extension NFSState {
         tendWaiters()
         holdOn()
         endIdleSessions()
+    }
+
+    /// Uncommitted writes under a lock or a write delegation must not reach the file after the next holder's. The write verifier changes,
+    /// so a client that still has its state sends them again.
+    private mutating func discardGuardedWrites(of client: ClientRecord) {
+        for number in client.states.sorted() {
+            guard let state = states[number], objects[state.object]?.pending != nil else { continue }
+            if !state.ranges.isEmpty || state.kind == .delegation && state.access & NFSShare.write != 0 { lost(state.object) }
+        }
     }
 
     /// What is open for writing is left out of a volume's versions, which others want. The client opens it again when it is back.
