@@ -26,9 +26,3 @@ package struct LockFence: Hashable, Sendable, XDRCodable {
 
     package init(from reader: inout XDRReader) throws(XDRError) { self.init(inode: try reader.value(), owner: try reader.value()) }
 }
-
-extension FileFailure {
-    fileprivate static let lockLoss = "its lock was lost because the lease expired"
-
-    package var isLockLoss: Bool { code == .ioError && cause == Self.lockLoss }
-}

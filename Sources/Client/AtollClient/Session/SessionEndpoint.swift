@@ -242,7 +242,9 @@ package final class SessionEndpoint: MountableSession {
         }
         // Content is had without it.
         if case .extents = operation { return false }
-        if failure.code == .ioError, case .nfs = filesystem.kind, let handle = operation.handle, await canWriteAgain(handle, link) {
+        if failure.code == .ioError, !failure.isLockLoss, case .nfs = filesystem.kind, let handle = operation.handle,
+            await canWriteAgain(handle, link)
+        {
             return true
         }
         switch failure.code {
