@@ -21,7 +21,9 @@ import Testing
             let time = WallTime(nanoseconds: now)
             let files = NamespaceMergeTests.files(session.tree)
             let open = round == 7 ? [] : files.filter { _ in chance.below(3) == 0 }
-            let published = OpenFiles(open, staged: session.tree, settled: base).tree(settling: session, base: base, time: time)
+            var openFiles = OpenFiles()
+            for id in open { openFiles.open(id, before: base) }
+            let published = openFiles.tree(settling: session, base: base, time: time)
             let changes = VolumeChanges.between(base: base, staged: published, version: state.version)
             let reply = state.apply(.commitChanges(changes, CommitInfo(ifUnchanged: true)), context: CommandContext(time: time))
             guard case .success(.committed(let commit)) = reply else {

@@ -100,7 +100,7 @@ import Testing
             #expect(refusal == .stale)
             cluster.killRegion()
             #expect(try await mount.read(reader) == [1])
-            try await mount.commit()
+            try await mount.commitInBackground()
             let tree = cluster.state(atLeast: VersionID(3)).tree
             #expect(cluster.content(of: "mine", in: tree) == [3] && cluster.content(of: "log", in: tree) == [2, 2])
         }
@@ -169,6 +169,8 @@ import Testing
             cluster.paused { $0.run(for: HoldTable.lease + .seconds(60)) }
             try await other.put([3], as: "file")
             try await other.commit()
+            await other.endpoint.end()
+            cluster.paused { $0.run(for: .seconds(5)) }
             cluster.restart()
             #expect(await code { _ = try await mount.names() } == .ioError)
             #expect(await code { _ = try await mount.read(reader) } == .ioError)

@@ -23,7 +23,9 @@ package struct OpenFiles: Sendable {
     package init(_ ids: [InodeID], staged: NamespaceTree, settled: NamespaceTree) {
         for id in ids where staged.inode(id)?.type == .file {
             let names = settled.inode(id) == nil ? staged.names(of: id) : []
-            let replaced = names.filter { settled.entry($0.directory, $0.name) != nil }.map { (name: $0, tree: settled) }
+            let replaced = names.filter { settled.entry($0.directory, $0.name).map { $0.type != .directory } ?? false }.map {
+                (name: $0, tree: settled)
+            }
             files[id] = File(settled: settled, replaced: replaced)
         }
     }

@@ -54,7 +54,10 @@ struct BatchRun {
                 throw Self.refusal(.overloaded, "too many open files", hint: "close some and try again")
             }
             try Self.make(path, object, as: inode, at: time, in: &volume)
-            if opens { opened.append((path, inode)) }
+            guard opens else { break }
+            opened.append((path, inode))
+            // At once, because a later change of this batch may rename it over another file.
+            volume.openFiles.open(inode, before: volume.base)
         case .fill(let inode, let length):
             let file = try volume.staged.tree.walk(FilePath(base: inode, components: []), followLast: false)
             guard file.type != .file || file.size == 0 else { throw Self.refusal(.invalid, "it is not empty", hint: "open it and write") }

@@ -97,8 +97,7 @@ extension VolumeSession {
         for (id, file) in zip(ids, run.opened) {
             var handle = VolumeHandle(id: id, path: file.path, mode: .write, inode: file.inode, size: 0)
             handle.shown = numbers?.first(file.inode)
-            add(handle, before: base)
+            handles[id] = handle
         }
-
     }
 }

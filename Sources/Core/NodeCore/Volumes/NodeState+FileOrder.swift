@@ -48,7 +48,7 @@ extension NodeState {
         if handle.stage != nil { try awaitStore(try beginStore(handle, session, operation), &progress) }
         guard handle.failures.count > reported, let failure = handle.failures.last else { return }
         _ = updateVolume(session.id) { volume in _ = volume.handles.update(id) { $0.failures.reported = $0.failures.count } }
-        throw .failure(failure)
+        throw .failure(failure.about(operation))
     }
 
     /// A flush reports the failures that no flush had reported when it arrived, so concurrent flushes all fail.
