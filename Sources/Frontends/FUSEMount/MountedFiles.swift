@@ -107,6 +107,8 @@ package final class MountedFiles: Sendable {
 
     enum Staleness {
         case attributes, content
+        /// Of a file that has at least this size.
+        case size(UInt64)
         /// Of a directory: what it has by that name.
         case name([UInt8])
     }

@@ -33,7 +33,7 @@ extension MountedFiles {
             // Shells ignore the result of close(2), so the error stays for the next `sync` as well.
             state.spreadLoss(number)
             let loss = state.files[open]?.loss
-            if loss != nil { state.nodes.update(number) { $0.use.behind.wasReturned = true } }
+            if loss != nil || state.nodes[number]?.refusal != nil { state.nodes.update(number) { $0.use.behind.wasReturned = true } }
             return loss
         }
         if let failure = loss ?? refusal(number) { throw failure }

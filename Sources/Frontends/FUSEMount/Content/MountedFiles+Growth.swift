@@ -70,6 +70,13 @@ extension MountedFiles {
         own?.end()
     }
 
+    /// Call before replying to an open for appending. The kernel copies an append into its page at the size that it has cached, and does
+    /// not request the attributes first.
+    func raiseKernelSize(_ number: UInt64) async {
+        guard options.kind == .nfs, let size = state.withLock({ $0.nodes[number]?.size }), size > 0 else { return }
+        await notify.function?(number, .size(size))
+    }
+
     /// Decides whether a file that was just opened gets FOPEN_DIRECT_IO, so that its appends never enter the page cache.
     ///
     /// A readable descriptor does not, because it could not be mapped. Nor does a set-id file: a direct write leaves those bits set.

@@ -30,7 +30,9 @@ extension MountedFiles {
             try await shareMemory(number, writes: writes)
             let early = writes ? nil : beginEarlyRead(number)
             let handle = try await handle(of: number, writes: writes, thread)
-            return await keep(handle.id, handle.attributes, asked: handle.asked, number, writes: writes, early: early)
+            let opened = await keep(handle.id, handle.attributes, asked: handle.asked, number, writes: writes, early: early)
+            if flags & O_ACCMODE == O_RDWR, flags & O_APPEND != 0 { await raiseKernelSize(number) }
+            return opened
         } catch {
             await end(number)
             throw error

@@ -91,7 +91,11 @@ struct WriteBehind: Sendable {
 
     /// The node has nothing any more that is not in the file. Who wrote what was lost is told, though he knows of one write that was refused.
     mutating func beginAnew() {
-        if isHeld, let refusal { lose(refusal) }
+        if isHeld, let refusal {
+            let wasReturned = wasReturned
+            lose(refusal)
+            self.wasReturned = wasReturned
+        }
         (refusal, isHeld) = (nil, false)
     }
 
