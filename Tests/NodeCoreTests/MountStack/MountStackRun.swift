@@ -246,7 +246,7 @@ final class MountStackRun: Sendable {
         defer { turns.leave(turn) }
         let (reader, before) = (try await mount.open("rival", writes: false), shared.withLock { $0.rivalSeen })
         try await mount.commit()
-        try await mount.reload()
+        _ = try await retrying { try await mount.reload() }
         shared.withLock { $0.rivalSeen = content }
         if try await mount.get("rival") != content { violate("a reload does not show the other host's last commit") }
         cluster.killRegion()
@@ -275,7 +275,17 @@ final class MountStackRun: Sendable {
         }
     }
 
-    private func latestVersion() async throws -> VersionID { try await mount.files.sessionStatus(within: .seconds(600)).version }
+    private func latestVersion() async throws -> VersionID {
+        try await retrying { try await mount.files.sessionStatus(within: .seconds(600)).version }
+    }
+
+    /// A reload and a status request return a lost reply to their caller, who repeats them.
+    private func retrying(_ body: () async throws -> VersionID) async throws -> VersionID {
+        for _ in 0..<10 {
+            do { return try await body() } catch let failure as FileFailure where failure.code == .unavailable {}
+        }
+        return try await body()
+    }
 
     private func checkEnd() async throws {
         guard shared.withLock({ $0.violations.isEmpty }) else { return }

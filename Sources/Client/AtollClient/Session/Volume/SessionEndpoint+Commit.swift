@@ -286,7 +286,10 @@ extension SessionEndpoint {
                     }
                 }
             }, whenAbandoned: { [self] _ in await endAbandoned(nil) })
-        return try await outcome(of: work, operation, until: limit.map { $0 + .seconds(2) })
+        let status = try await outcome(of: work, operation, until: limit.map { $0 + .seconds(2) })
+        // The successor of a session that lost its snapshot has no checkpoint yet.
+        if !state.withLock({ $0.volume.isResumable }) { await maintainCheckpoint() }
+        return status
     }
 
     /// Runs `body` once the last commit is decided, and again if another session takes over meanwhile.
