@@ -125,7 +125,7 @@ final class InProcessCluster: @unchecked Sendable {
             if isStopped { for node in 0..<4 { failCalls(to: node) } }
             return (!calls.isEmpty, !isStopped)
         }
-        if isBusy { sched_yield() } else { usleep(200) }
+        usleep(isBusy ? 1 : 200)
         return goesOn
     }
 

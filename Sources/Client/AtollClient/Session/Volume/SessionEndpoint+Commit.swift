@@ -16,7 +16,10 @@ extension SessionEndpoint {
     package func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue {
         let end = ContinuousClock.now + limit
         switch operation {
-        case .commit(let options): return .receipt(try await commit(options, until: end, reportsLoss: !options.leavesOutOpenFiles))
+        case .commit(let options):
+            // A user's request keeps its message.
+            let isBackground = options.leavesOutOpenFiles
+            return .receipt(try await commit(isBackground ? signed(options) : options, until: end, reportsLoss: !isBackground))
         case .reload(let mode, let discard): return .session(try await reload(mode, discard: discard, until: end))
         default: return try await once(operation, until: end)
         }
@@ -86,6 +89,14 @@ extension SessionEndpoint {
 
     // MARK: Commits
 
+    private func signed(_ options: CommitOptions) -> CommitOptions {
+        let signature = "\(delegate.role) \(Self.process)"
+        let message = options.message.isEmpty ? signature : "\(options.message) (\(signature))"
+        var options = options
+        if message.utf8.count <= 4_096 { options.message = message }
+        return options
+    }
+
     /// Repeats a commit for as long as the timeout policy allows. Changes go on between the attempts.
     func commitInsistently(_ options: CommitOptions, reportsLoss: Bool) async throws(FileFailure) -> CommitReceipt {
         let end = timeoutPolicy.end
@@ -93,7 +104,7 @@ extension SessionEndpoint {
         var earlier: CommitReceipt?
         while true {
             do throws(FileFailure) {
-                return try await commit(options, until: end ?? .now + Self.longest, reportsLoss: reportsLoss, earlier: &earlier)
+                return try await commit(signed(options), until: end ?? .now + Self.longest, reportsLoss: reportsLoss, earlier: &earlier)
             } catch {
                 guard !Task.isCancelled, [.unavailable, .timedOut, .overloaded].contains(error.code) else { throw error }
                 delegate.willRetry(after: error)
@@ -117,10 +128,7 @@ extension SessionEndpoint {
         async throws(FileFailure) -> CommitReceipt
     {
         let operation = FileOperation.commit(asked)
-        let signature = "\(delegate.role) \(Self.process)"
         var options = asked
-        let signed = options.message.isEmpty ? signature : "\(options.message) (\(signature))"
-        if signed.utf8.count <= 4_096 { options.message = signed }
         // Syncing the open files instead makes the published tree a function of the journal.
         options.leavesOutOpenFiles = true
         if !asked.leavesOutOpenFiles { try await syncOpenFiles() }
