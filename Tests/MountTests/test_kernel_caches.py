@@ -57,6 +57,9 @@ def test_followers_read_what_two_hosts_append_in_turns(create, tmp_path, access)
                 # As a shell appends. Python's `open` would seek to the end, which refreshes the kernel's size.
                 log = os.open(points[number % 2] / "log", access | os.O_APPEND)
                 os.write(log, line)
+                if access == os.O_RDWR:
+                    # The kernel has copied the line into its page at this position.
+                    assert os.lseek(log, 0, os.SEEK_CUR) == (number + 1) * len(line)
                 os.close(log)
         assert share.published()["log"].splitlines(keepends=True) == lines
         for output in outputs:

@@ -107,8 +107,8 @@ package final class MountedFiles: Sendable {
 
     enum Staleness {
         case attributes, content
-        /// Of a file that has at least this size.
-        case size(UInt64)
+        /// The kernel's size may be smaller than this one.
+        case size(UInt64, lastByte: UInt8)
         /// Of a directory: what it has by that name.
         case name([UInt8])
     }

@@ -1,5 +1,6 @@
 import FileAPI
 import Glibc
+import NIOCore
 import Primitives
 import Synchronization
 
@@ -72,9 +73,12 @@ extension MountedFiles {
 
     /// Call before replying to an open for appending. The kernel copies an append into its page at the size that it has cached, and does
     /// not request the attributes first.
-    func raiseKernelSize(_ number: UInt64) async {
-        guard options.kind == .nfs, let size = state.withLock({ $0.nodes[number]?.size }), size > 0 else { return }
-        await notify.function?(number, .size(size))
+    func raiseKernelSize(_ number: UInt64, through open: UInt64) async {
+        // Another writer here could change the last byte meanwhile.
+        guard options.kind == .nfs, let notify = notify.function, let node = state.withLock({ $0.nodes[number] }), node.size > 0,
+            node.use.writers == 1, let last = try? await read(open, offset: node.size - 1, length: 1).first?.readableBytesView.first
+        else { return }
+        await notify(number, .size(node.size, lastByte: last))
     }
 
     /// Decides whether a file that was just opened gets FOPEN_DIRECT_IO, so that its appends never enter the page cache.

@@ -31,7 +31,7 @@ extension MountedFiles {
             let early = writes ? nil : beginEarlyRead(number)
             let handle = try await handle(of: number, writes: writes, thread)
             let opened = await keep(handle.id, handle.attributes, asked: handle.asked, number, writes: writes, early: early)
-            if flags & O_ACCMODE == O_RDWR, flags & O_APPEND != 0 { await raiseKernelSize(number) }
+            if flags & O_ACCMODE == O_RDWR, flags & O_APPEND != 0 { await raiseKernelSize(number, through: opened.handle) }
             return opened
         } catch {
             await end(number)

@@ -105,11 +105,14 @@ package final class FUSESession: @unchecked Sendable {
     private static func tell(_ session: OpaquePointer, _ number: UInt64, _ what: MountedFiles.Staleness) {
         switch what {
         case .content: fuse_lowlevel_notify_inval_inode(session, number, 0, 0)
-        case .size(let size):
-            // A store beyond the end raises the kernel's size, even if it is empty (`fuse_notify_store` in fs/fuse/dev.c).
-            var nothing = fuse_bufvec()
-            nothing.count = 1
-            fuse_lowlevel_notify_store(session, number, off_t(size), &nothing, fuse_buf_copy_flags(0))
+        case .size(let size, var lastByte):
+            // Storing bytes beyond the end raises the kernel's size (`fuse_notify_store` in fs/fuse/dev.c). An empty store does not.
+            withUnsafeMutableBytes(of: &lastByte) { byte in
+                var buffers = fuse_bufvec()
+                (buffers.count, buffers.buf.size, buffers.buf.mem) = (1, 1, byte.baseAddress)
+                fuse_lowlevel_notify_store(session, number, off_t(size - 1), &buffers, fuse_buf_copy_flags(0))
+            }
+
         // An offset below 0 leaves the pages alone.
         case .attributes: fuse_lowlevel_notify_inval_inode(session, number, -1, 0)
         case .name(let name):
