@@ -181,7 +181,7 @@ private final class RecordingVolume: MountableSession {
         let before = session.resets
         for name in ["file-1", "file-2"] { try await session.perform(.remove(path: path(name), recursive: false)) }
         try await session.drain()
-        // Until a caller has been told, nothing builds on the loss and nothing is published.
+        // Until a caller has received the error, nothing builds on the loss and nothing is published.
         var background = CommitOptions()
         background.leavesOutOpenFiles = true
         for operation in [.commit(background), FileOperation.remove(path: path("file-3"), recursive: false)] {

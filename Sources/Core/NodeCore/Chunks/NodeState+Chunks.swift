@@ -66,9 +66,9 @@ extension NodeState {
             && volume.placements.allSatisfy { id in pusher.placements[id].map { $0.started + vouchInterval > now } ?? false }
         guard !isFresh, settings.mutant != .copiesTakenForFresh || volume.placements.isEmpty else { return volume.placements }
         let chunks = volume.chunks(publishing: volume.staged.tree, latest: latestTree(session))
-        guard let anew = place(chunks, of: session.group, into: &effects) else { return [] }
-        _ = updateVolume(session.id) { $0.placements = [anew] }
-        return [anew]
+        guard let placement = place(chunks, of: session.group, into: &effects) else { return [] }
+        _ = updateVolume(session.id) { $0.placements = [placement] }
+        return [placement]
     }
 
     /// Whether this node stood still, while it waited for these copies, for so long that holders may soon take them for garbage, or

@@ -142,7 +142,7 @@ package final class CachingSession: MountableSession {
 
     // MARK: Commits and reloads
 
-    /// After a loss, nothing is published until a caller has been told. A background commit has no caller.
+    /// After a loss, nothing is published until a caller has received the error. A background commit has no caller.
     private func committing<Value>(_ operation: FileOperation, _ send: () async throws(FileFailure) -> Value) async throws(FileFailure)
         -> Value
     {

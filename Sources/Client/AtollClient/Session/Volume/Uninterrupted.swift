@@ -47,7 +47,7 @@ final class Uninterrupted<Value: Sendable>: Sendable {
         }
     }
 
-    /// Whether the work need not be repeated in another session, because its caller has been told that it failed.
+    /// Whether the work need not be repeated in another session, because its caller has received an error.
     var isUnwanted: Bool { state.withLock { $0.isAbandoned && $0.mayBeDropped } }
 
     /// Returns nil if the caller is cancelled or `end` passes. `willContinue` is called once if the work then goes on without it.
