@@ -45,7 +45,12 @@ import Testing
                 #expect(length == 100_000 && !extents.isEmpty && whole.outcome.value == .data(length: 200, endOfFile: false))
             case let other: Issue.record("\(name): \(String(describing: other))")
             }
-            #expect(atOnce(.read(handle: handle, offset: 1 << 20, length: 5)) == .content(.nothing, offset: 1 << 20))
+            #expect(atOnce(.read(handle: handle, offset: 1 << 20, length: 5)) == .content(.nothing(endOfFile: true), offset: 1 << 20))
+            // A read of no bytes reports the end of the file only at the end.
+            for offset in [0, 5, length] {
+                let empty = try cluster.perform(.read(handle: handle, offset: UInt64(offset), length: 0), session, on: leader)
+                #expect(empty.outcome.value == .data(length: 0, endOfFile: offset == length))
+            }
         }
 
         let asked: [FileOperation] = [

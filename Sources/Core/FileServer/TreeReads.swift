@@ -4,8 +4,8 @@ package import Primitives
 
 /// Where the bytes of a part of a file are.
 package enum ReadContent: Hashable, Sendable {
-    /// Nothing to read: at or past the end.
-    case nothing
+    /// No bytes: none were requested, or the offset is at or past the end.
+    case nothing(endOfFile: Bool)
     /// The bytes themselves, and whether the file ends there.
     case inline([UInt8], endOfFile: Bool)
     /// Chunks; `under` is inline content below them. `length` bytes are to be read.
@@ -56,7 +56,7 @@ extension NamespaceTree {
 
     package func content(of id: InodeID, offset: UInt64, length: UInt32) throws(FileFailure) -> ReadContent {
         let inode = try told { () throws(NamespaceError) in try attributes(of: id) }
-        guard offset < inode.size, length > 0 else { return .nothing }
+        guard offset < inode.size, length > 0 else { return .nothing(endOfFile: offset >= inode.size) }
         let end = min(inode.size, offset + UInt64(length))
         let under = try told { () throws(NamespaceError) in try inlineContent(of: id) }
         let extents = try told { () throws(NamespaceError) -> [Extent] in try self.extents(of: id, in: offset..<end) }

@@ -63,8 +63,10 @@ extension NodeState {
         progress.remote.consumeData()
         let given = min(length, count)
         let isKept: Bool
-        // An answer without a buffer has no bytes, wherever the file ends.
-        if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count {
+        // An answer without a buffer has no bytes, wherever the file ends. Older leaders report the end for any read of no bytes.
+        if let ticket = progress.remote.cacheTicket, session.options.attributeCache > .zero, (data?.length ?? 0) == count,
+            length > 0 || count > 0
+        {
             isKept = deferred.dropEvicted {
                 remoteFiles.readCache.keep(
                     ticket, offset: offset, length: count, buffer: count > 0 ? data?.buffer : nil, endsFile: endOfFile, now: now,

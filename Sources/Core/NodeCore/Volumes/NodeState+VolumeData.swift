@@ -194,7 +194,7 @@ extension NodeState {
         into effects: inout [Effect]
     ) throws(Interrupt) -> FileValue {
         switch content {
-        case .nothing: return .data(length: 0, endOfFile: true)
+        case .nothing(let end): return .data(length: 0, endOfFile: end)
         case .inline(let bytes, let end):
             let value = try step(Step(.buffer, number), &progress) { node, token in node.deferred.append(.makeBuffer(bytes, token)) }
             guard case .bytes(let payload) = value else { preconditionFailure("a buffer ended as \(value)") }

@@ -169,7 +169,7 @@ final class DataPlane: Sendable {
     func answer(_ known: LocalAnswer) -> (value: FileValue, bytes: ByteBuffer?)? {
         switch known {
         case .value(let value): return (value, nil)
-        case .content(.nothing, _): return (.data(length: 0, endOfFile: true), nil)
+        case .content(.nothing(let end), _): return (.data(length: 0, endOfFile: end), nil)
         case .content(.inline(let bytes, let end), _):
             return (.data(length: UInt32(bytes.count), endOfFile: end), ByteBuffer(bytes: bytes))
         case .content(.extents(let extents, let under, let length, let end), let offset):
