@@ -2,13 +2,15 @@
 
 import contextlib
 import os
+import struct
 import subprocess
 import time
+from pathlib import Path
 
 import pytest
 
 from clusters import wait_for
-from mounts import HOME, MANUAL, MIB, repeating, scaled, sync, together
+from mounts import HOME, MANUAL, MIB, repeating, run, scaled, sync, together
 
 
 def test_a_reload_renews_every_name_of_a_file(cluster, volume):
@@ -89,3 +91,14 @@ def test_a_follower_reads_no_zeros_from_the_last_cached_page(create):
             assert len(os.pread(reader.fileno(), size, 0)) == size
             assert together(*[follow] * 4, append)[:4] == [line] * 4
             size += len(line)
+
+
+@pytest.mark.parametrize("is_mapped", [False, True], ids=["read", "mapped"])
+def test_a_page_that_is_read_again_during_a_write_has_that_write(filesystem, tmp_path, is_mapped):
+    program = tmp_path / "shared_page"
+    run("gcc", "-O1", "-pthread", "-o", program, Path(__file__).with_name("shared_page.c"))
+    point = filesystem.mount(region=HOME)
+    written, mapped = map(int, run(program, point / "page", scaled(4), int(is_mapped)).split())
+    assert written > 0 and (mapped > 0) == is_mapped
+    sync(point)
+    assert struct.unpack_from("2q", filesystem.published()["page"]) == (written, mapped)

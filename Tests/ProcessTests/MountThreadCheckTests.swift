@@ -30,13 +30,13 @@ extension Processes {
 
         @Test(
             .enabled(if: LiveMount.obstacle.isEmpty, "cannot mount here: \(LiveMount.obstacle)"),
-            arguments: [["--kind", "volume"], ["--kind", "volume", "--faults", "1"]])
-        func aVolumePasses(options: [String]) async throws {
+            arguments: [["--kind", "volume"], ["--kind", "volume", "--faults", "1"], ["--kind", "nfs"]])
+        func aMountPasses(options: [String]) async throws {
             try await withFolder { folder in
                 let words = ["check", "mount", "--threads", "4", "--operations", "\(Self.operations)", "--seed", Self.seed]
                 let result = LocalCluster.run(words + options + ["--scratch", folder.path], limit: Double(180 + Self.operations / 20))
                 #expect(result.status == 0 && result.output.contains("all matching the model"), "\(result)")
-                #expect(result.output.contains("checked from another region"), "\(result)")
+                #expect(result.output.contains("checked from another region") == options.contains("volume"), "\(result)")
                 #expect(result.output.contains(" injected") == options.contains("--faults"), "\(result)")
                 let left = try FileManager.default.contentsOfDirectory(atPath: folder.path)
                 #expect(left.isEmpty)

@@ -42,6 +42,9 @@ static inline int atoll_fuse_appends(const struct fuse_file_info *info) {
     return !info->writepage && (info->flags & (O_APPEND | __O_DIRECT)) == O_APPEND;
 }
 
+static inline int atoll_fuse_is_writeback(const struct fuse_file_info *info) { return info->writepage; }
+static inline int atoll_fuse_is_direct(const struct fuse_file_info *info) { return (info->flags & __O_DIRECT) != 0; }
+
 static inline uint64_t atoll_fuse_device(uint32_t major_number, uint32_t minor_number) {
     return makedev(major_number, minor_number);
 }

@@ -107,6 +107,8 @@ package final class MountedFiles: Sendable {
 
     enum Staleness {
         case attributes, content
+        /// The attributes, and the pages of this byte range.
+        case pages(Range<UInt64>)
         /// The kernel's size may be smaller than this one.
         case size(UInt64, lastByte: UInt8)
         /// Of a directory: what it has by that name.

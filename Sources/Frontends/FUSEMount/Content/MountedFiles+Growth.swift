@@ -13,9 +13,7 @@ import Synchronization
 // Invariant: such a page is invalidated before the mount sends a reply that can raise the kernel's size.
 
 extension Node {
-    fileprivate static let pageSize = UInt64(getpagesize())
-
-    var endsInsidePage: Bool { size % Self.pageSize != 0 }
+    var endsInsidePage: Bool { size % PageTraffic.pageSize != 0 }
 
     /// The kernel's pages may be wrong from `offset` on, once its size is larger.
     mutating func limitValidPages(to offset: UInt64) {
@@ -25,9 +23,6 @@ extension Node {
 }
 
 extension MountedFiles {
-    /// How long a write through the page cache waits for an invalidation, which may itself be waiting for that write.
-    private static let invalidationTimeout = Duration.milliseconds(100)
-
     /// Call before serving a READ. Its reply will reach at least to the size that the mount knows now.
     func willRead(_ open: UInt64, offset: UInt64, length: UInt32) {
         guard options.kind == .nfs else { return }
@@ -95,27 +90,14 @@ extension MountedFiles {
         }
     }
 
-    /// Call before replying to an append, after which the kernel raises its size. `offset` is the kernel's, not the mount's.
-    func didAppend(_ open: UInt64, offset: UInt64, length: UInt32) async {
-        guard options.kind == .nfs else { return }
-        let found = state.withLock { state -> (number: UInt64, isDirect: Bool)? in
-            guard let file = state.files[open], let size = state.nodes[file.node]?.size else { return nil }
-            if file.isDirect { return (file.node, true) }
-            // The kernel has copied the bytes to the right place.
-            if offset + UInt64(length) == size { return nil }
-            // A write that fills a page makes it readable without a READ.
-            if UInt64(length) >= Node.pageSize { state.nodes.update(file.node) { $0.limitValidPages(to: offset) } }
-            return (file.node, false)
+    /// Whether the kernel has copied an append to another offset than the mount, into pages that a program could read. `offset` is the
+    /// kernel's.
+    func didMisplaceAppend(_ open: UInt64, offset: UInt64, length: UInt32) -> Bool {
+        guard options.kind == .nfs else { return false }
+        return state.withLock { state -> Bool in
+            guard let number = state.files[open]?.node, let node = state.nodes[number] else { return false }
+            // A page becomes readable by a READ, or by a write that fills it.
+            return offset + UInt64(length) != node.size && (node.use.traffic.mayHavePages || UInt64(length) >= PageTraffic.pageSize)
         }
-        guard let (number, isDirect) = found, hasOutgrownPages(number) else { return }
-        if isDirect { return await invalidateOutgrownPages(number) }
-        // The writer keeps a page locked until the reply if, and only if, that page is not readable. The invalidation then blocks, and
-        // is not needed. FUSE does not say which case applies.
-        let done = Flight()
-        Task {
-            await invalidateOutgrownPages(number)
-            done.end()
-        }
-        await done.wait(atMost: Self.invalidationTimeout)
     }
 }

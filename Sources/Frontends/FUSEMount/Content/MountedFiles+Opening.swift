@@ -111,7 +111,8 @@ extension MountedFiles {
                 if keeps, node.endsInsidePage { node.limitValidPages(to: size) }
                 guard writes else { return }
                 node.use.writers += 1
-                if node.writer == nil { node.use.writer = handle } else { surplus = handle }
+                // Reads are tracked only while there is a writer.
+                if node.writer == nil { (node.use.writer, node.use.traffic.mayHavePages) = (handle, true) } else { surplus = handle }
             }
             state.files[id] = OpenFile(node: number, reader: writes ? nil : handle, writes: writes, size: size)
             let (own, pending) = (isKernelBehind ? Flight() : nil, state.invalidations[number])

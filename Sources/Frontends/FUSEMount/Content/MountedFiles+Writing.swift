@@ -8,7 +8,7 @@ import Synchronization
 extension MountedFiles {
     /// What is appended (O_APPEND) goes to the end of the file as its last open, its last lock or whatever came later told it. The kernel has put it at the
     /// size that it was told last, which does not change when it opens the file: it may be seconds old, and others' bytes may lie there by
-    /// now. Where the two differ its pages hold the wrong place; it drops them with the next attributes, whose size is not what it expects.
+    /// now. Where the two differ its pages hold the wrong place; `perform` invalidates them.
     func write(_ open: UInt64, offset: UInt64, _ bytes: ByteBuffer, appends: Bool = false) async throws(FileFailure) -> UInt32 {
         guard bytes.readableBytes > 0 else { return 0 }
         // Who writes without a pause would add to what is lost already, again and again.

@@ -22,34 +22,41 @@ extension FUSEOperations {
             }
         }
         table.read = { request, number, size, offset, info in
-            let handle = info!.pointee.fh
+            let (number, handle, offset, length) = (UInt64(number), info!.pointee.fh, UInt64(offset), UInt32(clamping: size))
             let session = FUSESession.of(request!)
-            let subject = RequestSubject(.read, UInt64(number), detail: .at(UInt64(offset)))
-            session.files.willRead(handle, offset: UInt64(offset), length: UInt32(clamping: size))
-            if let kept = session.files.readKept(handle, offset: UInt64(offset), length: UInt32(clamping: size)) {
-                return session.answer(request!, subject, kept)
+            let (files, subject) = (session.files, RequestSubject(.read, number, detail: .at(offset)))
+            files.willRead(handle, offset: offset, length: length)
+            // Only a direct read names a lock owner (`fuse_direct_io` in fs/fuse/file.c). It fills no page.
+            let (fillsPages, thread) = (info!.pointee.lock_owner == 0, fuse_req_ctx(request)?.pointee.pid ?? 0)
+            let transfer = fillsPages ? files.beginPageRead(number, offset: offset, length: size, thread: thread) : nil
+            if let kept = files.readKept(handle, offset: offset, length: length) {
+                session.answer(request!, subject, kept)
+                transfer?.isAnswered.end()
+                return
             }
-            let isSlow = size > ChangeBatch.fileLimit || session.files.chunks != nil
-            session.carryOut(request!, subject, isSlow: isSlow) { asked throws(FileFailure) in
-                asked.reply(
-                    try await asked.session.files.read(handle, offset: UInt64(offset), length: UInt32(clamping: size)))
+            let isSlow = size > ChangeBatch.fileLimit || files.chunks != nil
+            let isAccepted = session.carryOut(request!, subject, isSlow: isSlow) { asked throws(FileFailure) in
+                defer { transfer?.isAnswered.end() }
+                asked.reply(try await files.read(handle, offset: offset, length: length))
             }
+            if !isAccepted { transfer?.isAnswered.end() }
         }
         table.write = { request, number, bytes, size, offset, info in
-            let handle = info!.pointee.fh
-            let buffer = ByteBuffer(bytes: UnsafeRawBufferPointer(start: bytes, count: size))
-            let appends = atoll_fuse_appends(info) != 0
-            let subject = RequestSubject(.write, UInt64(number), detail: .at(UInt64(offset)))
+            let isDirect = atoll_fuse_is_direct(info) != 0
+            var write = KernelWrite(
+                number: UInt64(number), open: info!.pointee.fh, offset: UInt64(offset),
+                bytes: ByteBuffer(bytes: UnsafeRawBufferPointer(start: bytes, count: size)),
+                source: atoll_fuse_is_writeback(info) != 0 ? .writeback : isDirect ? .direct : .cached,
+                appends: atoll_fuse_appends(info) != 0, thread: fuse_req_ctx(request)?.pointee.pid ?? 0)
+            let subject = RequestSubject(.write, write.number, detail: .at(write.offset))
             let session = FUSESession.of(request!)
-            if session.files.writeToNewFile(handle, offset: UInt64(offset), buffer, appends: appends) {
-                return session.answer(request!, subject, written: size)
+            if session.files.admit(&write) { return session.answer(request!, subject, written: size) }
+            let isAccepted = session.carryOut(request!, subject) { [write] asked throws(FileFailure) in
+                asked.reply(written: try await session.files.perform(write))
             }
-            session.carryOut(request!, subject) { asked throws(FileFailure) in
-                let count = try await asked.session.files.write(handle, offset: UInt64(offset), buffer, appends: appends)
-                if appends { await asked.session.files.didAppend(handle, offset: UInt64(offset), length: count) }
-                asked.reply(written: count)
-            }
+            if !isAccepted { session.files.finish(write) }
         }
+
         table.flush = { request, number, info in
             let (handle, owner) = (info!.pointee.fh, info!.pointee.lock_owner)
             FUSESession.of(request!).carryOut(request!, .init(.flush, UInt64(number)), isRelease: true) { asked throws(FileFailure) in

@@ -34,8 +34,8 @@ enum FUSEOperations {
             FUSE_CAP_WRITEBACK_CACHE, FUSE_CAP_READDIRPLUS_AUTO,
         ]
         for flag in unwanted { connection.pointee.want &= ~UInt32(flag) }
-        // The kernel would drop a file's pages whenever its own writes have changed the time or the size. A page that is read again while a
-        // write to it is in flight then lacks that write. A volume's files change in no other way between reloads.
+        // The kernel would drop a file's pages whenever its own writes have changed the time or the size. A volume's files change in no
+        // other way between reloads.
         if session.options.kind == .volume {
             connection.pointee.want &= ~UInt32(FUSE_CAP_AUTO_INVAL_DATA)
             connection.pointee.want |= UInt32(FUSE_CAP_EXPLICIT_INVAL_DATA) & connection.pointee.capable
@@ -168,6 +168,7 @@ enum FUSEOperations {
             // The kernel asks for security labels before every write. `ls -l` queries the SELinux label of each file, until it learns
             // that the file system supports none.
             if name.starts(with: "security.".utf8) {
+                FUSESession.of(request!).files.didRequestSecurityLabel(of: UInt64(number), thread: fuse_req_ctx(request)?.pointee.pid ?? 0)
                 fuse_reply_err(request, name.elementsEqual("security.selinux".utf8) ? EOPNOTSUPP : ENODATA)
                 return
             }

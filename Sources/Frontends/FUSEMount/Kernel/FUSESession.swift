@@ -96,15 +96,16 @@ package final class FUSESession: @unchecked Sendable {
         guard !isOver.withLock({ $0 }) else { return }
         await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
             notices.async { [self] in
-                if let session { Self.tell(session, number, what) }
+                if let session { send(what, of: number, to: session) }
                 done.resume()
             }
         }
     }
 
-    private static func tell(_ session: OpaquePointer, _ number: UInt64, _ what: MountedFiles.Staleness) {
+    private func send(_ what: MountedFiles.Staleness, of number: UInt64, to session: OpaquePointer) {
         switch what {
-        case .content: fuse_lowlevel_notify_inval_inode(session, number, 0, 0)
+        case .content: files.invalidatingPages(of: number) { fuse_lowlevel_notify_inval_inode(session, number, 0, 0) }
+        case .pages(let range): fuse_lowlevel_notify_inval_inode(session, number, off_t(range.lowerBound), off_t(range.count))
         case .size(let size, var lastByte):
             // Storing bytes beyond the end raises the kernel's size (`fuse_notify_store` in fs/fuse/dev.c). An empty store does not.
             withUnsafeMutableBytes(of: &lastByte) { byte in
@@ -133,13 +134,15 @@ package final class FUSESession: @unchecked Sendable {
 
     /// Carries a request out. `body` answers it, or throws what the kernel is told. A signal ends `interruption` at once, and the request only
     /// where its process is to end. `isSlow` keeps work that copies much, or reads the local disk, off the thread that reads requests.
+    /// Returns false if too many requests are in flight; the kernel then gets EAGAIN and `body` does not run.
+    @discardableResult
     func carryOut(
         _ request: fuse_req_t, _ subject: RequestSubject, interruption: Flight? = nil, isRelease: Bool = false, isSlow: Bool = false,
         _ body: @escaping @Sendable (FUSERequest) async throws(FileFailure) -> Void
-    ) {
+    ) -> Bool {
         guard let number = tasks.begin(isRelease: isRelease) else {
             fuse_reply_err(request, EAGAIN)
-            return
+            return false
         }
         let asked = FUSERequest(request: request, session: self, number: number)
         fuse_req_interrupt_func(
@@ -159,6 +162,7 @@ package final class FUSESession: @unchecked Sendable {
         // Most are on their way to the node before another thread would have woken.
         let task = isSlow ? Task(operation: work) : Task.immediate(operation: work)
         tasks.run(number, task, interruption: interruption, for: process)
+        return true
     }
 
     /// Content that is at hand, by the thread that reads requests.

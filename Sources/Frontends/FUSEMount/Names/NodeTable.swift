@@ -100,6 +100,7 @@ struct Node {
         var validEnd: UInt64?
         /// The latest invalidation of such pages.
         var invalidation: Flight?
+        var traffic = PageTraffic()
         /// The directory and the name under which a file that was removed while it is open lives on.
         var hidden: (directory: InodeID, name: [UInt8])?
 
