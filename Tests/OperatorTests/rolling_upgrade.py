@@ -119,7 +119,8 @@ def test_rolling_upgrade_keeps_every_acknowledged_write(deploy, monkeypatch):
         for node, region in zip(deployment.nodes, REGIONS, strict=True):
             node.config["node"]["region"] = node.config["bootstrap"][node.id - 1]["region"] = region
         deployment.start()
-    assert "supported_feature_level" not in status(deployment, deployment.nodes[0]), "OLD_ATOLL is not the first release"
+    # The first release does not report its level.
+    old_level = status(deployment, deployment.nodes[0]).get("supported_feature_level", 4)
     wait_for(lambda: is_alive_everywhere(deployment))
     writers = [Writer(deployment, node, filesystem) for filesystem in create_filesystems(deployment) for node in deployment.nodes]
 
@@ -135,8 +136,9 @@ def test_rolling_upgrade_keeps_every_acknowledged_write(deploy, monkeypatch):
             wait_for_writes(writers)
             level = status(deployment, node)["feature_level"]
             print(f"upgraded {node.name}: feature level {level}, {sum(len(writer.acknowledged) for writer in writers)} writes so far")
-            assert level == 4 or node is deployment.nodes[-1]
+            assert level <= old_level or node is deployment.nodes[-1]
         supported = status(deployment, deployment.nodes[0])["supported_feature_level"]
+        assert supported > old_level, "OLD_ATOLL is not an earlier release"
         wait_for(lambda: all(status(deployment, node)["feature_level"] == supported for node in deployment.nodes))
         wait_for_writes(writers)
 

@@ -1,4 +1,4 @@
-"""Opens snapshots, and the log after them, that the first release wrote (fixtures/make-snapshots.sh).
+"""Opens snapshots, and the log after them, that earlier releases wrote (fixtures/make-snapshots.sh).
 
 Tests/ProcessTests/UpgradeTests.swift covers old versions, tokens and pruning.
 """
@@ -8,11 +8,12 @@ import subprocess
 from pathlib import Path
 
 import httpx
+import pytest
 
 from clusters import wait_for
 from deployments import atoll
 
-ARCHIVE = Path(__file__).parent / "fixtures/first-release-snapshots.tar.xz"
+FIXTURES = Path(__file__).parent / "fixtures"
 NUMBERS = "".join(f"{number}\n" for number in range(1, 3001))
 
 
@@ -53,10 +54,11 @@ def check_tree(client, filesystem, directory):
     assert operation("get_xattr", "inline", name="user.note")["value"] == directory
 
 
-def test_snapshots_of_the_first_release_open(deploy):
+@pytest.mark.parametrize("release", ["first-release", "level-6"])
+def test_snapshots_of_an_earlier_release_open(deploy, release):
     deployment = deploy()
     node = deployment.nodes[0]
-    subprocess.run(["tar", "-xf", ARCHIVE, "--no-same-owner", "-C", node.directory], check=True)
+    subprocess.run(["tar", "-xf", FIXTURES / f"{release}-snapshots.tar.xz", "--no-same-owner", "-C", node.directory], check=True)
     assert len({path.parent for path in node.directory.glob("data/snapshots/*/*.snap")}) == 2
     adopt(deployment, (node.directory / "cluster-id").read_text())
     deployment.start()
