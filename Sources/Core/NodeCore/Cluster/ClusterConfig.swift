@@ -76,7 +76,7 @@ package enum NodeMutant: Hashable, Sendable {
     case storeForgotten
     /// A background commit publishes an open file as it was at the last commit, not at its last sync.
     case syncForgotten
-    /// A session that cannot be restored exactly continues on the newest version.
+    /// A restored session whose version is not the newest continues on the newest.
     case restoredOnNewest
     /// A successor session takes a commit of unknown outcome for unpublished.
     case attemptForgotten

@@ -179,8 +179,7 @@ extension NodeState {
             guard anchor <= files.namespace.version else {
                 throw refusal(.unavailable, operation, "\(anchor) has not reached this node yet")
             }
-            let substitute = settings.mutant == .restoredOnNewest ? files.namespace.history.latest : nil
-            guard let record = substitute ?? files.namespace.history[anchor] else {
+            guard let record = files.namespace.history[anchor] else {
                 throw refusal(.notFound, operation, "the volume no longer keeps \(anchor)")
             }
             let reader = CheckpointReader(first: part, id: id, anchor: record, now: now)
@@ -199,9 +198,10 @@ extension NodeState {
         guard !isComplete || volume.version <= files.namespace.version else {
             throw refusal(.unavailable, operation, "\(volume.version) has not reached this node yet")
         }
+        let staysOnNewest = settings.mutant == .restoredOnNewest && volume.version < files.namespace.version
         _ = sessions.update(session.id) { client in
             guard isComplete else { return client.resume!.restoring = reader }
-            client.volume = volume
+            if !staysOnNewest { client.volume = volume }
             (client.resume!.id, client.resume!.confirmed, client.resume!.isRestored) = (reader.id, reader.summary, true)
             client.resume!.lacksContent = !volume.staged.tree.records.isIdentical(to: volume.base.records) || !volume.openFiles.isEmpty
         }
