@@ -136,7 +136,7 @@ def test_rolling_upgrade_keeps_every_acknowledged_write(deploy, monkeypatch):
             wait_for_writes(writers)
             level = status(deployment, node)["feature_level"]
             print(f"upgraded {node.name}: feature level {level}, {sum(len(writer.acknowledged) for writer in writers)} writes so far")
-            assert level <= old_level or node is deployment.nodes[-1]
+            assert level == old_level or node is deployment.nodes[-1]
         supported = status(deployment, deployment.nodes[0])["supported_feature_level"]
         assert supported > old_level, "OLD_ATOLL is not an earlier release"
         wait_for(lambda: all(status(deployment, node)["feature_level"] == supported for node in deployment.nodes))
