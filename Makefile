@@ -54,18 +54,18 @@ dist: release
 
 # Installs and uses each of them in a fresh Debian root. Needs root.
 test-dist: dist
-	./deploy/dist/test.sh dist $(SCRATCH)/dist-roots
+	./Tests/OperatorTests/dist/test.sh dist $(SCRATCH)/dist-roots
 
 build: packages
 	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(DEBUG) --build-tests
 
-# Every test. JOBS names some of the jobs of deploy/ci/plan.py.
+# Every test. JOBS names some of the jobs of Tests/CI/plan.py.
 test: build test-packages python-environment
-	./deploy/test.sh $(SCRATCH) $(JOBS)
+	./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
 # The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.
 quick: packages
-	@./deploy/ci/quick.sh $(SCRATCH)/debug '$(T)' '$(FILTER)' $(BUILD_OPTIONS)
+	@./Tests/CI/quick.sh $(SCRATCH)/debug '$(T)' '$(FILTER)' $(BUILD_OPTIONS)
 
 # The documentation tools and the Python tests use the debug build, or the program that ATOLL_BINARY names.
 ifdef ATOLL_BINARY
@@ -77,14 +77,14 @@ endif
 
 # Regenerates docs/reference/cli.md from the program's help.
 docs:
-	./deploy/docs/cli_reference.py "$(TESTED_ATOLL)"
+	./docs/tools/cli_reference.py "$(TESTED_ATOLL)"
 
 # Tests the checkers, then checks the links and the command reference, and runs docs/start.md against a real cluster.
 docs-check:
-	python3 -m unittest discover --quiet --start-directory deploy/docs
-	./deploy/docs/check_links.py
-	./deploy/docs/cli_reference.py --check "$(TESTED_ATOLL)"
-	./deploy/docs/run_start.py "$(TESTED_ATOLL)"
+	python3 -m unittest discover --quiet --start-directory docs/tools
+	./docs/tools/check_links.py
+	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
+	./docs/tools/run_start.py "$(TESTED_ATOLL)"
 
 # The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=
@@ -106,34 +106,34 @@ test-mounts: python-environment test-packages
 
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client:
-	./deploy/test-client-package.sh "$(TESTED_ATOLL)" $(SCRATCH)/client
+	./Tests/CI/test-client-package.sh "$(TESTED_ATOLL)" $(SCRATCH)/client
 
 # The Dockerfile, the Compose file and the Helm chart, without a container engine. Needs root and micromamba.
 test-containers: python-environment
-	./deploy/container/tools.sh $(SCRATCH)/container-tools
+	./Tests/OperatorTests/container-tools.sh $(SCRATCH)/container-tools
 	CONTAINER_TOOLS=$(SCRATCH)/container-tools $(PYTEST) Tests/OperatorTests/containers.py $(PYTEST_ARGS)
 
 # Atoll with real S3 servers and clients. Needs micromamba.
 test-s3: python-environment
-	./deploy/s3/tools.sh $(SCRATCH)/s3-tools
+	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
 	S3_TOOLS=$(abspath $(SCRATCH))/s3-tools $(PYTEST) Tests/S3Tests $(PYTEST_ARGS)
 
 # A rolling upgrade from the first release under writes. Builds that release unless OLD_ATOLL names its program.
 test-upgrade: python-environment
-	old=$(or $(OLD_ATOLL),$$(./deploy/build-first-release.sh $(SCRATCH)/first-release)) && \
+	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-first-release.sh $(SCRATCH)/first-release)) && \
 	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py
 
 python-environment:
-	./deploy/python/environment.sh $(SCRATCH)/sdk
+	./Tests/CI/python-environment.sh $(SCRATCH)/sdk
 
 # ruff, mypy --strict and shellcheck on the Python code and its scripts. Installs them if they are missing.
 lint: python-environment
-	./deploy/docs/lint.sh $(SCRATCH)/lint
-	./deploy/python/lint.sh $(SCRATCH)/sdk
+	./docs/tools/lint.sh $(SCRATCH)/lint
+	./Tests/CI/lint.sh $(SCRATCH)/sdk
 
 # The SDK's transfers beside the command line's, and the cost of a function call.
 bench-python: release python-environment
-	$(SCRATCH)/sdk/venv/bin/python deploy/python/bench.py $$(./deploy/binary-path.sh $(SCRATCH)/release release)
+	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_python.py $$(./deploy/binary-path.sh $(SCRATCH)/release release)
 
 # The time to the dashboard's first page of a long list and of a large directory.
 bench-dashboard: release python-environment test-packages
@@ -142,20 +142,20 @@ bench-dashboard: release python-environment test-packages
 
 # Cold reads and the S3 gateway against MinIO. Needs micromamba. BENCH_ARGS takes --part, --size and --rounds.
 bench-s3: release python-environment
-	./deploy/s3/tools.sh $(SCRATCH)/s3-tools
-	S3_TOOLS=$(SCRATCH)/s3-tools $(SCRATCH)/sdk/venv/bin/python deploy/s3/bench.py \
+	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
+	S3_TOOLS=$(SCRATCH)/s3-tools $(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_s3.py \
 	    $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
 # Trees of small files: put and get, git status, and a million files. Needs root.
 bench-trees: release
 	for part in transfer git scale; do \
-	    python3 deploy/python/bench_trees.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $$part || exit 1; \
+	    python3 Tests/Benchmarks/bench_trees.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $$part || exit 1; \
 	done
 
 # Every figure of docs/benchmarks.md that is measured on this machine, beside its aim. BENCH_PARTS chooses.
 bench: release
 	ATOLL=$$(./deploy/binary-path.sh $(SCRATCH)/release release) BENCH_DIR=$(DEMO_DIR) REPORT=$(REPORT) \
-	    REVISION=$$(git describe --always --dirty 2>/dev/null || echo unknown) ./deploy/bench.sh
+	    REVISION=$$(git describe --always --dirty 2>/dev/null || echo unknown) ./Tests/Benchmarks/bench.sh
 
 # Random worlds under virtual time, from seed SEED on, until one breaks a promise.
 SEEDS ?= 1000

@@ -25,9 +25,9 @@ def run(*command, check=True, **options):
 
 
 def tool(name, *arguments, **options):
-    """Runs a program that deploy/container/tools.sh has installed."""
+    """Runs a program that Tests/OperatorTests/container-tools.sh has installed."""
     directory = os.environ.get("CONTAINER_TOOLS")
-    assert directory, "set CONTAINER_TOOLS to the directory of deploy/container/tools.sh, or run `make test-containers`"
+    assert directory, "set CONTAINER_TOOLS to the directory of Tests/OperatorTests/container-tools.sh, or run `make test-containers`"
     return run(Path(directory, "bin", name), *arguments, **options)
 
 

@@ -46,7 +46,8 @@ class Scrape:
 @pytest.fixture(scope="module")
 def promtool(tmp_path_factory):
     directory = os.environ.get("PROMTOOL_DIRECTORY") or tmp_path_factory.mktemp("promtool")
-    program = subprocess.run([MONITORING / "promtool.sh", directory], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+    installer = ROOT / "Tests/OperatorTests/promtool.sh"
+    program = subprocess.run([installer, directory], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
     def run(*arguments, check=True, **options):
         result = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=180, **options)

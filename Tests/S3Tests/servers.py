@@ -31,7 +31,7 @@ AWS_ISOLATION = {
 def tool(name):
     """The path of minio, garage, rclone, s3fs or aws."""
     directory = os.environ.get("S3_TOOLS")
-    assert directory, "set S3_TOOLS to the directory of deploy/s3/tools.sh, or run `make test-s3`"
+    assert directory, "set S3_TOOLS to the directory of Tests/S3Tests/tools.sh, or run `make test-s3`"
     return Path(directory).absolute() / "bin" / name
 
 

@@ -11,9 +11,9 @@ from urllib.parse import unquote
 
 import markdown_text
 
-CODE = ("Sources", "Tests", "deploy", "simulations", "Makefile", "Package.swift")
+CODE = ("Sources", "Tests", "deploy", "docs/tools", "simulations", "Makefile", "Package.swift")
 # These tests contain broken references on purpose.
-EXEMPT = "deploy/docs/test_tools.py"
+EXEMPT = "docs/tools/test_tools.py"
 
 CODE_SPAN = re.compile(r"(`+)(?:(?!\n\n).)+?\1", re.DOTALL)
 LINK = re.compile(

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes a virtual environment with the SDK, installed from a wheel of this checkout, and all that its tests and examples need.
-# Usage: environment.sh DIRECTORY
+# Usage: python-environment.sh DIRECTORY
 set -eu
 mkdir -p "$1"
 venv=$(cd "$1" && pwd)/venv
@@ -8,10 +8,10 @@ cd "$(dirname "$0")/../.."
 ./deploy/install-packages.sh python3-venv
 
 install() { "$venv/bin/pip" install --quiet --disable-pip-version-check "$@"; }
-wanted=$(cat deploy/python/requirements.txt deploy/docs/requirements.txt docs/examples/requirements.txt Sources/PythonSDK/pyproject.toml)
+wanted=$(cat Tests/CI/requirements.txt docs/tools/requirements.txt docs/examples/requirements.txt Sources/PythonSDK/pyproject.toml)
 if [ "$wanted" != "$(cat "$venv/installed.txt" 2>/dev/null)" ] || ! "$venv/bin/pytest" --version >/dev/null 2>&1; then
     python3 -m venv --clear "$venv"
-    install -r deploy/python/requirements.txt -r docs/examples/requirements.txt ./Sources/PythonSDK
+    install -r Tests/CI/requirements.txt -r docs/examples/requirements.txt ./Sources/PythonSDK
     printf '%s\n' "$wanted" >"$venv/installed.txt"
 else
     install --no-deps --force-reinstall ./Sources/PythonSDK

@@ -1,4 +1,4 @@
-"""Measures the SDK beside the command line on a local cluster of its own. Usage: bench.py ATOLL [--mib N] [--rounds N]."""
+"""Measures the SDK beside the command line on a local cluster of its own. Usage: bench_python.py ATOLL [--mib N] [--rounds N]."""
 
 import argparse
 import os

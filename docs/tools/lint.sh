@@ -4,7 +4,7 @@ set -eu
 mkdir -p "$1"
 tools=$(cd "$1" && pwd)
 cd "$(dirname "$0")"
-../install-packages.sh python3-venv shellcheck
+../../deploy/install-packages.sh python3-venv shellcheck
 
 if ! cmp -s requirements.txt "$tools/installed.txt" || ! "$tools/venv/bin/mypy" --version >/dev/null 2>&1; then
     python3 -m venv --clear "$tools/venv"

@@ -4,7 +4,7 @@ set -eu
 commit=308976d
 mkdir -p "$1"
 directory=$(cd "$1" && pwd)
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 
 if [ ! -d "$directory/source" ]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || {

@@ -7,7 +7,7 @@ set -eu
 atoll=$(realpath "$1")
 mkdir -p "$2"
 scratch=$(realpath "$2")
-checkout=$(realpath "$(dirname "$0")/..")
+checkout=$(realpath "$(dirname "$0")/../..")
 # shellcheck disable=SC2046
 unset $(git rev-parse --local-env-vars) ATOLL_ENDPOINT ATOLL_TOKEN ATOLL_TOKEN_FILE ATOLL_ENVIRONMENT ATOLL_WORKSPACE
 

@@ -4,6 +4,6 @@ set -eu
 scratch=$1
 shift
 ATOLL_BINARY=$(./deploy/binary-path.sh "$scratch/debug" debug)
-ATOLL_NEWER_PYTHON=$(./deploy/newer-python.sh "$scratch/debug/python")
+ATOLL_NEWER_PYTHON=$(./Tests/CI/newer-python.sh "$scratch/debug/python")
 export ATOLL_BINARY ATOLL_NEWER_PYTHON
-exec ./deploy/ci/run_tests.py "$ATOLL_BINARY" "$scratch" "$@"
+exec ./Tests/CI/run_tests.py "$ATOLL_BINARY" "$scratch" "$@"

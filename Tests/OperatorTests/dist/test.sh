@@ -6,7 +6,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 fail() { echo "cannot test the packages: $1" >&2; exit 1; }
 [ $# = 2 ] || fail "expected two arguments, DIST and CACHE"
 [ "$(id -u)" = 0 ] || fail "debootstrap and chroot need root; use sudo"
-"$here/../install-packages.sh" debootstrap iproute2 python3-pip
+"$here/../../../deploy/install-packages.sh" debootstrap iproute2 python3-pip
 mkdir -p "$2"
 cache=$(cd "$2" && pwd)
 exec 9>"$cache/lock"
