@@ -9,7 +9,7 @@ from pathlib import Path
 
 import httpx
 
-from clusters import wait_for
+from clusters import PLAIN_HTTP, wait_for
 
 PEER_PORT, HTTP_PORT = 7400, 7480
 
@@ -45,7 +45,7 @@ class Node:
         assert self.process.poll() is None, self.log
         host = self.config["listen"].get("http_host", self.host)
         try:
-            return httpx.get(f"http://{host}:{HTTP_PORT}/healthz", trust_env=False).is_success
+            return httpx.get(f"http://{host}:{HTTP_PORT}/healthz", **PLAIN_HTTP).is_success
         except httpx.TransportError:
             return False
 

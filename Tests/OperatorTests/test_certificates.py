@@ -13,7 +13,7 @@ import time
 import httpx
 import pytest
 
-from clusters import wait_for
+from clusters import PLAIN_HTTP, wait_for
 from deployments import PEER_PORT, atoll
 
 NFS_PORT = 7449
@@ -52,7 +52,7 @@ def files(directory):
 
 def get(cluster, path, node=0):
     headers = {"Authorization": f"Bearer {cluster.token}"}
-    return httpx.get(f"http://{cluster.nodes[node].address}{path}", headers=headers, trust_env=False, timeout=60).raise_for_status()
+    return httpx.get(f"http://{cluster.nodes[node].address}{path}", headers=headers, timeout=60, **PLAIN_HTTP).raise_for_status()
 
 
 def in_use(cluster, node=0):

@@ -12,7 +12,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from clusters import wait_for
+from clusters import PLAIN_HTTP, wait_for
 from deployments import Deployment
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -25,7 +25,7 @@ QUIESCE_SECONDS = 10
 
 def get(node, path, token=None):
     headers = {"authorization": f"Bearer {token}"} if token else {}
-    return httpx.get(f"http://{node.address}{path}", headers=headers, trust_env=False, timeout=60)
+    return httpx.get(f"http://{node.address}{path}", headers=headers, timeout=60, **PLAIN_HTTP)
 
 
 class Scrape:
@@ -141,7 +141,7 @@ def test_probes_are_not_counted_and_a_quota_refusal_is_a_client_error(deploy):
     for probe in ("/healthz", "/readyz?from=balancer"):
         get(node, probe)
     url, headers = f"http://{node.address}/v1/filesystems/{volume}/files/a", {"authorization": f"Bearer {deployment.token}"}
-    assert httpx.put(url, headers=headers, content=b"too much", trust_env=False, timeout=60).status_code == 507
+    assert httpx.put(url, headers=headers, content=b"too much", timeout=60, **PLAIN_HTTP).status_code == 507
     after = Scrape(deployment, node)
     # The one success is the first scrape.
     for result, count in [("server_error", 0), ("client_error", 1), ("success", 1)]:

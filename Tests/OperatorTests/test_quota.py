@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import httpx
 import pytest
 
-from clusters import wait_for
+from clusters import PLAIN_HTTP, wait_for
 from deployments import Deployment
 from test_monitoring import Scrape
 
@@ -26,9 +26,7 @@ def single(tmp_path_factory):
 
 def api(deployment, method, path, node=0, token=None, **options):
     headers = {"Authorization": f"Bearer {token or deployment.token}"}
-    return httpx.request(
-        method, f"http://{deployment.nodes[node].address}/v1{path}", headers=headers, trust_env=False, timeout=90, **options
-    )
+    return httpx.request(method, f"http://{deployment.nodes[node].address}/v1{path}", headers=headers, timeout=90, **PLAIN_HTTP, **options)
 
 
 def create(deployment, kind, name, *options):

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import httpx
 import pytest
 
-from clusters import running_cluster, wait_for
+from clusters import PLAIN_HTTP, running_cluster, wait_for
 from deployments import HTTP_PORT, Deployment, atoll
 
 CSRF = {"atoll-csrf": "1"}
@@ -27,7 +27,7 @@ def cluster(tmp_path_factory):
 
 
 def request(node, method, path, **options):
-    return httpx.request(method, f"http://{node.address}{path}", trust_env=False, timeout=60, **options)
+    return httpx.request(method, f"http://{node.address}{path}", timeout=60, **PLAIN_HTTP, **options)
 
 
 def accepts(node, token):

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import ssl
 import subprocess
 import sys
 import time
@@ -11,6 +12,8 @@ from pathlib import Path
 import atoll
 
 REGIONS = ["us-east-1", "eu-west-1", "ap-northeast-1"]
+# Options of an httpx client without TLS. By default each new client loads the CA bundle, which takes 30 ms of processor time.
+PLAIN_HTTP = {"trust_env": False, "verify": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}
 
 
 def wait_for(condition, timeout=60):

@@ -8,6 +8,8 @@ import threading
 
 import httpx
 
+from clusters import PLAIN_HTTP
+
 
 class API:
     """One node's API. A request fails the test unless its status is `expect`, by default any success."""
@@ -15,7 +17,7 @@ class API:
     def __init__(self, address, token):
         self.address, self.token = address, token
         headers = {"authorization": f"Bearer {token}"}
-        self.http = httpx.Client(base_url=f"http://{address}/v1", headers=headers, timeout=60, trust_env=False)
+        self.http = httpx.Client(base_url=f"http://{address}/v1", headers=headers, timeout=60, **PLAIN_HTTP)
 
     def __call__(self, method, url, *, expect=None, key=None, headers=None, content=None, json=None, **query):
         headers = {**(headers or {}), **({} if key is None else {"idempotency-key": key})}
@@ -75,7 +77,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Relay)
         self.address = f"127.0.0.1:{self.server_port}"
         self.backends = itertools.cycle(backends)
-        self.upstream = httpx.Client(timeout=60, trust_env=False)
+        self.upstream = httpx.Client(timeout=60, **PLAIN_HTTP)
         self.requests = []
         self.loss = None
         self.lost = 0

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import httpx
 
-from clusters import wait_for
+from clusters import PLAIN_HTTP, wait_for
 
 MIB = 1 << 20
 CACHE = 16 * MIB
@@ -41,7 +41,7 @@ def attach(node, server, bucket=None, **settings):
 
 def metric(node, name):
     def find():
-        text = httpx.get(f"http://{node.address}/metrics", trust_env=False, timeout=60).text
+        text = httpx.get(f"http://{node.address}/metrics", timeout=60, **PLAIN_HTTP).text
         return re.search(rf"^atoll_object_store_{name} (\S+)$", text, re.MULTILINE)
 
     return float(wait_for(find)[1])

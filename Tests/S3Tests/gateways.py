@@ -16,6 +16,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
+from clusters import PLAIN_HTTP
 from servers import s3_client
 
 MIB = 1 << 20
@@ -127,7 +128,7 @@ class Bucket:
 
 def send(method, url, headers=(), body=None):
     headers = {name: value.encode() for name, value in dict(headers).items()}
-    return httpx.request(method, url, headers=headers, content=body, timeout=120)
+    return httpx.request(method, url, headers=headers, content=body, timeout=120, **PLAIN_HTTP)
 
 
 class Upload:

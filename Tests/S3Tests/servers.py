@@ -17,7 +17,7 @@ import boto3
 import httpx
 from botocore.config import Config
 
-from clusters import wait_for
+from clusters import PLAIN_HTTP, wait_for
 
 # Keeps AWS clients away from the user's configuration and the EC2 metadata service.
 AWS_ISOLATION = {
@@ -130,7 +130,7 @@ class Server:
     def _status(self, path):
         assert self.process.poll() is None, self.log
         try:
-            return httpx.get(self.endpoint + path, trust_env=False).status_code
+            return httpx.get(self.endpoint + path, **PLAIN_HTTP).status_code
         except httpx.TransportError:
             return None
 
