@@ -9,14 +9,13 @@ import sys
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
 
-from . import _mounts, _unsupported
+from . import _unsupported
 from ._aio import Blocking, Stream, blocking, immediate
-from ._api.catalog import Record
 from ._runtime import context, importing, mapping
-from ._runtime.options import Mounts, Options, check_distinct
+from ._runtime.definition import Definition
+from ._runtime.options import Mounts, Options
 from ._runtime.pickling import dumps
-from ._runtime.protocol import Outcome, Settings
-from .client import Client
+from ._runtime.protocol import Outcome
 from .cloud_bucket_mount import CloudBucketMount
 from .exception import ExecutionError, InvalidError
 from .network_file_system import NetworkFileSystem
@@ -97,7 +96,7 @@ class _Remote(Generic[P, R]):
             call._future.cancel()
 
 
-class Function(Generic[P, R]):
+class Function(Definition, Generic[P, R]):
     """What `@app.function()` makes of a function. `remote` runs it in a worker and returns its result."""
 
     def __init__(self, raw: Callable[P, Any], name: str, tag: str, options: Options, app: "App | None") -> None:
@@ -215,28 +214,6 @@ class Function(Generic[P, R]):
         if not runner:
             raise InvalidError(f"cannot call {self.name} remotely: its app is not running; use `with app.run():` or `python -m atoll run`")
         return runner.submit(self, dumps((args, dict(kwargs)), f"the arguments of {self.name}"))
-
-    def _is_resolved(self) -> bool:
-        return all(handle.is_hydrated for handle in self._options.mounts.values())
-
-    def _check_mounts(self, client: Client) -> None:
-        """Look up every file system without creating any."""
-        records = {path: handle._binding.resolve(client, may_create=False) for path, handle in self._options.mounts.items()}
-        check_distinct({path: record.id for path, record in records.items() if record is not None})
-
-    def _prepare_mounts(self) -> None:
-        for handle in self._options.mounts.values():
-            handle._prepare_mount()
-
-    def _records(self) -> dict[str, Record]:
-        return {path: handle._binding.record for path, handle in self._options.mounts.items() if handle._binding.record is not None}
-
-    def _settings(self) -> Settings:
-        options = self._options
-        mounts = tuple((path, _mounts.Source(handle._record(), handle._options)) for path, handle in options.mounts.items())
-        check_distinct({path: source.record.id for path, source in mounts})
-        limits = (options.timeout, options.retries, options.max_workers, options.idle_timeout)
-        return Settings(self._tag, self.name, mounts, tuple(options.buckets.items()), options.regions, *limits)
 
 
 def _import(module: str, file: str, name: str) -> Function[..., Any]:
