@@ -1,19 +1,17 @@
 """Uploads of several files to a volume as one commit."""
 
 from types import TracebackType
-from typing import IO, TYPE_CHECKING
+from typing import IO
 
 from typing_extensions import Self
 
 from . import _names, _threads
 from ._api import batches, source
 from ._api.session import CommitOptions, Session
+from ._handle import Handle
 from ._output import Progress, ProgressCallback
 from .exception import InvalidError, TimeoutError, VolumeUploadTimeoutError
 from .records import Receipt
-
-if TYPE_CHECKING:
-    from .volume import Volume
 
 _TRANSFERS = 16
 
@@ -24,7 +22,7 @@ class BatchUpload:
     With `force`, local files whose content is already stored are not sent again. `unchanged_files` counts them.
     """
 
-    def __init__(self, volume: "Volume", force: bool, options: CommitOptions, progress_cb: ProgressCallback | None) -> None:
+    def __init__(self, volume: Handle, force: bool, options: CommitOptions, progress_cb: ProgressCallback | None) -> None:
         self.receipt: Receipt | None = None
         self.unchanged_files = 0
         self._volume = volume

@@ -7,7 +7,7 @@ import contextlib
 import inspect
 import sys
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
+from typing import Any, Generic, ParamSpec, Protocol, TypeVar
 
 from . import _unsupported
 from ._aio import Blocking, Stream, blocking, immediate
@@ -16,17 +16,21 @@ from ._runtime.definition import Definition
 from ._runtime.options import Mounts, Options
 from ._runtime.pickling import dumps
 from ._runtime.protocol import Outcome
+from ._runtime.run import AppRun
 from .cloud_bucket_mount import CloudBucketMount
 from .exception import ExecutionError, InvalidError
 from .network_file_system import NetworkFileSystem
 from .retries import Retries
 from .volume import Volume
 
-if TYPE_CHECKING:
-    from .app import App
-
 P = ParamSpec("P")
 R = TypeVar("R")
+
+
+class _App(Protocol):
+    """The app that a function belongs to. `_run` is set while the app runs."""
+
+    _run: AppRun | None
 
 
 class _Get(Generic[R]):
@@ -99,7 +103,7 @@ class _Remote(Generic[P, R]):
 class Function(Definition, Generic[P, R]):
     """What `@app.function()` makes of a function. `remote` runs it in a worker and returns its result."""
 
-    def __init__(self, raw: Callable[P, Any], name: str, tag: str, options: Options, app: "App | None") -> None:
+    def __init__(self, raw: Callable[P, Any], name: str, tag: str, options: Options, app: _App | None) -> None:
         if inspect.isgeneratorfunction(raw) or inspect.isasyncgenfunction(raw):
             raise InvalidError(f"function {name} is a generator, which is not supported; return a list instead")
         self.name = name

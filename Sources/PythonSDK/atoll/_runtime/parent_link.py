@@ -5,13 +5,10 @@ import itertools
 import queue
 import threading
 from concurrent.futures import Future, InvalidStateError
-from typing import TYPE_CHECKING, Any
 
+from .definition import Definition
 from .pickling import dumps
 from .protocol import Cancel, Channel, Outcome, Reply, Settings, Setup, Stop, Submit
-
-if TYPE_CHECKING:
-    from ..functions import Function
 
 
 class ParentLink:
@@ -26,7 +23,7 @@ class ParentLink:
         self._lock = threading.Lock()
         threading.Thread(target=self._receive, name="atoll-parent", daemon=True).start()
 
-    def bind(self, function: "Function[..., Any]") -> None:
+    def bind(self, function: Definition) -> None:
         """Importing a module creates new handles. They must mean the file systems that the app resolved, anonymous ones above all."""
         if self.setup is None:
             return
@@ -34,7 +31,7 @@ class ParentLink:
             if (handle := function._options.mounts.get(path)) is not None and not handle.is_hydrated:
                 handle._binding.adopt(record, handle._binding.client or self.setup.client)
 
-    def submit(self, function: "Function[..., Any]", arguments: bytes) -> Future[Outcome]:
+    def submit(self, function: Definition, arguments: bytes) -> Future[Outcome]:
         settings = function._settings()
         future: Future[Outcome] = Future()
         with self._lock:

@@ -3,8 +3,8 @@
 import os
 import sys
 import threading
+from collections.abc import Sequence
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any
 
 from .. import _output
 from .._api import catalog
@@ -13,21 +13,19 @@ from .._binding import Binding
 from ..client import Client
 from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError
 from . import mount_points
+from .definition import Definition
 from .pickling import dumps
 from .pool import Pool
 from .protocol import Callers, Outcome, Settings, Setup, Submit
 from .regions import Regions
 from .worker import Worker
 
-if TYPE_CHECKING:
-    from ..functions import Function
-
 _NESTING_LIMIT = 16
 _DEFAULT_WORKERS_MAX = 8
 
 
 class AppRun:
-    def __init__(self, name: str, functions: "list[Function[..., Any]]", client: Client) -> None:
+    def __init__(self, name: str, functions: Sequence[Definition], client: Client) -> None:
         self.client = client
         self._name = name
         self._functions = functions
@@ -62,7 +60,7 @@ class AppRun:
             assert binding.record is not None
             return binding.record
 
-    def submit(self, function: "Function[..., Any]", arguments: bytes) -> Future[Outcome]:
+    def submit(self, function: Definition, arguments: bytes) -> Future[Outcome]:
         if os.getpid() != self._pid:
             raise InvalidError(f"cannot call {function.name} from a forked process; use threads, map() or spawn()")
         if not function._is_resolved():
@@ -91,7 +89,7 @@ class AppRun:
         _output.status(f"app {self._name} has ended")
         return self._failures
 
-    def _check(self, function: "Function[..., Any]") -> None:
+    def _check(self, function: Definition) -> None:
         self._regions.matching(function._options.regions)
         for path in (*function._options.mounts, *function._options.buckets):
             mount_points.check(path)
