@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 from . import exception
 from ._output import enable_output
-from ._runtime.context import is_local
+from ._process import is_local
 from .app import App, Stub
 from .client import Client
 from .cloud_bucket_mount import CloudBucketMount

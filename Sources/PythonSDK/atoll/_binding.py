@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Protocol
 
 from ._api import catalog, errors
-from ._runtime import context
 from .client import Client
 from .exception import InvalidError, NotFoundError
 
@@ -15,9 +15,21 @@ _OPTIONS = frozenset(
 )
 
 
+class Run(Protocol):
+    """A running app. It provides the default client and owns anonymous file systems."""
+
+    client: Client
+
+    def own(self, binding: "Binding") -> catalog.Record: ...
+
+
+# The innermost `app.run()` block is last.
+active_runs: list[Run] = []
+
+
 def active_client(client: Client | None) -> Client:
     """Inside `with app.run(...)`, calls default to the app's client and environment."""
-    return client or (context.runs[-1].client if context.runs else Client.from_env())
+    return client or (active_runs[-1].client if active_runs else Client.from_env())
 
 
 def creation_fields(options: Mapping[str, object] | None, *, version: int | None = None, region: str | None = None) -> dict[str, object]:
@@ -91,6 +103,6 @@ class Binding:
 
     def _create_anonymous(self) -> catalog.Record:
         what = catalog.CLASS_NAMES[self.kind]
-        if not context.runs:
+        if not active_runs:
             raise InvalidError(f"a {what} without a name exists only inside `with app.run():`; use from_name() or ephemeral()")
-        return context.runs[-1].own(self)
+        return active_runs[-1].own(self)

@@ -4,7 +4,7 @@ import warnings
 from collections.abc import Mapping
 from typing import NoReturn
 
-from ._runtime import context
+from ._process import is_local
 from .exception import DeprecationError, ResourceHintWarning, UnsupportedError
 
 _RESOURCE_HINTS = ("gpu", "cpu", "memory", "ephemeral_disk")
@@ -25,7 +25,7 @@ _warned_hints: set[str] = set()
 
 def deprecated(old: str, new: str, stacklevel: int = 3) -> None:
     # Every worker that imports the module would repeat the warning.
-    if context.is_local():
+    if is_local():
         warnings.warn(f"{old} is deprecated; use {new}", DeprecationError, stacklevel=stacklevel)
 
 
@@ -40,7 +40,7 @@ def check_arguments(caller: str, arguments: Mapping[str, object]) -> None:
         if name not in _RESOURCE_HINTS:
             refuse(f"argument {name!r} of {caller}", name)
     new = [name for name, value in arguments.items() if value is not None and name not in _warned_hints]
-    if new and context.is_local():
+    if new and is_local():
         _warned_hints.update(new)
         message = f"ignoring {', '.join(new)}: workers are processes on this machine and share its resources"
         warnings.warn(message, ResourceHintWarning, stacklevel=3)

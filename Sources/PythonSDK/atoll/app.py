@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any, NoReturn, ParamSpec, TypeVar, overload
 
 from . import _names, _output, _unsupported
 from ._aio import Context, immediate
-from ._binding import Binding
-from ._runtime import context
+from ._binding import Binding, active_runs
+from ._process import is_local
+from ._runtime import parent_link
 from ._runtime.options import Mounts, Options
 from ._runtime.run import AppRun
 from .client import Client
@@ -49,8 +50,8 @@ class _Decorator:
         tag = stem + str(sum(function._tag.startswith(stem) for function in self._app._functions))
         function: Function[P, Any] = Function(raw, name, tag, self._options, self._app)
         self._app._functions.append(function)
-        if context.parent is not None:
-            context.parent.bind(function)
+        if parent_link.current is not None:
+            parent_link.current.bind(function)
         return function
 
 
@@ -143,7 +144,7 @@ class App:
 
     @contextlib.contextmanager
     def _running(self, client: Client | None, environment: str | None) -> Iterator["App"]:
-        if not context.is_local():
+        if not is_local():
             raise InvalidError('cannot run an app in a worker, which imports its module; put app.run() under `if __name__ == "__main__":`')
         if self._run is not None:
             raise InvalidError("the app is already running; `python -m atoll run` starts it before it calls the entrypoint")
@@ -151,7 +152,7 @@ class App:
         self._enter_scope(client)
         run = AppRun(self.name or _script_name(), self._functions, client)
         self._run = run
-        context.runs.append(run)
+        active_runs.append(run)
         try:
             run.start()
             yield self
@@ -178,7 +179,7 @@ class App:
             return run.close()
         finally:
             self._run = None
-            context.runs.remove(run)
+            active_runs.remove(run)
 
 
 class Stub(App):

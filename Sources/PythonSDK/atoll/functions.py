@@ -11,7 +11,7 @@ from typing import Any, Generic, ParamSpec, Protocol, TypeVar
 
 from . import _unsupported
 from ._aio import Blocking, Stream, blocking, immediate
-from ._runtime import context, importing, mapping
+from ._runtime import importing, mapping, parent_link
 from ._runtime.definition import Definition
 from ._runtime.options import Mounts, Options
 from ._runtime.pickling import dumps
@@ -214,7 +214,7 @@ class Function(Definition, Generic[P, R]):
         return object.__new__, (Function,), {**self.__dict__, "_app": None}
 
     def _submit(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> concurrent.futures.Future[Outcome]:
-        runner = context.parent or (self._app and self._app._run)
+        runner = parent_link.current or (self._app and self._app._run)
         if not runner:
             raise InvalidError(f"cannot call {self.name} remotely: its app is not running; use `with app.run():` or `python -m atoll run`")
         return runner.submit(self, dumps((args, dict(kwargs)), f"the arguments of {self.name}"))

@@ -9,18 +9,18 @@ import pickle
 import sys
 from typing import Any
 
-from .. import _mounts
+from .. import _mounts, _process
 from ..client import Client
 from ..exception import ExecutionError
 from ..functions import Function
-from . import context
+from . import parent_link
 from .buckets import BucketMounts
-from .parent_link import ParentLink
 from .protocol import Call, Channel, Outcome, Setup, Started
 
 
 def serve(descriptor: int, scratch: str) -> None:
-    link = context.parent = ParentLink(Channel(descriptor))
+    _process.is_worker = True
+    link = parent_link.current = parent_link.ParentLink(Channel(descriptor))
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(encoding="utf-8", line_buffering=True, write_through=False)

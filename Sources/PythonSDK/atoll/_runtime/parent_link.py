@@ -54,3 +54,7 @@ class ParentLink:
             else:
                 self.inbox.put(message)
         self.inbox.put(Stop())
+
+
+# Set in a worker.
+current: ParentLink | None = None

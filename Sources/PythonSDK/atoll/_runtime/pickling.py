@@ -13,9 +13,9 @@ from typing import Any
 import cloudpickle
 import tblib.pickling_support
 
-from .._binding import Binding
+from .._binding import Binding, active_runs
+from .._process import is_local
 from ..exception import Error, InvalidError
-from . import context
 
 # Classes that this process has pickled by value.
 _sent: "weakref.WeakSet[type]" = weakref.WeakSet()
@@ -60,7 +60,7 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if isinstance(value, CodeType):
             return marshal.loads, (marshal.dumps(value),)
         # Only the app's process can create an anonymous file system.
-        if isinstance(value, Binding) and value.is_anonymous and context.runs:
+        if isinstance(value, Binding) and value.is_anonymous and active_runs:
             value.resolve()
         reduced = super().reducer_override(value)
         # A class or function that is pickled by value has a sixth item, which sets its state.
@@ -79,11 +79,11 @@ def _dumps(value: object) -> bytes:
 
 def _set_state(setter: Callable[[Any, Any], object], value: type | FunctionType, state: object) -> None:
     # A class that comes back with a result must keep its own methods. Their copies see only a snapshot of the globals.
-    if context.is_local() and value in _sent:
+    if is_local() and value in _sent:
         return
     setter(value, state)
     # Plain pickle, and so shelve and multiprocessing, look up the script's classes and functions by name.
-    if not context.is_local() and value.__module__ == "__main__" and value.__qualname__.isidentifier():
+    if not is_local() and value.__module__ == "__main__" and value.__qualname__.isidentifier():
         setattr(sys.modules["__main__"], value.__qualname__, value)
 
 
