@@ -5,7 +5,7 @@ import uuid
 
 import pytest
 
-from clusters import running_cluster
+import atoll
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -23,11 +23,24 @@ def isolated_environment(tmp_path_factory):
         yield
 
 
-@pytest.fixture(scope="session")
-def cluster(isolated_environment):
-    """The SDK's default cluster: three regions without added latency. Tests share it, so none may inject faults."""
-    with running_cluster(os.environ["ATOLL_CLUSTER"]) as shared:
-        yield shared
+def make_default(cluster, patch):
+    patch.setenv("ATOLL_CLUSTER", str(cluster.directory))
+    patch.setattr(atoll.Client, "_default", None)
+
+
+@pytest.fixture(scope="module")
+def cluster(cluster):
+    """Makes the module's shared cluster the SDK's default."""
+    with pytest.MonkeyPatch.context() as patch:
+        make_default(cluster, patch)
+        yield cluster
+
+
+@pytest.fixture
+def regional(cluster, three_regions, monkeypatch):
+    """Makes three regions the default for one test of a `one_node` module. It must be the test's first argument."""
+    make_default(three_regions, monkeypatch)
+    return three_regions
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from storage import paths
 
 pytest_plugins = ["storage"]
 
-pytestmark = pytest.mark.usefixtures("cluster")
+pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
 
 
 async def collect(stream):

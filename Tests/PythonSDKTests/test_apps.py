@@ -10,6 +10,8 @@ from atoll import _unsupported
 from atoll.exception import ExecutionError, InvalidError, NotFoundError, ResourceHintWarning, UnsupportedError
 from clusters import wait_for
 
+pytestmark = pytest.mark.one_node
+
 VOLUME, SHARE = atoll.Volume.from_name("v"), atoll.NetworkFileSystem.from_name("n")
 
 

@@ -10,6 +10,8 @@ from atoll._api.session import Session
 from atoll._api.transport import Transport
 from storage import ProgressLog, contents, put
 
+pytestmark = pytest.mark.one_node
+
 pytest_plugins = ["storage"]
 
 

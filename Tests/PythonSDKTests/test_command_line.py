@@ -8,6 +8,8 @@ import pytest
 import atoll
 from atoll.exception import NotFoundError
 
+pytestmark = pytest.mark.one_node
+
 
 def names(cluster, *options):
     return [value["name"] for value in cluster.json("volume", "list", *options)["filesystems"]]

@@ -16,6 +16,7 @@ import pytest
 
 import atoll
 from clusters import REGIONS
+from tiers import count
 
 EXAMPLES = Path(__file__).parents[2] / "docs/examples"
 
@@ -81,6 +82,7 @@ def test_podcast_is_transcribed_once(run, cluster):
     assert len(json.loads(b"".join(store.read_file(f"{episode}/metadata.json")))["segments"]) == 3
 
 
+@pytest.mark.long
 def test_podcast_from_a_url_or_a_file_in_another_format(run, site, tmp_path):
     subprocess.run(["flite", "-voice", "awb", "-t", "Good morning everyone.", "-o", tmp_path / "speech.wav"], check=True)
     with av.open(tmp_path / "speech.wav") as speech, av.open(tmp_path / "episode.mp3", "w") as episode:
@@ -111,7 +113,8 @@ def test_datasette_serves_only_complete_editions(run, cluster, tmp_path):
 
 
 def test_both_kinds_are_timed_from_every_region(run, cluster):
-    output = run("compare_kinds", "--files", 3, "--samples", 2)
+    files = count(quick=1, long=3)
+    output = run("compare_kinds", "--files", files, "--samples", 2)
     cell = r" +(\d+) \((\d+)-(\d+)\)"
     rows = re.findall(rf"(\S+) +(write|read){cell}{cell}", output)
     assert sorted(row[:2] for row in rows) == sorted((region, action) for region in REGIONS for action in ("write", "read"))
@@ -122,4 +125,4 @@ def test_both_kinds_are_timed_from_every_region(run, cluster):
     volume = atoll.Volume.from_name("example-timing-volume", client=cluster.client())
     assert volume.listdir("/") == []
     written = {entry.path for version in volume.history() for entry in volume.at(version).listdir("/", recursive=True) if "/" in entry.path}
-    assert len(written) == 3 * 2 * len(REGIONS)
+    assert len(written) == files * 2 * len(REGIONS)

@@ -11,6 +11,7 @@ import pytest
 
 from clusters import running_cluster, wait_for
 from http_api import API, apis
+from tiers import count
 
 MIB = 1 << 20
 
@@ -84,7 +85,7 @@ def test_a_path_with_unescaped_characters_names_the_same_file(route):
 
 @pytest.mark.parametrize("is_chunked", [False, True])
 def test_large_upload_and_its_repetition(route, is_chunked):
-    data = os.urandom(9 * MIB + 1)
+    data = os.urandom(count(quick=5, long=9) * MIB + 1)
     for is_replay in (False, True):
         content = iter([data[:5], data[5:]]) if is_chunked else data
         response = route.outsider("PUT", f"{route.url}/files/big", content=content, key="big")
@@ -95,7 +96,7 @@ def test_large_upload_and_its_repetition(route, is_chunked):
 def test_an_upload_that_is_refused_while_it_is_sent(route):
     file = f"{route.url}/files/f"
     route.replica("PUT", file, content=b"old")
-    for _ in range(5):
+    for _ in range(count(quick=2, long=5)):
         route.outsider("PUT", file, content=bytes(16 * MIB), expect=409)
     assert route.outsider("GET", file).content == b"old"
 

@@ -16,8 +16,12 @@ import pyarrow.dataset as ds
 import pytest
 
 import atoll
+from atoll._api import files as files_api
 from atoll._api.transport import Request, Transport
 from atoll.fsspec import AtollFileSystem
+from tiers import count
+
+pytestmark = pytest.mark.one_node
 
 CONTENT = random.Random(1).randbytes(300_000)
 
@@ -122,6 +126,7 @@ def test_a_change_in_place_during_a_download_is_detected(fs, handles, name):
     assert raised.value.errno == errno.ESTALE
 
 
+@pytest.mark.long(root="nfs")
 def test_a_file_appears_at_close_and_needs_bounded_memory(fs, root):
     block = bytes(1 << 20)
     tracemalloc.start()
@@ -268,12 +273,14 @@ def test_copying_several_files_is_one_commit(fs, volume_root, requests):
     assert fs.find(f"{volume_root}/b") == [f"{volume_root}/b/1", f"{volume_root}/b/2"]
 
 
-def test_find_reads_every_page(fs, volume_root):
+def test_find_reads_every_page(fs, volume_root, monkeypatch):
+    levels = count(quick=4, long=10)
+    monkeypatch.setattr(files_api, "_PAGE", count(quick=10, long=files_api._PAGE))
     fs.pipe(f"{volume_root}/0/file", b"1")
-    for level in range(10):
+    for level in range(levels):
         for half in "ab":
             fs.copy(f"{volume_root}/{level}", f"{volume_root}/{level + 1}/{half}", recursive=True)
-    assert fs.du(f"{volume_root}/10") == len(fs.find(f"{volume_root}/10")) == 1024
+    assert fs.du(f"{volume_root}/{levels}") == len(fs.find(f"{volume_root}/{levels}")) == 2**levels
 
 
 def test_moves(fs, root, handles):
@@ -344,8 +351,9 @@ def test_an_instance_follows_a_name_and_an_open_file_does_not(fs, name):
     atoll.NetworkFileSystem.objects.delete(name)
 
 
-def test_environments_are_separate(cluster, fs, name):
-    cluster.cli("environment", "create", name)
+def test_environments_are_separate(regional, name):
+    fs = AtollFileSystem(skip_instance_cache=True)
+    regional.cli("environment", "create", name)
     atoll.Volume.objects.create(name, environment_name=name)
     assert AtollFileSystem(environment=name, region="eu-west-1").ls("", detail=False) == [name]
     assert not fs.exists(name)
@@ -364,6 +372,7 @@ def test_another_process_reads_a_pickled_file(cluster, volume_root, tmp_path):
 
 
 @pytest.mark.parametrize("file", ["frame.csv", "frame.csv.gz", "frame.parquet"])
+@pytest.mark.long(root="nfs")
 def test_pandas(root, file):
     frame, url = pd.DataFrame({"number": range(20_000), "text": ["a", "b"] * 10_000}), f"atoll://{root}/{file}"
     write, read = (frame.to_parquet, pd.read_parquet) if file.endswith("parquet") else (frame.to_csv, pd.read_csv)
@@ -381,6 +390,7 @@ def test_pandas_stores_no_partial_csv(fs, volume_root):
     assert not fs.exists(f"{volume_root}/frame.csv")
 
 
+@pytest.mark.long(root="nfs")
 def test_pyarrow_partitioned_dataset(fs, root):
     options = {"filesystem": fs, "format": "parquet", "partitioning": ["year"], "partitioning_flavor": "hive"}
     ds.write_dataset(pa.table({"year": [2024, 2025, 2025], "value": [1, 2, 3]}), root, **options)

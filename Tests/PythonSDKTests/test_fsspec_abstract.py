@@ -5,14 +5,6 @@ from fsspec.tests import abstract
 
 import atoll
 from atoll.fsspec import AtollFileSystem
-from clusters import running_cluster
-
-
-@pytest.fixture(scope="module")
-def single_node(isolated_environment, tmp_path_factory):
-    """The suite makes thousands of changes and does not depend on replication."""
-    with running_cluster(tmp_path_factory.mktemp("fsspec") / "cluster", regions=["us-east-1"]) as cluster:
-        yield cluster
 
 
 @pytest.fixture(scope="module", params=[atoll.Volume, atoll.NetworkFileSystem], ids=["volume", "nfs"])
@@ -45,10 +37,13 @@ class TestCopy(abstract.AbstractCopyTests, Fixtures):
     pass
 
 
+# Downloads and uploads expand their paths in fsspec, in the same way for both kinds.
+@pytest.mark.long(root=atoll.NetworkFileSystem)
 class TestGet(abstract.AbstractGetTests, Fixtures):
     pass
 
 
+@pytest.mark.long(root=atoll.Volume)
 class TestPut(abstract.AbstractPutTests, Fixtures):
     pass
 

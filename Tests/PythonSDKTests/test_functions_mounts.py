@@ -12,7 +12,7 @@ import atoll
 from atoll.exception import ExecutionError, NotFoundError
 from clusters import wait_for
 
-pytestmark = pytest.mark.usefixtures("cluster")
+pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
 
 
 def runner(app, **options):
@@ -23,7 +23,7 @@ def content(handle, path):
     return b"".join(handle.read_file(path))
 
 
-def test_the_guides_cache_runs_as_a_script_without_a_main_guard(cluster, tmp_path, name):
+def test_the_guides_cache_runs_as_a_script_without_a_main_guard(regional, tmp_path, name):
     path = "/root/cache"
     existed = os.path.exists(path)
     source = f"""
@@ -44,13 +44,13 @@ def test_the_guides_cache_runs_as_a_script_without_a_main_guard(cluster, tmp_pat
             print(lookup.remote("a"), lookup.remote("a"))
     """
     (tmp_path / "demo.py").write_text(textwrap.dedent(source))
-    result = cluster.python(tmp_path / "demo.py")
+    result = regional.python(tmp_path / "demo.py")
     assert (result.returncode, result.stdout) == (0, "1 2\n"), result.stderr
     assert any(entry.path.startswith("shelve") for entry in atoll.NetworkFileSystem.from_name(name).listdir("/"))
     assert os.path.exists(path) == existed
 
 
-def test_commit_reload_and_the_final_commit(tmp_path, name):
+def test_commit_reload_and_the_final_commit(regional, tmp_path, name):
     app, volume, path = atoll.App(), atoll.Volume.from_name(name, create_if_missing=True), tmp_path / "a" / "b"
     writer, reader = (runner(app, volumes={path: volume}, region=region) for region in ("us", "eu"))
     with app.run():

@@ -15,7 +15,7 @@ from atoll.exception import AlreadyExistsError, DeprecationError, ExecutionError
 from clusters import wait_for
 from storage import KINDS, contents, put, read
 
-pytestmark = pytest.mark.usefixtures("cluster")
+pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
 both_kinds = pytest.mark.parametrize("kind", KINDS)
 
 
@@ -69,8 +69,8 @@ def test_a_handle_is_lazy(kind, name):
 
 
 @both_kinds
-def test_concurrent_creators_get_one_file_system(kind, name, cluster):
-    handles = [kind.from_name(name, create_if_missing=True, client=cluster.client(region=region)) for region in atoll.Client().regions]
+def test_concurrent_creators_get_one_file_system(regional, kind, name):
+    handles = [kind.from_name(name, create_if_missing=True, client=regional.client(region=region)) for region in atoll.Client().regions]
     with ThreadPoolExecutor() as pool:
         assert len(set(pool.map(lambda handle: handle.hydrate().object_id, handles))) == 1
 
@@ -174,11 +174,11 @@ def test_creation_options(name):
     assert volume.listdir("/") == []
 
 
-def test_primary_region(name, cluster):
+def test_primary_region(regional, name):
     assert NetworkFileSystem.from_name(name, create_if_missing=True, primary_region="eu-west-1").primary_region == "eu-west-1"
     with pytest.raises(InvalidError, match="primary region is eu-west-1, not us-east-1"):
         NetworkFileSystem.from_name(name, primary_region="us-east-1").hydrate()
-    with NetworkFileSystem.ephemeral(cluster.client(region="ap-northeast-1")) as nearby:
+    with NetworkFileSystem.ephemeral(regional.client(region="ap-northeast-1")) as nearby:
         assert nearby.primary_region == "ap-northeast-1"
 
 
@@ -260,6 +260,7 @@ def test_a_missing_environment_is_named(environment):
 
 
 @both_kinds
+@pytest.mark.long(kind=NetworkFileSystem)
 def test_a_pickled_handle_works_in_another_process(kind, name, cluster, tmp_path):
     lazy = pickle.dumps(kind.from_name(name))
     handle = kind.from_name(name, create_if_missing=True)

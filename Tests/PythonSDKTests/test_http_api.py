@@ -8,6 +8,7 @@ import pytest
 
 from clusters import running_cluster
 from http_api import apis
+from tiers import count
 
 FILES = ["/a/b/c/deep", "/a/b/x", "/a/y", "/a b/é", "/top", "/z/1", "/z/2", "/z/3"]
 OTHERS = ["/a", "/a/b", "/a/b/c", "/a b", "/z", "/empty", "/link"]
@@ -42,7 +43,7 @@ def test_every_page_size_gives_the_same_entries_from_any_node(nodes, tree):
     assert sorted(whole) == sorted(FILES + OTHERS)
     assert all(whole.index(path.rpartition("/")[0]) < whole.index(path) for path in whole if path.count("/") > 1)
     turns = itertools.cycle(nodes)
-    for limit in range(1, len(whole) + 2):
+    for limit in count(quick=[1, 2, len(whole) - 1, len(whole), len(whole) + 1], long=range(1, len(whole) + 2)):
         found, query = [], {}
         while query.get("cursor", "") is not None:
             page = next(turns)("GET", f"{tree}/", limit=limit, **query).json()

@@ -24,6 +24,7 @@ def replays(responses):
 
 @pytest.mark.parametrize("kind", ["volume", "nfs"])
 @pytest.mark.parametrize("mode", ["create_fail_if_exists", "create_if_missing"])
+@pytest.mark.long(kind="nfs", mode="create_if_missing")
 def test_creation(nodes, name, kind, mode):
     body = {"kind": kind, "name": name, "mode": mode}
     results = at_once(lambda api: api("POST", "/filesystems", json=body, key=name).json(), nodes)

@@ -15,6 +15,8 @@ from atoll.exception import ExecutionError, InvalidError, NotFoundError, VolumeC
 from clusters import REGIONS, wait_for
 from storage import contents, paths, put, read
 
+pytestmark = pytest.mark.one_node
+
 pytest_plugins = ["storage"]
 
 
@@ -35,7 +37,7 @@ def is_mounted(point):
     return str(point).replace(" ", r"\040") in Path("/proc/self/mounts").read_text()
 
 
-def test_a_network_file_system_needs_no_commit(nfs, point):
+def test_a_network_file_system_needs_no_commit(regional, nfs, point):
     put(nfs, {"from-sdk": b"1"})
     with nfs.mount(point, region="eu-west-1") as directory:
         assert directory == str(point)
@@ -55,7 +57,7 @@ def test_a_network_file_system_needs_no_commit(nfs, point):
     assert paths(nfs) == ["copy", "from-sdk"]
 
 
-def test_commit_publishes_staged_changes(volume, point, explicit_commits):
+def test_commit_publishes_staged_changes(regional, volume, point, explicit_commits):
     with volume.mount(point):
         (point / "a").write_bytes(b"1")
         with pytest.raises(RuntimeError, match=r"^cannot commit Volume '[\w-]+': it has no replica in mars"):
@@ -88,7 +90,7 @@ def test_the_block_commits_despite_an_exception_and_an_open_file(volume, point, 
     os.closerange(descriptor, descriptor + 1)
 
 
-def test_reload_in_each_mode(volume, point):
+def test_reload_in_each_mode(regional, volume, point):
     put(volume, {"a": b"start"})
     with volume.mount(point):
         for options in [{}, {"mode": "local"}, {"mode": "strict"}, {"max_staleness": 0}, {"min_version": None}]:

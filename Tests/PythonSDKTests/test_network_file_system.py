@@ -11,6 +11,8 @@ from atoll._api import files
 from atoll.exception import ExecutionError, InvalidError
 from storage import ODD_NAMES, FailingFile, Pipe, ProgressLog, contents, paths, put, read
 
+pytestmark = pytest.mark.one_node
+
 pytest_plugins = ["storage"]
 
 
@@ -18,8 +20,8 @@ def listed(nfs, path):
     return [entry.path for entry in nfs.listdir(path)]
 
 
-def test_write_file_stores_the_whole_source(nfs, cluster):
-    elsewhere = NetworkFileSystem.from_id(nfs.object_id, cluster.client(region="ap-northeast-1"))
+def test_write_file_stores_the_whole_source(regional, nfs):
+    elsewhere = NetworkFileSystem.from_id(nfs.object_id, regional.client(region="ap-northeast-1"))
     for content in (random.Random(1).randbytes(9 << 20), b"shorter", b""):
         source, progress = io.BytesIO(content), ProgressLog()
         source.seek(3)

@@ -2,6 +2,8 @@
 
 import pytest
 
+pytestmark = pytest.mark.one_node
+
 PROGRAM = '''
 from pathlib import Path
 import atoll

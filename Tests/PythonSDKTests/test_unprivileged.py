@@ -10,6 +10,8 @@ import pytest
 
 import atoll
 
+pytestmark = pytest.mark.one_node
+
 USER = 54321
 PROGRAM = """
 import io, os, sys

@@ -12,6 +12,8 @@ from atoll._api import files
 from atoll.exception import InvalidError, NotFoundError
 from storage import ODD_NAMES, FailingFile, Pipe, ProgressLog, contents, paths, put, read
 
+pytestmark = pytest.mark.one_node
+
 pytest_plugins = ["storage"]
 
 

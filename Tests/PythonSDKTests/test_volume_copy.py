@@ -9,6 +9,8 @@ from atoll._api import files
 from atoll.exception import InvalidError
 from storage import contents, paths, put
 
+pytestmark = pytest.mark.one_node
+
 TREE = {path: path.encode() for path in ["a", "b", "d/a", "d/s/x", "d/s/y", "d/t/z", "e/d/a", "e/d/own", "e/d/s/x", "f/a/in", "g/d/s"]}
 
 

@@ -14,6 +14,8 @@ import atoll
 from atoll.exception import ExecutionError, NotFoundError
 from clusters import wait_for
 
+pytestmark = pytest.mark.one_node
+
 PROGRAM = """
 import ctypes, subprocess, sys, warnings
 from pathlib import Path
