@@ -5,7 +5,6 @@ import uuid
 
 import pytest
 
-from clusters import running_cluster
 from deployments import Deployment
 from gateways import Gateway
 from servers import AWS_ISOLATION, Garage, MinIO, tool
@@ -42,13 +41,6 @@ def garage(isolated_environment, tmp_path_factory):
         yield server
 
 
-@pytest.fixture(scope="session")
-def cluster(isolated_environment, tmp_path_factory):
-    """Three regions without added latency. Tests share it, so none may inject faults. Pass `cluster.client()` to the SDK."""
-    with running_cluster(tmp_path_factory.mktemp("shared") / "cluster") as shared:
-        yield shared
-
-
 @pytest.fixture
 def name():
     """A name that no other test uses."""
@@ -69,7 +61,7 @@ def deploy(tmp_path_factory):
         deployment.kill()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def gateway(cluster):
     return Gateway(cluster)
 

@@ -8,14 +8,26 @@ import pytest
 
 from bucket_nodes import MIB, Files
 from clusters import wait_for
+from deployments import Deployment
 from servers import Proxy, free_port
 
 
+@pytest.fixture(scope="module")
+def single(tmp_path_factory):
+    deployment = Deployment(tmp_path_factory.mktemp("backup"), 1)
+    try:
+        yield deployment.start()
+    finally:
+        deployment.kill()
+
+
 @pytest.fixture
-def files(deploy):
-    files = Files(deploy().start())
+def files(single):
+    """The node's only file system."""
+    files = Files(single)
     files.put("/first", 3 * MIB)
-    return files
+    yield files
+    files.cli("delete", "--yes", check=False)
 
 
 def restore_and_verify(files, url, server):
@@ -25,6 +37,7 @@ def restore_and_verify(files, url, server):
 
 
 @pytest.mark.parametrize("store", ["minio", "garage"])
+@pytest.mark.long(store="garage")
 def test_incremental_backup_and_restore(files, request, store):
     server = request.getfixturevalue(store)
     url = f"s3://{server.make_bucket()}/nightly runs/é+&"

@@ -18,6 +18,9 @@ import atoll
 from atoll.exception import AuthError, ExecutionError, InvalidError, NotFoundError, PermissionDeniedError, ServiceError
 from clusters import wait_for
 from servers import MinIO, Proxy, tool
+from tiers import count
+
+pytestmark = pytest.mark.one_node
 
 NOBODY = 65534
 PROGRAM = """
@@ -82,6 +85,7 @@ def worker(cluster):
 
 
 @pytest.mark.parametrize("kind", ["minio", "garage"])
+@pytest.mark.long(kind="garage")
 def test_files_are_in_the_bucket_when_the_call_returns(request, kind, worker, path):
     server = request.getfixturevalue(kind)
     bucket, large = server.make_bucket(), os.urandom(6 << 20)
@@ -101,7 +105,7 @@ def test_files_are_in_the_bucket_when_the_call_returns(request, kind, worker, pa
     assert content(server, bucket, "a/é +") == b"1\n2\n"
     assert content(server, bucket, "appended") == large + b"+"
     rclone = set()
-    for number in range(20):
+    for number in range(count(quick=3, long=20)):
         call(lambda number=number: (path / "counter").write_text(str(number)))
         assert int(content(server, bucket, "counter")) == number
         rclone.update(processes_with("cmdline", f":s3:{bucket}"))

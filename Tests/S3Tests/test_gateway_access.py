@@ -34,6 +34,7 @@ def is_key_invalid(bucket):
     return "InvalidAccessKeyId" in send("GET", bucket.client.generate_presigned_url("list_buckets")).text
 
 
+@pytest.mark.long(kind="volume")
 def test_revoked_and_expired_keys(cluster, gateway, bucket, name):
     expired = bucket.using(gateway.create_key(name + "-2", "--expires", "1s"))
     revoked = bucket.via(1).using(gateway.create_key(name))
@@ -42,6 +43,7 @@ def test_revoked_and_expired_keys(cluster, gateway, bucket, name):
     wait_for(lambda: is_key_invalid(revoked) and is_key_invalid(expired))
 
 
+@pytest.mark.long(kind="volume")
 def test_s3_secrets_and_bearer_tokens_are_distinct(cluster, gateway, bucket):
     url = f"http://{cluster.nodes[0]['endpoints']['http']}/v1/cluster"
     for token, status in [(cluster.token, 200), (gateway.key[0], 401), (gateway.key[1], 401)]:
@@ -50,6 +52,7 @@ def test_s3_secrets_and_bearer_tokens_are_distinct(cluster, gateway, bucket):
     assert is_key_invalid(bucket.using((cluster.token, cluster.token)))
 
 
+@pytest.mark.long(kind="volume")
 def test_bad_signatures(gateway, bucket, monkeypatch):
     assert_error(send("GET", gateway.endpoints[0]), 403, "AccessDenied")
     with fails("SignatureDoesNotMatch"):
@@ -61,6 +64,7 @@ def test_bad_signatures(gateway, bucket, monkeypatch):
 
 
 @pytest.mark.parametrize("version", [None, "s3v4"])
+@pytest.mark.long(kind="volume")
 def test_presigned_urls(gateway, bucket, version):
     client = bucket.using(gateway.key, signature_version=version).client
 

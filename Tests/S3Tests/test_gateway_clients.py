@@ -9,8 +9,10 @@ import pytest
 import s3fs
 
 from clusters import wait_for
-from gateways import MIB, fails
+from gateways import MIB, Bucket, fails
 from servers import tool
+
+pytestmark = pytest.mark.one_node
 
 # The large file exceeds the multipart threshold of boto3 and the AWS CLI.
 FILES = {"empty": b"", "d/a +é": b"small", "d/e/large": os.urandom(9 * MIB)}
@@ -40,6 +42,7 @@ def run(program, *arguments):
     assert result.returncode == 0 and "ERROR" not in result.stderr, result.stderr
 
 
+@pytest.mark.long(kind="nfs")
 def test_boto3_transfer_manager(gateway, bucket, name, tmp_path):
     client = boto3.Session().client("s3", endpoint_url=gateway.endpoints[0])
     client.upload_file("in/d/e/large", name, "k")
@@ -48,6 +51,19 @@ def test_boto3_transfer_manager(gateway, bucket, name, tmp_path):
     assert (tmp_path / "out").read_bytes() == FILES["d/e/large"]
 
 
+def test_boto3_creates_and_deletes_a_bucket(gateway, name):
+    bucket = Bucket(gateway, name, gateway.clients[0])
+    bucket.create_bucket()
+    bucket.put("d/k")
+    with fails("BucketNotEmpty"):
+        bucket.delete_bucket()
+    bucket.delete_object(Key="d/k")
+    bucket.delete_bucket()
+    with fails("NoSuchBucket"):
+        bucket.listing()
+
+
+@pytest.mark.long
 def test_aws_cli(gateway, bucket, name, tmp_path):
     aws = ["aws", "--endpoint-url", gateway.endpoints[0], "s3"]
     run(*aws, "sync", "in", f"s3://{name}")
@@ -62,6 +78,7 @@ def test_aws_cli(gateway, bucket, name, tmp_path):
         bucket.listing()
 
 
+@pytest.mark.long
 def test_rclone(gateway, bucket, name):
     remote = f":s3,provider=Other,env_auth,endpoint='{gateway.endpoints[0]}':{name}"
     bucket.put("stale/k")
@@ -73,6 +90,7 @@ def test_rclone(gateway, bucket, name):
         bucket.listing()
 
 
+@pytest.mark.long
 def test_python_s3fs(gateway, bucket, name, tmp_path):
     files = s3fs.S3FileSystem(endpoint_url=gateway.endpoints[0], skip_instance_cache=True)
     files.put("in", f"{name}/a", recursive=True)
@@ -83,6 +101,7 @@ def test_python_s3fs(gateway, bucket, name, tmp_path):
     assert bucket.listing() == []
 
 
+@pytest.mark.long
 def test_s3fs_fuse(gateway, bucket, name, tmp_path):
     mount = tmp_path / "mount"
     mount.mkdir()

@@ -2,7 +2,10 @@
 
 import random
 
+import pytest
+
 from gateways import concurrently
+from tiers import count
 
 
 def model(keys, prefix, delimiter, marker):
@@ -21,7 +24,7 @@ def test_random_listings(bucket):
     directories, files = ["a/", "a-/", "b/", "é/"], ["a.", "a0", "a-b", "b +", "😀", "\uff5e", ""]
     keys = sorted({"".join(generator.choices(directories, k=choice(range(4)))) + choice(files) for _ in range(60)} - {""})
     concurrently(bucket.put, keys)
-    for node in range(60):
+    for node in range(count(quick=12, long=60)):
         prefix, marker = choice(keys)[: choice(range(4))], choice(["", choice(keys)[: choice(range(9))]])
         delimiter, size = choice(["", "/", "/", "-", "a", "/a", "a/"]), choice([1, 3, 7, 1000])
         for method, start in [("list_objects", "Marker"), ("list_objects_v2", "StartAfter")]:
@@ -36,6 +39,7 @@ def test_random_listings(bucket):
             assert found == model(keys, prefix, delimiter, marker), options
 
 
+@pytest.mark.long(kind="volume")
 def test_delimiter_that_spans_a_slash(bucket):
     for key in ["a/b1", "a/b2", "a/c"]:
         bucket.put(key)

@@ -20,6 +20,7 @@ def test_upload_across_nodes(bucket):
     assert "Uploads" not in bucket.list_multipart_uploads()
 
 
+@pytest.mark.long(kind="nfs")
 def test_part_copy(bucket):
     bucket.put("source", PART)
     upload = Upload(bucket, "k")
@@ -31,6 +32,7 @@ def test_part_copy(bucket):
     assert bucket.get("k") == PART + PART[3:10]
 
 
+@pytest.mark.long(kind="volume")
 def test_errors_leave_the_upload_usable(bucket):
     bucket.put("k")
     upload = Upload(bucket, "k")
@@ -52,6 +54,7 @@ def test_errors_leave_the_upload_usable(bucket):
     assert bucket.get("k") == b"2"
 
 
+@pytest.mark.long(kind="nfs")
 def test_second_completion_with_other_parts_fails(bucket):
     upload = Upload(bucket, "k")
     one, two = upload.part(1, b"1"), upload.part(2, b"2")
@@ -61,6 +64,7 @@ def test_second_completion_with_other_parts_fails(bucket):
 
 
 @pytest.mark.parametrize(("algorithm", "mode"), [("SHA256", "COMPOSITE"), ("CRC32", "FULL_OBJECT"), ("CRC64NVME", "FULL_OBJECT")])
+@pytest.mark.long(kind="volume")
 def test_checksums(bucket, algorithm, mode):
     field = f"Checksum{algorithm}"
     upload = Upload(bucket, "k", ChecksumAlgorithm=algorithm, ChecksumType=mode)

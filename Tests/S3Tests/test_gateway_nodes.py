@@ -56,6 +56,7 @@ def test_abandoned_upload_expires(deploy, kind):
 
 
 @pytest.mark.parametrize("tls", [False, True])
+@pytest.mark.long(tls=False)
 def test_node_without_a_replica_forwards(deploy, monkeypatch, tls):
     # A region has at most three replicas of a file system.
     deployment = deploy(4)

@@ -3,6 +3,8 @@
 import email.header
 import os
 
+import pytest
+
 from gateways import MIB, PART, assert_error, etag, fails
 
 
@@ -12,6 +14,7 @@ def test_sizes_around_the_buffer_limits(bucket):
         assert bucket.put("a/b", data)["ETag"] == etag(data) == etag(bucket.via(1).get("a/b"))
 
 
+@pytest.mark.long(kind="volume")
 def test_ranges(bucket):
     size = MIB + 10
     bucket.put("k", PART[:size])
@@ -29,6 +32,7 @@ def test_ranges(bucket):
         bucket.get("k", Range=f"bytes={size}-")
 
 
+@pytest.mark.long(kind="volume")
 def test_conditional_reads(bucket):
     tag = bucket.put("k", b"x")["ETag"]
     now, past = bucket.raw("HEAD", "k", {}).headers["Last-Modified"], "Sat, 01 Jan 2000 00:00:00 GMT"
@@ -45,6 +49,7 @@ def test_conditional_reads(bucket):
         assert [bucket.raw(method, "k", headers).status_code for method in ["GET", "HEAD"]] == [status] * 2, headers
 
 
+@pytest.mark.long(kind="volume")
 def test_not_modified_repeats_cache_control(bucket):
     """RFC 9110, section 15.4.5."""
     tag = bucket.put("k", CacheControl="max-age=5")["ETag"]
@@ -76,6 +81,7 @@ def test_metadata(bucket):
         bucket.put("k", Metadata={"a": "x" * 2048})
 
 
+@pytest.mark.long(kind="volume")
 def test_non_ascii_metadata(bucket):
     """Accepts UTF-8 as well as the RFC 2047 encoding that AWS returns."""
     bucket.raw("PUT", "k", {"x-amz-meta-a": "é日本"}).raise_for_status()
@@ -101,6 +107,7 @@ def test_copy_within_and_across_buckets(gateway, bucket):
         bucket.copy_object(Key=key, CopySource=source)
 
 
+@pytest.mark.long(kind="nfs")
 def test_odd_keys_and_batch_delete(bucket):
     keys = [
         " ",
@@ -153,6 +160,7 @@ def test_keys_that_cannot_be_paths(bucket):
     assert bucket.listing() == ["d/f"]
 
 
+@pytest.mark.long(kind="volume")
 def test_other_features_are_not_implemented(bucket):
     for path in ["?policy", "?lifecycle", "?versioning", "?cors", "k?acl", "k?tagging"]:
         assert_error(bucket.raw("PUT", path, {}), 501, "NotImplemented")

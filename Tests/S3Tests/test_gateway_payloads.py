@@ -8,7 +8,10 @@ import pytest
 
 from gateways import MIB, PART, assert_error, checksum, digest, fails, send
 
+pytestmark = pytest.mark.one_node
 
+
+@pytest.mark.long(kind="nfs")
 def test_checksums(bucket):
     data = PART[:70_001]
     for algorithm in ["CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"]:
@@ -31,6 +34,7 @@ def test_copy_keeps_the_checksum(gateway, bucket, kind):
 
 
 @pytest.mark.parametrize("signed", [False, True])
+@pytest.mark.long(kind="nfs")
 def test_aws_chunked_with_trailer(bucket, signed):
     chunks = [PART[:65_536], b"last chunk", b""]
     data = b"".join(chunks)
@@ -72,6 +76,7 @@ def begin_put(bucket, length, body):
     return connection
 
 
+@pytest.mark.long(kind="nfs")
 def test_oversized_put_is_refused_before_its_body(bucket):
     connection = begin_put(bucket, (5 << 30) + 1, None)
     assert b"<Code>EntityTooLarge</Code>" in connection.getresponse().read()

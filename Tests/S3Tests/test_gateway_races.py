@@ -3,9 +3,11 @@
 import os
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from botocore.exceptions import ClientError
 
 from gateways import MIB, Upload, assert_error, concurrently, etag
+from tiers import count
 
 
 def race(bucket, key, label, **condition):
@@ -24,14 +26,14 @@ def race(bucket, key, label, **condition):
 
 
 def test_conditional_writers_have_one_winner(bucket):
-    keys = [f"{number}/k" for number in range(5)]
+    keys = [f"{number}/k" for number in range(count(quick=2, long=5))]
     for key in keys:
         race(bucket, key, "replace", IfMatch=race(bucket, key, "create", IfNoneMatch="*"))
     assert bucket.listing() == keys
 
 
 def test_get_during_overwrites_is_never_torn(bucket):
-    versions = [os.urandom(2 * MIB + number) for number in range(12)]
+    versions = [os.urandom(2 * MIB + number) for number in range(count(quick=4, long=12))]
     bucket.put("k", versions[0])
     with ThreadPoolExecutor(3) as pool:
         writes = [pool.submit(bucket.via(node).put, "k", data) for node, data in enumerate(versions)]
@@ -50,7 +52,7 @@ def test_get_during_overwrites_is_never_torn(bucket):
 def test_puts_race_with_deletes_that_prune_parents(bucket):
     def churn(node):
         key = f"a/b/c/{node}"
-        for _ in range(12):
+        for _ in range(count(quick=3, long=12)):
             bucket.via(node).put(key, b"x")
             assert bucket.via(node + 1).get(key) == b"x"
             bucket.via(node).delete_object(Key=key)
@@ -60,7 +62,7 @@ def test_puts_race_with_deletes_that_prune_parents(bucket):
 
 
 def test_concurrent_deletes_of_the_last_keys_leave_no_prefix(bucket):
-    for _ in range(5):
+    for _ in range(count(quick=2, long=5)):
         concurrently(lambda node: bucket.via(node).put(f"a/b/{node}"), range(3))
         concurrently(lambda node: bucket.via(node).delete_object(Key=f"a/b/{node}"), range(3))
         assert bucket.listing() == []
@@ -77,6 +79,7 @@ def slow_put(bucket, path, meanwhile):
     return bucket.raw("PUT", path, {"content-length": str(40 * MIB + 1)}, body())
 
 
+@pytest.mark.long(kind="nfs")
 def test_slow_put_keeps_keys_in_a_recreated_directory(bucket):
     bucket.put("d/old")
     response = slow_put(bucket, "d/sub/x", lambda: (bucket.delete_object(Key="d/old"), bucket.put("d/sub/y")))
@@ -84,6 +87,7 @@ def test_slow_put_keeps_keys_in_a_recreated_directory(bucket):
     assert bucket.listing() == ["d/sub/x", "d/sub/y"]
 
 
+@pytest.mark.long(kind="nfs")
 def test_slow_put_does_not_replace_a_new_prefix(bucket):
     assert_error(slow_put(bucket, "a", lambda: bucket.put("a/1")), 400, "InvalidArgument")
     assert bucket.listing() == ["a/1"]

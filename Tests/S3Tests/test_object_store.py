@@ -14,9 +14,10 @@ from bucket_nodes import CACHE, MIB, Files, attach, disk_bytes, metric, restart,
 from clusters import wait_for
 from deployments import atoll
 from servers import Proxy
+from tiers import LONG, count
 
 
-@pytest.fixture(params=["minio", "garage"])
+@pytest.fixture(params=["minio", pytest.param("garage", marks=pytest.mark.long)])
 def server(request):
     return request.getfixturevalue(request.param)
 
@@ -37,6 +38,7 @@ def peak_disk(node, action):
 
 
 @pytest.mark.parametrize("kind", ["volume", "nfs"])
+@pytest.mark.long(kind="nfs")
 def test_ten_times_the_cache_is_stored_and_read(deploy, server, kind):
     deployment = deploy()
     [node] = deployment.nodes
@@ -64,7 +66,7 @@ def test_gc_frees_the_bucket(deploy, server):
     bucket = attach(node, server)
     files = Files(deployment.start())
     files.put("/kept", MIB // 4)
-    files.put("/large", 2 * CACHE)
+    files.put("/large", count(quick=CACHE + 4 * MIB, long=2 * CACHE))
     wait_for_uploads(node)
     files.cli("rm", "/large")
     files.cli("prune", "--keep", 1, "--yes")
@@ -137,9 +139,9 @@ def test_data_of_the_first_release_moves_to_a_bucket(deploy, minio):
     assert not (node.directory / "data/chunks/packs/0000000001.pack").exists()
 
     restart_cold(node)
-    for version, note, count in [(2, "one\n", 5000), (3, "two\n", 5000), (4, "two\n", 6000)]:
+    for version, note, last in [(2, "one\n", 5000), (3, "two\n", 5000), (4, "two\n", 6000)]:
         assert deployment.cli("volume", "get", "data", "/note", "-", "--at", version).stdout == note
-        assert deployment.cli("volume", "get", "data", "/dir/numbers", "-", "--at", version).stdout == numbers(count)
+        assert deployment.cli("volume", "get", "data", "/dir/numbers", "-", "--at", version).stdout == numbers(last)
     assert deployment.cli("nfs", "get", "share", "/numbers", "-").stdout == numbers(4000)
     assert metric(node, "downloaded_bytes_total") > 0
 
@@ -157,7 +159,7 @@ def test_conformance_suites(server):
         pytest.skip(f"{bundle} is not built")
     bucket, suites = server.make_bucket(), ["ChunkStoreContractTests", "BucketContractTests"]
     command = [bundle, "--testing-library", "swift-testing", "--filter", "|".join(suites), "--no-parallel"]
-    variables = os.environ | server.variables | {"ATOLL_TEST_BUCKET": f"s3://{bucket}"}
+    variables = os.environ | server.variables | {"ATOLL_TEST_BUCKET": f"s3://{bucket}"} | ({"ATOLL_TEST_LONG": "1"} if LONG else {})
     result = subprocess.run(command, env=variables, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert result.returncode == 0, result.stdout
     assert re.search(r"Test run with [1-9]\d* tests", result.stdout), result.stdout

@@ -8,6 +8,7 @@ import pytest
 from bucket_nodes import CACHE, MIB, Files, attach, disk_bytes, metric, restart, restart_cold, wait_for_uploads
 from clusters import wait_for
 from servers import MinIO, Proxy
+from tiers import count
 
 
 @pytest.fixture
@@ -131,7 +132,7 @@ def test_cold_read_uses_another_replica(deploy, minio, proxy):
     attach(node, minio, endpoint=proxy.endpoint)
     attach(other, minio)
     files = Files(deployment.start(), "volume", "--durability", "all")
-    files.put("/file", 2 * CACHE)
+    files.put("/file", count(quick=5 * MIB, long=2 * CACHE))
     restart_cold(node)
     proxy.throttle_all()
     files.verify()
@@ -163,6 +164,7 @@ def test_client_of_another_node_learns_the_cause(deploy, minio, proxy, kind, opt
 
 
 @pytest.mark.parametrize("store", ["minio", "garage"])
+@pytest.mark.long(store="garage")
 def test_replacement_node_serves_from_the_bucket(deploy, minio, proxy, request, store):
     server = request.getfixturevalue(store)
     deployment = deploy(4)
