@@ -7,7 +7,6 @@ import uuid
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from clusters import running_cluster
 from dashboards import Visitors
 from http_api import apis
 
@@ -37,14 +36,7 @@ def browser():
         yield playwright.chromium.launch(executable_path=chromium)
 
 
-@pytest.fixture(scope="session")
-def cluster(isolated_environment, tmp_path_factory):
-    """Three regions without added latency. Tests share it, so none may inject faults."""
-    with running_cluster(tmp_path_factory.mktemp("shared") / "cluster") as shared:
-        yield shared
-
-
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def api(cluster):
     """The HTTP API of the shared cluster's last node, which also serves its dashboard, with the admin token."""
     with apis(cluster) as nodes:

@@ -9,6 +9,8 @@ from playwright.sync_api import expect
 
 from dashboards import NARROW, overflows, scoped_token, screenshot
 
+pytestmark = pytest.mark.one_node
+
 MARKUP = '<b id="injected">bold</b> &amp; <img src="missing.png">'
 RUNNING_STEP, STOPPED_LIMIT = 50, 20
 

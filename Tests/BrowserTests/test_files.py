@@ -12,6 +12,8 @@ from clusters import wait_for
 from dashboards import NARROW, overflows, scoped_token, screenshot
 from filesystem_pages import button, confirm, heading, link, names, preview, put, read, session, tab
 
+pytestmark = pytest.mark.one_node
+
 KINDS = ["volume", "nfs"]
 SCRIPT = "<script>localStorage.setItem('ran', 'yes')</script>"
 ACTIVE_CONTENT = {
@@ -135,6 +137,7 @@ def test_open_page_follows_a_rename_and_a_deletion(visitors, cluster, api, name)
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long(kind="nfs")
 def test_create_upload_replace_and_delete(visitors, cluster, api, name, kind):
     filesystem = api.create(name, kind)
     page = visitors.open(cluster, f"/apps/default/{name}")

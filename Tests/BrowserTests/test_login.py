@@ -12,6 +12,8 @@ from playwright.sync_api import expect
 from clusters import REGIONS, Cluster
 from dashboards import Visitors, login_link, screenshot
 
+pytestmark = pytest.mark.one_node
+
 SUBMIT_FORM = """([action, name, value]) => {
   const form = Object.assign(document.createElement("form"), { action, method: "post", enctype: "text/plain" });
   form.append(Object.assign(document.createElement("input"), { name, value }));
@@ -201,6 +203,7 @@ def test_another_origin_cannot_frame_the_dashboard(foreign, origin):
 
 
 @pytest.mark.parametrize("kind", ["volume", "nfs"])
+@pytest.mark.long(kind="nfs")
 def test_the_link_for_a_name_lands_on_its_page(visitors, cluster, api, name, kind):
     api.create(name, kind)
     page = visitors.anonymous()

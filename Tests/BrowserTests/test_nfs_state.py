@@ -1,11 +1,14 @@
 """The clients and locks of a network file system, and the pages of both kinds during an outage."""
 
+import pytest
 from playwright.sync_api import expect
 
 from clusters import running_cluster, wait_for
 from dashboards import NARROW, overflows, screenshot
 from filesystem_pages import heading, link, names, preview, put, rows, session, tab
 from http_api import apis
+
+pytestmark = pytest.mark.one_node
 
 
 def test_locks_appear_and_disappear(visitors, cluster, api, name):

@@ -20,6 +20,8 @@ CROWD = {
     "eu-west-1": (53, -6), "eu-west-2": (52, 0), "eu-west-3": (49, 2), "eu-central-1": (50, 9),
     "ap-northeast-1": (36, 140), "ap-northeast-3": (35, 136), "ap-southeast-2": (-34, 151), "sa-east-1": (-24, -47),
 }  # fmt: skip
+UNLOCATED = dict.fromkeys("abcde", (None, None))
+WIDE = {"width": 1280, "height": 800}
 
 
 @pytest.fixture(scope="module")
@@ -122,8 +124,9 @@ def test_selecting_a_region_shows_only_its_links(page):
     expect(arcs).to_have_count(3)
 
 
-@pytest.mark.parametrize("viewport", [{"width": 1280, "height": 800}, NARROW], ids=["wide", "narrow"])
-@pytest.mark.parametrize("places", [CROWD, dict.fromkeys("abcde", (None, None))], ids=["twelve", "unlocated"])
+@pytest.mark.parametrize("viewport", [WIDE, NARROW], ids=["wide", "narrow"])
+@pytest.mark.parametrize("places", [CROWD, UNLOCATED], ids=["twelve", "unlocated"])
+@pytest.mark.long(viewport=WIDE, places=UNLOCATED)
 def test_many_regions_stay_legible(open_with_status, places, viewport):
     regions = [{"name": name, "title": None, "latitude": north, "longitude": east} for name, (north, east) in places.items()]
     page = open_with_status(viewport, regions=regions)

@@ -13,6 +13,7 @@ from pathlib import Path
 import atoll
 import storage
 from clusters import REGIONS, wait_for
+from tiers import count
 
 HOME, LOCAL, THIRD = REGIONS
 LOCAL_NODE = f"{LOCAL}-1"
@@ -22,8 +23,8 @@ MANUAL = ("--commit-every", 0)
 EVERY_SECOND = ("--commit-every", 1)
 
 
-def scaled(count):
-    return max(1, round(count * SCALE))
+def scaled(*, quick, long):
+    return max(1, round(count(quick=quick, long=long) * SCALE))
 
 
 def run(*command, **options):

@@ -49,7 +49,7 @@ def following(path, output):
 def test_followers_read_what_two_hosts_append_in_turns(create, tmp_path, access):
     share = create("nfs")
     points = [share.mount(region=HOME) for _ in range(2)]
-    lines = [b"line %05d\n" % number for number in range(scaled(150))]
+    lines = [b"line %05d\n" % number for number in range(scaled(quick=30, long=150))]
     (points[0] / "log").touch()
     with contextlib.ExitStack() as stack:
         outputs = [stack.enter_context(following(points[number % 2] / "log", tmp_path / f"tail{number}")) for number in range(4)]
@@ -87,18 +87,19 @@ def test_a_follower_reads_no_zeros_from_the_last_cached_page(create):
         return data
 
     with open(point / "log", "rb", 0) as reader:
-        for _ in range(scaled(25)):
+        for _ in range(scaled(quick=5, long=25)):
             assert len(os.pread(reader.fileno(), size, 0)) == size
             assert together(*[follow] * 4, append)[:4] == [line] * 4
             size += len(line)
 
 
 @pytest.mark.parametrize("is_mapped", [False, True], ids=["read", "mapped"])
+@pytest.mark.long(filesystem="nfs", is_mapped=False)
 def test_a_page_that_is_read_again_during_a_write_has_that_write(filesystem, tmp_path, is_mapped):
     program = tmp_path / "shared_page"
     run("gcc", "-O1", "-pthread", "-o", program, Path(__file__).with_name("shared_page.c"))
     point = filesystem.mount(region=HOME)
-    written, mapped = map(int, run(program, point / "page", scaled(4), int(is_mapped)).split())
+    written, mapped = map(int, run(program, point / "page", scaled(quick=1, long=4), int(is_mapped)).split())
     assert written > 0 and (mapped > 0) == is_mapped
     sync(point)
     assert struct.unpack_from("2q", filesystem.published()["page"]) == (written, mapped)

@@ -1,6 +1,7 @@
 """Requests on one file take effect in the order in which they were acknowledged, whatever other threads do meanwhile.
 
 The pauses of a few milliseconds move a request across the time in which another is in flight. No result depends on them.
+They advance in steps of three, so that a few rounds span the whole range.
 """
 
 import os
@@ -23,13 +24,13 @@ def differing(actual, expected):
 
 def test_a_file_that_is_read_while_it_is_closed_is_complete(filesystem):
     point, content = filesystem.mount(), random.randbytes(2 * MIB)
-    expected = {f"file{number}": content for number in range(scaled(20))}
+    expected = {f"file{number}": content for number in range(scaled(quick=4, long=20))}
     with ThreadPoolExecutor(1) as pool:
         for number, name in enumerate(expected):
             with open(point / name, "wb", 0) as writer, open(point / name, "rb", 0) as reader:
                 writer.write(content)
                 read = pool.submit(os.pread, reader.fileno(), 1000, 10_000)
-                time.sleep(number % 10 / 1000)
+                time.sleep(3 * number % 10 / 1000)
                 os.fsync(writer)
                 writer.close()
                 assert read.result() == content[10_000:11_000]
@@ -38,15 +39,16 @@ def test_a_file_that_is_read_while_it_is_closed_is_complete(filesystem):
 
 
 @pytest.mark.parametrize("change", ["overwrite", "truncate"])
+@pytest.mark.long(filesystem="nfs", change="overwrite")
 def test_an_older_write_does_not_undo_a_later_change(filesystem, change):
     point, expected = filesystem.mount(), {}
     with ThreadPoolExecutor(1) as pool:
-        for number in range(scaled(8)):
+        for number in range(scaled(quick=3, long=8)):
             name, content = f"file{number}", random.randbytes(2 * MIB)
             with open(point / name, "wb", 0) as file:
                 file.write(content)
                 syncing = pool.submit(sync, point)
-                time.sleep(number % 8 / 400)
+                time.sleep(3 * number % 8 / 400)
                 if change == "truncate":
                     file.truncate(10)
                     expected[name] = content[:10]
@@ -60,6 +62,7 @@ def test_an_older_write_does_not_undo_a_later_change(filesystem, change):
 
 
 @pytest.mark.parametrize("old", [b"", b"o" * MIB], ids=["new", "overwritten"])
+@pytest.mark.long(filesystem="nfs", old=b"")
 def test_parallel_reads_see_unflushed_writes(filesystem, old):
     point, offsets = filesystem.mount(), [10_000, 600_000]
     barrier = threading.Barrier(len(offsets), timeout=60)
@@ -69,7 +72,7 @@ def test_parallel_reads_see_unflushed_writes(filesystem, old):
             barrier.wait()
             return os.pread(reader.fileno(), 100, offset)
 
-    for number in range(scaled(5)):
+    for number in range(scaled(quick=2, long=5)):
         path, content = point / f"file{number}", random.randbytes(MIB)
         path.write_bytes(old)
         with open(path, "r+b", 0) as writer:
@@ -79,7 +82,7 @@ def test_parallel_reads_see_unflushed_writes(filesystem, old):
 
 def test_a_read_sees_its_own_write_while_another_thread_syncs(filesystem):
     with open(filesystem.mount() / "file", "w+b", 0) as file:
-        count = scaled(80)
+        count = scaled(quick=20, long=80)
         file.truncate(count * 65_536)
         with repeating(lambda: os.fsync(file)):
             for number in range(count):
@@ -91,7 +94,7 @@ def test_a_read_sees_its_own_write_while_another_thread_syncs(filesystem):
 def test_no_call_fails_beside_explicit_commits(cluster, volume):
     point, generator, expected, commits = volume.mount(*MANUAL), random.Random(1), {}, []
     with repeating(lambda: commits.append(cluster.cli("volume", "commit", point))) as [committer]:
-        while len(commits) < scaled(15) and not committer.done():
+        while len(commits) < scaled(quick=4, long=15) and not committer.done():
             path, content = point / f"file{generator.randrange(4)}", bytearray(b"\xff" * 300_000)
             path.write_bytes(content)
             with open(path, "r+b", 0) as file:

@@ -25,7 +25,7 @@ def origin(tmp_path_factory):
     """A repository whose pack has deltas. A clone resolves them in threads, which read the pack while it is open for writing."""
     directory, generator = tmp_path_factory.mktemp("origin"), random.Random(1)
     git(directory, "init")
-    for revision in range(scaled(20)):
+    for revision in range(scaled(quick=5, long=20)):
         for number in range(10):
             with open(directory / f"file{number}", "a") as file:
                 print(generator.randbytes(500 if revision else 100_000).hex(), file=file)
@@ -35,9 +35,10 @@ def origin(tmp_path_factory):
     return directory
 
 
+@pytest.mark.long(filesystem="nfs")
 def test_git_clone_and_gc(filesystem, origin):
     point = filesystem.mount(*(EVERY_SECOND if filesystem.kind == "volume" else ()))
-    bare = [f"bare{number}" for number in range(scaled(1))]
+    bare = [f"bare{number}" for number in range(scaled(quick=1, long=1))]
     for name in bare:
         git(point, "clone", "--template=", "--bare", origin.as_uri(), name)
     git(point, "clone", "--template=", origin.as_uri(), "work")
@@ -64,8 +65,9 @@ parts.a: $(patsubst %.c,%.o,$(wildcard part*.c))
 """
 
 
+@pytest.mark.long(filesystem="volume")
 def test_parallel_build(filesystem):
-    point, parts = filesystem.mount(*(EVERY_SECOND if filesystem.kind == "volume" else ())), range(scaled(8))
+    point, parts = filesystem.mount(*(EVERY_SECOND if filesystem.kind == "volume" else ())), range(scaled(quick=3, long=8))
     (point / "Makefile").write_text(MAKEFILE)
     for part in parts:
         (point / f"part{part}.c").write_text(f'#include "factor.h"\nint part{part}(void) {{ return {part + 1} * FACTOR; }}\n')
@@ -136,8 +138,9 @@ def checked_count(files, directory):
 
 
 @pytest.mark.parametrize("journal_mode", ["delete", "wal"])
+@pytest.mark.long(filesystem="nfs", journal_mode="delete")
 def test_sqlite_with_two_writers(filesystem, journal_mode, tmp_path):
-    point, count = filesystem.mount(), scaled(6)
+    point, count = filesystem.mount(), scaled(quick=3, long=6)
     create_database(point / "db", journal_mode)
     together(*[lambda: [insert_record(point / "db") for _ in range(count)]] * 2)
     sync(point)
@@ -151,7 +154,7 @@ def test_sqlite_is_intact_in_every_version(volume, journal_mode, tmp_path):
     (point / "data").mkdir()
     create_database(point / "data/db", journal_mode)
     sync(point)
-    first = volume.versions()[-1]
+    first, commits = volume.versions()[-1], scaled(quick=3, long=6)
 
     def write():
         for count in itertools.count(1):
@@ -161,7 +164,7 @@ def test_sqlite_is_intact_in_every_version(volume, journal_mode, tmp_path):
 
     def await_versions():
         try:
-            wait_for(lambda: volume.versions()[-1] >= first + scaled(6), timeout=scaled(6) * 10)
+            wait_for(lambda: volume.versions()[-1] >= first + commits, timeout=max(60, commits * 10))
         finally:
             done.set()
 
@@ -175,7 +178,7 @@ def test_sqlite_is_intact_in_every_version(volume, journal_mode, tmp_path):
 
 
 def test_sqlite_with_writers_on_two_hosts(create, tmp_path):
-    share, count = create("nfs"), scaled(8)
+    share, count = create("nfs"), scaled(quick=3, long=8)
     points = [share.mount(), share.mount(region=THIRD)]
     create_database(points[0] / "db", "delete")
     together(*[lambda point=point: [insert_record(point / "db") for _ in range(count)] for point in points])

@@ -103,7 +103,7 @@ def test_sync_reports_once_an_error_that_a_shell_ignored(create):
 
 
 def test_one_of_two_conditional_deletions_wins(cluster, volume, faults):
-    names = [f"job{number}" for number in range(scaled(3))]
+    names = [f"job{number}" for number in range(scaled(quick=1, long=3))]
     volume.put(dict.fromkeys(names, b"job"))
     # Both regions check the condition before either hears of the other's deletion.
     for region in (LOCAL, THIRD):

@@ -281,6 +281,7 @@ def test_everything_survives_the_loss_of_the_cluster(deploy, tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long(kind="nfs")
 def test_a_second_backup_adds_only_new_chunks(cluster, tmp_path, kind):
     name, content = f"incremental-{kind}", noise(4, 3 * MIB)
     filesystem = create(cluster, kind, name)
@@ -413,6 +414,7 @@ def test_a_bad_backup_is_refused_and_changes_nothing(cluster, tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long(kind="nfs")
 def test_exceeded_quotas_are_restored_even_after_an_interruption(cluster, tmp_path, kind):
     name, copy = f"full-{kind}", f"refilled-{kind}"
     filesystem = create(cluster, kind, name)

@@ -72,12 +72,14 @@ def debian_root(scratch, dist):
     return scratch / "debian"
 
 
+@pytest.mark.long
 def test_checksums_cover_exactly_the_three_packages(dist):
     checked = run("sha256sum", "--check", "SHA256SUMS", cwd=dist).stdout.replace(": OK", "").split()
     assert sorted(Path(name).suffix for name in checked) == [".deb", ".gz", ".whl"]
     assert files(dist) == {*checked, "SHA256SUMS"}
 
 
+@pytest.mark.long
 def test_the_tarball_needs_only_glibc(scratch, dist):
     tarball = next(dist.glob("*.tar.gz"))
     run("tar", "-xzf", tarball, "-C", scratch)
@@ -91,6 +93,7 @@ def test_the_tarball_needs_only_glibc(scratch, dist):
         assert text in notices
 
 
+@pytest.mark.long
 def test_the_debian_package_declares_its_libraries_and_ships_no_configuration(debian_root):
     depends = re.search(r"^Depends: (.*)", (debian_root / "DEBIAN/control").read_text(), re.MULTILINE)[1]
     for library in ("libc6", "libexpat", "libfuse3", "libisal", "libsqlite3", "libssl", "libzstd"):
@@ -102,6 +105,7 @@ def test_the_debian_package_declares_its_libraries_and_ships_no_configuration(de
     run("md5sum", "--check", "DEBIAN/md5sums", cwd=debian_root)
 
 
+@pytest.mark.long
 def test_systemd_accepts_the_unit(debian_root, tmp_path):
     require("systemd-analyze")
     unit = (debian_root / "lib/systemd/system/atoll.service").read_text()
@@ -111,6 +115,7 @@ def test_systemd_accepts_the_unit(debian_root, tmp_path):
     assert "atoll.service" not in run("systemd-analyze", "verify", "--man=no", tmp_path / "atoll.service").stderr
 
 
+@pytest.mark.long
 def test_the_man_page_describes_every_command(debian_root):
     require("groff")
     page = gzip.decompress((debian_root / "usr/share/man/man1/atoll.1.gz").read_bytes()).decode()
@@ -125,6 +130,7 @@ def test_the_man_page_describes_every_command(debian_root):
 @pytest.mark.parametrize(
     ("shell", "path"), [("bash", "bash-completion/completions/atoll"), ("zsh", "zsh/*/_atoll"), ("fish", "fish/*/atoll.fish")]
 )
+@pytest.mark.long
 def test_shells_parse_the_completions(debian_root, shell, path):
     require(shell)
     (script,) = (debian_root / "usr/share").glob(path)
@@ -141,11 +147,13 @@ def test_the_program_prints_valid_completions(shell, tmp_path):
     run(shell, "-n", script)
 
 
+@pytest.mark.long
 def test_bash_completes_a_subcommand(debian_root):
     script = 'source "$1"; COMP_WORDS=(atoll volume cre); COMP_CWORD=2; _atoll atoll cre volume; echo "${COMPREPLY[@]}"'
     assert run("bash", "-c", script, "bash", debian_root / "usr/share/bash-completion/completions/atoll").stdout == "create\n"
 
 
+@pytest.mark.long
 def test_the_wheel_installs_the_program_and_an_sdk_that_prefers_it(scratch, dist):
     prefix = scratch / "pip"
     run(sys.executable, "-m", "pip", "install", "--no-deps", "--ignore-installed", "--prefix", prefix, next(dist.glob("*manylinux*.whl")))
@@ -160,6 +168,7 @@ def test_the_wheel_installs_the_program_and_an_sdk_that_prefers_it(scratch, dist
     assert run(*find, env={**variables, "ATOLL_BINARY": str(other)}).stdout.strip() == str(other)
 
 
+@pytest.mark.long
 def test_uninstall_removes_what_install_wrote_and_nothing_else(scratch, source):
     root = scratch / "destdir"
     (root / "opt/x/bin").mkdir(parents=True)
@@ -184,6 +193,7 @@ def test_a_mistake_gets_one_line_and_installs_nothing(source, tmp_path):
         assert not any(tmp_path.iterdir())
 
 
+@pytest.mark.long
 def test_swift_calls_only_what_it_can_import_from_a_newer_libfuse(tmp_path):
     """Swift cannot import function-like macros, into which libfuse turns functions from time to time."""
     require("micromamba", "gcc")

@@ -11,6 +11,7 @@ import pytest
 from clusters import PLAIN_HTTP, wait_for
 from deployments import Deployment
 from test_monitoring import Scrape
+from tiers import count
 
 KINDS = ["volume", "nfs"]
 
@@ -150,7 +151,7 @@ def test_any_node_serves_quotas_and_du(deploy):
 def test_concurrent_changes_do_not_undo_each_other(single):
     volume = create(single, "volume", "contended")
     with ThreadPoolExecutor(3) as pool:
-        for value in range(1, 6):
+        for value in range(1, 1 + count(quick=2, long=5)):
             changes = [("/quota", "quota_bytes"), ("", "quota_files"), ("/retention", "kept_versions")]
             for reply in [pool.submit(api, single, "PATCH", volume + route, json={field: value}) for route, field in changes]:
                 reply.result().raise_for_status()

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from clusters import running_cluster, wait_for
+from tiers import count
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not os.path.exists("/dev/fuse"), reason="mounting needs root and /dev/fuse")
 
@@ -123,9 +124,11 @@ def outcome(change, root):
 
 
 @pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.long(seed=2)
 def test_random_changes_match_a_local_disk(mount, tmp_path, seed):
     point, generator = mount(), random.Random(seed)
-    for turn in range(4):
+    turns = range(count(quick=2, long=4))
+    for turn in turns:
         local, mounted = tmp_path / str(turn), point / str(turn)
         local.mkdir()
         mounted.mkdir()
@@ -136,7 +139,7 @@ def test_random_changes_match_a_local_disk(mount, tmp_path, seed):
         assert picture(mounted) == picture(local)
     commit(point)
     later = mount()
-    for turn in range(4):
+    for turn in turns:
         assert picture(later / str(turn)) == picture(tmp_path / str(turn))
 
 

@@ -81,6 +81,7 @@ def mixed(tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long(kind="nfs")
 def test_small_files_share_requests(single, kind, tmp_path):
     """There are more files than one batch holds."""
     name, root = f"many-{kind}", tmp_path / "tree"
@@ -124,6 +125,7 @@ def test_a_second_upload_sends_what_differs_in_content(single, kind, mixed, tmp_
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long(kind="nfs")
 def test_extended_attributes_are_part_of_the_comparison(single, kind, tmp_path):
     name, root = f"attributes-{kind}", tmp_path / "tree"
     (root / "d").mkdir(parents=True)
