@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the `sh` blocks of a page in order, in one bash shell with `set -e`, in an empty temporary directory.
+"""Runs the `sh` and `python` blocks of a page in order, in one bash shell with `set -e`, in a temporary directory.
+
+Each `python` block is a program of its own, run by the shell's current `python3`.
 
 A block directly preceded by the line `<!-- not run -->` is skipped. However the run ends, mounts below the directory are
 unmounted and clusters in it are stopped.
@@ -21,20 +23,37 @@ from types import FrameType
 import markdown_text
 
 SKIP = "<!-- not run -->"
+CHECKOUT_FOLDERS = ("deploy", "docs", "Sources/PythonSDK")
+RELEASE_PROGRAM = ".build/release/release/atoll"
 CLEANUP_STEP_SECONDS = 60
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+def command_for(block: markdown_text.Block) -> str:
+    if block.language == "sh":
+        return block.code
+    program = f"example_{block.line}.py"
+    return f"printf '%s\\n' {shlex.quote(block.code)} > {program}\npython3 {program}"
+
+
+def copy_checkout(checkout: Path, work: Path, atoll: Path) -> None:
+    """Makes `work` resemble the checkout after `make release`. Copies it, so that the page cannot change the original."""
+    for name in CHECKOUT_FOLDERS:
+        shutil.copytree(checkout / name, work / name, ignore=shutil.ignore_patterns(".*", "__pycache__"))
+    (work / RELEASE_PROGRAM).parent.mkdir(parents=True)
+    (work / RELEASE_PROGRAM).symlink_to(atoll)
 
 
 def script_for(page: Path, finished: Path) -> str:
     """Returns the page's commands. They create `finished` last, so that an early `exit 0` is noticed."""
     blocks = markdown_text.parse(page.read_text(encoding="utf-8")).blocks
-    runnable = [block for block in blocks if block.language == "sh" and block.preceding_line != SKIP]
+    runnable = [block for block in blocks if block.language in ("sh", "python") and block.preceding_line != SKIP]
     if not runnable:
-        raise ValueError("no `sh` block to run")
+        raise ValueError("no `sh` or `python` block to run")
     lines = ["set -e"]
     for block in runnable:
         # `set -e` ignores a failure on the left of `&&`; the status of a block's last command is checked regardless.
-        lines += [f"printf '\\n== %s\\n' {shlex.quote(f'{page}:{block.line}')}", block.code, "(exit $?)"]
+        lines += [f"printf '\\n== %s\\n' {shlex.quote(f'{page}:{block.line}')}", command_for(block), "(exit $?)"]
     return "\n".join([*lines, f": > {shlex.quote(str(finished))}", ""])
 
 
@@ -97,6 +116,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("atoll", type=Path, help="the program to put on PATH as `atoll`")
     parser.add_argument("--page", type=Path, default=Path("docs/start.md"))
+    parser.add_argument("--checkout", type=Path, help="start in a partial copy of this checkout; the page must put its build on PATH")
     parser.add_argument("--timeout", type=float, default=300, metavar="SECONDS", help="limit for all blocks together (default: 300)")
     arguments = parser.parse_args()
     if not (arguments.atoll.is_file() and os.access(arguments.atoll, os.X_OK)):
@@ -107,13 +127,17 @@ def main() -> int:
     folder = Path(tempfile.mkdtemp(prefix="atoll-start-")).resolve()
     # The page must not reach a cluster that the caller's environment selects.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ATOLL_")}
-    environment |= {"PATH": f"{folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}", "TMPDIR": str(folder / "tmp")}
+    # The Python SDK starts its own cluster below XDG_DATA_HOME, where the cleanup must find it.
+    environment |= {"TMPDIR": str(folder / "tmp"), "XDG_DATA_HOME": str(folder / "share")}
+    with_atoll = environment | {"PATH": f"{folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}"}
     try:
         for name in ("bin", "tmp", "work"):
             (folder / name).mkdir()
         (folder / "bin/atoll").symlink_to(arguments.atoll.resolve())
+        if arguments.checkout:
+            copy_checkout(arguments.checkout, folder / "work", arguments.atoll.resolve())
         (folder / "page.sh").write_text(script_for(arguments.page, folder / "finished"), encoding="utf-8")
-        failure = run_shell(folder / "page.sh", folder / "work", environment, arguments.timeout)
+        failure = run_shell(folder / "page.sh", folder / "work", environment if arguments.checkout else with_atoll, arguments.timeout)
         if failure is None and not (folder / "finished").exists():
             failure = "the shell exited before the last block"
     except (OSError, ValueError) as error:
@@ -121,7 +145,7 @@ def main() -> int:
     finally:
         for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
-        clean = clean_up(folder, environment)
+        clean = clean_up(folder, with_atoll)
     if failure:
         print(f"{arguments.page}: {failure}", file=sys.stderr)
         return 1

@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 import cli_reference
+import run_start
 
 
 class ToolTest(unittest.TestCase):
@@ -62,6 +63,21 @@ class LinkTests(ToolTest):
         self.expect(1, "broken links: 2", "check_links.py")
 
 
+class LengthTests(ToolTest):
+    def test_one_word_over_the_limit_fails(self) -> None:
+        self.write("docs/start.md", "word\n" * 1_000)
+        self.write("docs/guides/a.md", "word  " * 20_000)
+        self.write("docs/concepts/b.md", "word " * 4_000)
+        self.write("docs/reference/c.md", "not counted")
+        self.expect(0, "25,000 of 25,000 words", "check_length.py")
+        self.write("docs/guides/nested/d.md", "word")
+        self.expect(1, "1 over the limit", "check_length.py")
+
+    def test_missing_pages_fail(self) -> None:
+        self.write("docs/start.md", "word")
+        self.expect(2, "matches docs/guides", "check_length.py")
+
+
 class StartTests(ToolTest):
     def run_page(self, status: int, message: str, page: str, *arguments: str) -> None:
         self.stub(f'echo "$1" >> "{self.root}/calls"')
@@ -75,6 +91,24 @@ class StartTests(ToolTest):
         page = '```sh\nx=up\ntest -z "$(ls -A)"\n```\n<!-- not run -->\n```sh\nfalse\n```\n```text\nfalse\n```\n```sh\natoll $x\n```'
         self.run_page(0, "all blocks ran", page)
         self.assertEqual(self.calls(), ["up"])
+
+    def test_python_blocks_see_what_the_blocks_before_them_did(self) -> None:
+        up, down = "```sh\nexport STATE=up\n```\n", "```sh\nSTATE=down\n```\n"
+        example = "```python\nimport os\nassert os.environ['STATE'] == 'up', 'the cluster is down'\n```\n"
+        self.run_page(0, "all blocks ran", up + example + down)
+        self.run_page(1, "AssertionError: the cluster is down", up + down + example)
+
+    def test_a_page_finds_the_build_in_a_copy_of_the_checkout(self) -> None:
+        for name in run_start.CHECKOUT_FOLDERS:
+            self.write(f"{name}/file", "")
+        page = f'```sh\nrm docs/file\ntest ! "$(command -v atoll)" -ef "{self.root}/atoll"\n{run_start.RELEASE_PROGRAM} up\n```'
+        self.run_page(0, "all blocks ran", page, "--checkout", ".")
+        self.assertEqual(self.calls(), ["up"])
+        self.assertTrue((self.root / "docs/file").exists())
+
+    def test_a_cluster_of_the_sdk_is_stopped(self) -> None:
+        self.run_page(0, "all blocks ran", '```sh\nmkdir "${XDG_DATA_HOME:?}"\ntouch "$XDG_DATA_HOME/cluster.json"\n```')
+        self.assertEqual(self.calls(), ["down"])
 
     def test_a_failure_ends_the_run_and_stops_the_cluster(self) -> None:
         self.run_page(1, "status 1", "```sh\nmkdir c\ntouch c/cluster.json\nfalse\natoll status\n```")
@@ -91,7 +125,7 @@ class StartTests(ToolTest):
     def test_pages_that_do_not_run_to_the_end_fail(self) -> None:
         self.run_page(1, "status 1", "```sh\nfalse && true\n```\n```sh\ntrue\n```")
         self.run_page(1, "before the last block", "```sh\nexit 0\n```")
-        self.run_page(1, "no `sh` block", "# Empty")
+        self.run_page(1, "no `sh` or `python` block", "# Empty")
 
 
 class ReferenceTests(ToolTest):
