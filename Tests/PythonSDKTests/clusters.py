@@ -12,6 +12,8 @@ from pathlib import Path
 import atoll
 
 REGIONS = ["us-east-1", "eu-west-1", "ap-northeast-1"]
+#: Shell commands for a private mount namespace. They give /dev/fuse the mode that udev would, on a machine without udev.
+FUSE_FOR_ALL_USERS = "mkdir dev; mount -t tmpfs none dev; cp -a /dev/fuse dev; chmod 666 dev/fuse; mount --bind dev/fuse /dev/fuse; "
 # Options of an httpx client without TLS. By default each new client loads the CA bundle, which takes 30 ms of processor time.
 PLAIN_HTTP = {"trust_env": False, "verify": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}
 

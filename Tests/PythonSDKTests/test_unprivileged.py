@@ -9,6 +9,7 @@ import httpx
 import pytest
 
 import atoll
+from clusters import FUSE_FOR_ALL_USERS
 
 pytestmark = pytest.mark.one_node
 
@@ -42,7 +43,8 @@ def test_mount_paths_in_directories_that_the_user_cannot_write(cluster, name):
         os.chown(home, USER, USER)
         # The checkout and the virtual environment may be in root's home, so they are bound to places that the user can reach.
         visible = {"bin": Path(cluster.program).parent, "site": Path(httpx.__file__).parents[1], "sdk": Path(atoll.__file__).parents[1]}
-        script = "set -e; " + "".join(f'mkdir {link}; mount --bind "${link}" {link}; ' for link in visible) + 'exec "$@"'
+        binds = "".join(f'mkdir {link}; mount --bind "${link}" {link}; ' for link in visible)
+        script = f'set -e; {FUSE_FOR_ALL_USERS}{binds}exec "$@"'
         variables = {
             **{link: str(target) for link, target in visible.items()},
             "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",

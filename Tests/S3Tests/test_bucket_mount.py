@@ -16,7 +16,7 @@ import pytest
 
 import atoll
 from atoll.exception import AuthError, ExecutionError, InvalidError, NotFoundError, PermissionDeniedError, ServiceError
-from clusters import wait_for
+from clusters import FUSE_FOR_ALL_USERS, wait_for
 from servers import MinIO, Proxy, tool
 from tiers import count
 
@@ -276,7 +276,8 @@ def test_unprivileged_user_mounts_below_the_root_directory(cluster, minio, bucke
         shutil.copy(tool("rclone"), home)
         # These may be in root's home, so they are bound to places that the user can reach.
         visible = {"bin": Path(cluster.program).parent, "site": Path(httpx.__file__).parents[1], "sdk": Path(atoll.__file__).parents[1]}
-        script = "set -e; " + "".join(f'mkdir {link}; mount --bind "${link}" {link}; ' for link in visible) + 'exec "$@"'
+        binds = "".join(f'mkdir {link}; mount --bind "${link}" {link}; ' for link in visible)
+        script = f'set -e; {FUSE_FOR_ALL_USERS}{binds}exec "$@"'
         variables = {
             **visible,
             **minio.variables,
