@@ -1,4 +1,5 @@
 import NIOCore
+import Primitives
 import Synchronization
 
 /// Content of files as nodes gave it, in blocks: what the kernel will ask for next, and what it has let go of. It is as new
@@ -55,8 +56,8 @@ final class ContentCache: Sendable {
         let used: UInt64
     }
     fileprivate struct State {
-        var windows: [UInt64: Window] = [:]
-        var blocks: [Place: Block] = [:]
+        var windows = LRUTable<UInt64, Window>()
+        var blocks = LRUTable<Place, Block>()
         var bytes = 0
         /// Blocks that are on their way.
         var coming = 0
@@ -85,7 +86,7 @@ final class ContentCache: Sendable {
                 let place = Place(content: content, index: index)
                 switch state.blocks[place] {
                 case .here(let bytes, _)?:
-                    state.blocks[place] = .here(bytes, used: state.clock)
+                    state.blocks.insert(place, .here(bytes, used: state.clock))
                     let begin = max(0, range.lowerBound - index * Self.block)
                     let end = min(bytes.readableBytes, range.upperBound - index * Self.block)
                     if begin < end, let piece = bytes.getSlice(at: bytes.readerIndex + begin, length: end - begin) { pieces.append(piece) }
@@ -128,7 +129,7 @@ final class ContentCache: Sendable {
     func end(_ request: Request, _ bytes: ByteBuffer?) {
         state.withLock { state in
             state.clock += 1
-            for (open, window) in state.windows where window.used + Self.windowAge < state.clock { state.windows[open] = nil }
+            while let (open, window) = state.windows.oldest, window.used + Self.windowAge < state.clock { state.windows.remove(open) }
             state.coming -= request.blocks.count
             for index in request.blocks {
                 let place = Place(content: request.content, index: index)
@@ -138,7 +139,7 @@ final class ContentCache: Sendable {
                 }
                 let begin = min(bytes.readableBytes, (index - request.blocks.lowerBound) * Self.block)
                 let piece = bytes.getSlice(at: bytes.readerIndex + begin, length: min(Self.block, bytes.readableBytes - begin))
-                state.blocks[place] = .here(piece ?? ByteBuffer(), used: state.clock)
+                state.blocks.insert(place, .here(piece ?? ByteBuffer(), used: state.clock))
                 state.bytes += Self.block
             }
             if state.bytes > Self.limit { state.shrink() }
@@ -165,11 +166,9 @@ extension ContentCache.State {
 
     /// Notes a window; as much of it as fits beside the others.
     mutating func share(of window: ContentCache.Window, _ open: UInt64) -> Range<Int> {
-        windows[open] = window
-        if windows.count > ContentCache.windowLimit, let oldest = windows.min(by: { $0.value.used < $1.value.used }) {
-            windows[oldest.key] = nil
-        }
-        let total = windows.values.reduce(0) { $0 + $1.range.count }
+        windows.insert(open, window)
+        if windows.count > ContentCache.windowLimit, let oldest = windows.oldest { windows.remove(oldest.key) }
+        let total = windows.reduce(0) { $0 + $1.value.range.count }
         guard total > ContentCache.aheadLimit else { return window.range }
         // Less a run, since whole ones are asked for.
         return window.range.prefix(max(1, window.range.count * ContentCache.aheadLimit / total - ContentCache.run * ContentCache.block))
@@ -178,15 +177,15 @@ extension ContentCache.State {
     /// A quarter goes at once: then it need not be looked for each time. What came ahead of a program is older than what that has read
     /// since, and yet needed sooner: it goes only where nothing else is left.
     mutating func shrink() {
-        let ahead = Dictionary(grouping: windows.values, by: \.content)
-        let known = blocks.compactMap { place, block -> (place: ContentCache.Place, used: UInt64, isNeeded: Bool)? in
+        let ahead = Dictionary(grouping: windows.map(\.value), by: \.content)
+        let known = blocks.compactMap { place, block -> (place: ContentCache.Place, isNeeded: Bool)? in
             guard case .here(_, let used) = block else { return nil }
             // A run more at either end: the read that is being answered, and the rest of the last request.
             let near = (place.index - ContentCache.run) * ContentCache.block..<(place.index + 1 + ContentCache.run) * ContentCache.block
             // Whoever asked for what has just come has not seen it yet.
-            return (place, used, used == clock || ahead[place.content, default: []].contains { $0.range.overlaps(near) })
+            return (place, used == clock || ahead[place.content, default: []].contains { $0.range.overlaps(near) })
         }
-        for (place, _, isNeeded) in known.sorted(by: { $0.isNeeded == $1.isNeeded ? $0.used < $1.used : $1.isNeeded }) {
+        for (place, isNeeded) in known.filter({ !$0.isNeeded }) + known.filter(\.isNeeded) {
             guard bytes > (isNeeded ? ContentCache.limit : ContentCache.limit / 4 * 3) else { return }
             blocks[place] = nil
             bytes -= ContentCache.block

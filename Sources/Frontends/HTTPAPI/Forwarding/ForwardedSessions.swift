@@ -1,5 +1,6 @@
 internal import APIClient
 internal import FileAPI
+internal import Primitives
 internal import Synchronization
 
 /// The sessions that this node opened on other nodes for its clients.
@@ -15,36 +16,18 @@ final class ForwardedSessions: Sendable {
         }
     }
 
-    private struct State {
-        var entries: [SessionID: (holder: Holder, lastUse: UInt64)] = [:]
-        var clock: UInt64 = 0
-    }
+    private static let limit = 65_536
+    private let holders = Mutex(LRUTable<SessionID, Holder>())
 
-    private let limit: Int
-    private let state = Mutex(State())
-
-    init(limit: Int = 65_536) { self.limit = limit }
-
-    /// A client that never closes its session leaves an entry behind, so a full table drops its least recently used half.
+    /// A client that never closes its session leaves an entry behind, so a full table drops the least recently used one.
     func add(_ session: SessionID, at holder: Holder) {
-        state.withLock { state in
-            if state.entries.count >= limit {
-                let median = state.entries.values.map(\.lastUse).sorted()[limit / 2]
-                state.entries = state.entries.filter { $0.value.lastUse >= median }
-            }
-            state.clock += 1
-            state.entries[session] = (holder, state.clock)
+        holders.withLock { holders in
+            holders.insert(session, holder)
+            if holders.count > Self.limit, let oldest = holders.oldest { holders.remove(oldest.key) }
         }
     }
 
-    func holder(of session: SessionID) -> Holder? {
-        state.withLock { state in
-            guard let holder = state.entries[session]?.holder else { return nil }
-            state.clock += 1
-            state.entries[session] = (holder, state.clock)
-            return holder
-        }
-    }
+    func holder(of session: SessionID) -> Holder? { holders.withLock { $0.use(session) } }
 
-    func remove(_ session: SessionID) { state.withLock { $0.entries[session] = nil } }
+    func remove(_ session: SessionID) { holders.withLock { $0[session] = nil } }
 }
