@@ -10,7 +10,12 @@ SCRATCH ?= .build
 # Debug information slows every build. DEBUG_INFO=dwarf gives debuggers and profilers line numbers.
 DEBUG_INFO ?= none
 BUILD_OPTIONS := -debug-info-format $(DEBUG_INFO)
-DEBUG := --scratch-path $(SCRATCH)/debug $(BUILD_OPTIONS)
+DEBUG_OPTIONS := $(BUILD_OPTIONS)
+# WHOLE_MODULE=1 makes a full debug build faster and an incremental one slower.
+ifeq ($(WHOLE_MODULE),1)
+DEBUG_OPTIONS += $(addprefix -Xswiftc ,-whole-module-optimization -disable-batch-mode -num-threads 2)
+endif
+DEBUG := --scratch-path $(SCRATCH)/debug $(DEBUG_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
 PACKAGES := libsqlite3-dev libzstd-dev libisal-dev libssl-dev libexpat1-dev libfuse3-dev fuse3
 # What the tests of NFS use as clients: the kernel's own, in a process, and libnfs. Without them those tests are skipped.
@@ -27,7 +32,7 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
-.PHONY: demo test build release packages test-packages check format format-check bench soak fuzz mutants hashes record-hashes scenarios clean \
+.PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees \
     install uninstall dist test-dist test-operator test-mounts test-containers test-s3 test-upgrade bench-s3
 
@@ -59,13 +64,17 @@ test-dist: dist
 build: packages
 	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(DEBUG) --build-tests
 
-# Every test. JOBS names some of the jobs of Tests/CI/plan.py.
+# Every feature and every kind of fault, with small counts. JOBS names some of the jobs of Tests/CI/plan.py.
 test: build test-packages python-environment
 	./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
+# The same jobs with large counts and full matrices, and the slow jobs. docs/contributing.md says which JOBS to run after which change.
+test-long: build test-packages python-environment
+	ATOLL_TEST_LONG=1 ./Tests/CI/test.sh $(SCRATCH) $(JOBS)
+
 # The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.
 quick: packages
-	@./Tests/CI/quick.sh $(SCRATCH)/debug '$(T)' '$(FILTER)' $(BUILD_OPTIONS)
+	@./Tests/CI/quick.sh $(SCRATCH)/debug '$(T)' '$(FILTER)' $(DEBUG_OPTIONS)
 
 # The documentation tools and the Python tests use the debug build, or the program that ATOLL_BINARY names.
 ifdef ATOLL_BINARY
@@ -79,12 +88,14 @@ endif
 docs:
 	./docs/tools/cli_reference.py "$(TESTED_ATOLL)"
 
-# Tests the checkers, then checks the links and the command reference, and runs docs/start.md against a real cluster.
+# Tests the checkers, checks links, length and the command reference, and runs docs/start.md and README.md against real clusters.
 docs-check:
 	python3 -m unittest discover --quiet --start-directory docs/tools
 	./docs/tools/check_links.py
+	./docs/tools/check_length.py
 	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
 	./docs/tools/run_start.py "$(TESTED_ATOLL)"
+	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page README.md --checkout .
 
 # The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=
@@ -103,6 +114,13 @@ test-operator: python-environment test-packages
 # Real programs, threads, failovers and published versions on mounts. ATOLL_MOUNT_SCALE multiplies the counts.
 test-mounts: python-environment test-packages
 	$(PYTEST) Tests/MountTests $(PYTEST_ARGS)
+
+# Concurrent operations on a volume's mount, checked against a model: OPERATIONS without faults, and as many with node kills.
+OPERATIONS ?= 500000
+CHECK_MOUNT = $$(./deploy/binary-path.sh $(SCRATCH)/release release) check mount --threads 8 --kind volume --operations $(OPERATIONS)
+soak-mount: release
+	$(CHECK_MOUNT) --seed $(SEED)
+	$(CHECK_MOUNT) --seed $(SEED) --faults 2
 
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client:

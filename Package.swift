@@ -297,7 +297,7 @@ let package = Package(
             name: "ProcessTests",
             dependencies: [
                 "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "Transport", "APIClient", "AtollClient", "FUSEMount",
-                "PacketRouter", "Diagnostics", "Experiments", "Benchmarks", "atoll", arguments, httpClient, nioCore,
+                "PacketRouter", "Diagnostics", "Experiments", "Benchmarks", "atoll", "TestSupport", arguments, httpClient, nioCore,
             ], exclude: ["Fixtures"], swiftSettings: mixed),
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]

@@ -5,6 +5,9 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
+#: Set by `make test-long`. The tests read the same variable.
+IS_LONG = os.environ.get("ATOLL_TEST_LONG") == "1"
+
 PROCESSES = r"^ProcessTests\."
 # These measure time or processor use.
 TIMED = PROCESSES + r".*/(FailoverTests/|RegionsTests/|StartTests/nineNodesStartAndIdle)"
@@ -55,7 +58,6 @@ def swift(bundle: Path, name: str, only: str, skip: list[str], parallel: bool = 
 
 
 def in_background(job: Job) -> Job:
-    """Uses the idle scheduling class, because the compilers of `swift build` do not inherit a nice value."""
     return Job(job.name, ["chrt", "--idle", "0", *job.command], job.expected)
 
 
@@ -77,18 +79,18 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
         waiting.insert(2, make("test-s3"))
     else:
         print("Skipping test-s3: it needs micromamba to install the S3 servers and clients.")
-    if shutil.which("micromamba") and os.geteuid() == 0:
-        waiting.append(make("test-containers"))
-    else:
-        print("Skipping test-containers: it needs root, and micromamba to install helm and docker-compose.")
     waiting += [swift(bundle, "threads", THREADS, []), make("docs-check")]
 
-    computing = [make("test-client"), *(swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items())]
+    computing = [swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items()]
     computing.append(swift(bundle, "cores", ".", [PROCESSES, SOCKETS, THREADS, TIDY, *COMPUTING_JOBS.values()]))
+
+    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount", "test-dist", "test-containers"] if IS_LONG else []
 
     return [
         [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "sockets", SOCKETS, [], parallel=True)])],
         [Queue(1, [swift(bundle, "timed", TIMED, [])])],
         # Tests that start processes mostly wait. Those that only compute get the processor time that is left.
         [Queue(min(processors + 1, 4), waiting), Queue(max(processors - 1, 1), [in_background(job) for job in computing])],
+        # Most of these build something, so they run in turn.
+        [Queue(1, [make(target) for target in long_only])],
     ]

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from pathlib import Path
 
+import budgets
 import plan
 
 JOB_TIMEOUT_S = 3600
@@ -46,7 +47,9 @@ def run(job: plan.Job, logs: Path) -> Result:
 
 
 def report(result: Result) -> None:
-    print(f"{result.seconds:6.0f} s  {result.job.name}: {'FAILED, ' + result.failure if result.failure else 'passed'}")
+    outcome = f"FAILED, {result.failure}" if result.failure else "passed"
+    budget = None if plan.IS_LONG else budgets.JOBS[result.job.name]
+    print(budgets.line(f"{result.job.name}: {outcome}", result.seconds, budget))
     lines = result.output.splitlines()
     if not result.failure:
         # Skipped Swift tests, with their reasons.
@@ -98,6 +101,8 @@ def main() -> int:
     for name in chosen:
         if name not in names:
             parser.error(f"unknown job '{name}'; choose from {', '.join(names)}")
+        if not plan.IS_LONG and name not in budgets.JOBS:
+            parser.error(f"job '{name}' has no budget; add it to Tests/CI/budgets.py")
 
     logs: Path = options.scratch / "test-logs"
     logs.mkdir(parents=True, exist_ok=True)

@@ -35,7 +35,7 @@ import Testing
         for seed in 0..<Self.seeds { try Self.run("Cluster/" + name, ClusterServer(seed: UInt64(seed), node: 3, hasFaults: false)) }
     }
 
-    static let seeds = ProcessInfo.processInfo.environment["ATOLL_SCRIPT_SEEDS"].flatMap { Int($0) } ?? 8
+    static let seeds = Tier.count("ATOLL_SCRIPT_SEEDS", quick: 2, long: 8)
 
     private static func run(_ name: String, _ server: ClusterServer) throws {
         let driver = ServerDriver(server)

@@ -5,6 +5,7 @@ import Foundation
 import NIOCore
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 extension Processes {
@@ -90,8 +91,9 @@ extension Processes {
         /// has them, where it has a majority, and a volume has learners beside its voters. The latter has fewer rounds.
         @Test(arguments: [(nodesPerRegion: 1, share: 100), (nodesPerRegion: 3, share: 15)])
         func acknowledgedWritesSurviveKills(nodesPerRegion: Int, share percent: Int) async throws {
-            let asked = ProcessInfo.processInfo.environment["ATOLL_KILL_ROUNDS"].flatMap(Int.init) ?? 200
-            let rounds = max(1, asked * percent / 100)
+            let asked = Tier.count("ATOLL_KILL_ROUNDS", quick: 8, long: 200)
+            // Six rounds include each kind of kill.
+            let rounds = max(6, asked * percent / 100)
             let cluster = try LocalCluster(regions: ["a", "b", "c"], nodesPerRegion: nodesPerRegion)
             defer { cluster.end() }
             var random = SystemRandomNumberGenerator()

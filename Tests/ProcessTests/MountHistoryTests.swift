@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension Processes {
     /// Random operations of several processes against a model: `atoll check mount`. `ATOLL_MOUNT_OPERATIONS` makes them more.
     @Suite(.serialized) struct MountHistoryTests {
-        private static let operations = ProcessInfo.processInfo.environment["ATOLL_MOUNT_OPERATIONS"].flatMap { Int($0) } ?? 1_000
+        private static let operations = Tier.count("ATOLL_MOUNT_OPERATIONS", quick: 400, long: 1_000)
 
         private func check(_ words: [String]) throws -> CommandResult {
             let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-histories-\(UInt64.random(in: 0 ... .max))")

@@ -2,6 +2,7 @@ import Experiments
 import Foundation
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Benchmarks
@@ -16,7 +17,7 @@ private func withFolder<Value>(_ body: (URL) async throws -> Value) async throws
 extension Processes {
     /// `atoll check mount --threads`. `ATOLL_THREAD_OPERATIONS` and `ATOLL_THREAD_SEED` select longer or other runs on mounts.
     @Suite(.serialized) struct MountThreadCheckTests {
-        private static let operations = ProcessInfo.processInfo.environment["ATOLL_THREAD_OPERATIONS"].flatMap { Int($0) } ?? 2_000
+        private static let operations = Tier.count("ATOLL_THREAD_OPERATIONS", quick: 1_000, long: 2_000)
         private static let seed = ProcessInfo.processInfo.environment["ATOLL_THREAD_SEED"] ?? "1"
 
         @Test func aLocalDirectoryPasses() async throws {

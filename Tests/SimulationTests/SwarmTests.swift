@@ -1,6 +1,7 @@
 import Comparison
 import Primitives
 import StorageSimulation
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -9,8 +10,8 @@ import Testing
 @Suite struct SwarmTests {
     static let map = try! SettingsLibrary.map("aws")
 
-    /// 200 seeds. A failure says which command repeats it.
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    /// Ten seeds a batch. A failure says which command repeats it.
+    @Test(arguments: Tier.cases(0..<20 as Range<UInt64>, quick: 3))
     func whatIsPromisedHolds(batch: UInt64) {
         for seed in (batch * 10 + 1)...(batch * 10 + 10) {
             let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

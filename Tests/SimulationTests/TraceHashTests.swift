@@ -31,8 +31,8 @@ import Workloads
 
     @Test func whatIsRecordedCoversBothKindsOfDisks() {
         let swarm = Self.recorded.lines.filter { $0.scenario == "swarm" }
-        #expect(swarm.count { $0.storage == nil && (1...200).contains($0.seed) } >= 20, "SwarmTests runs seeds 1 to 200")
-        #expect(swarm.count { $0.storage == .real && (1_000..<1_060).contains($0.seed) } >= 10, "StoredWorldTests runs 1000 to 1059")
+        #expect(swarm.count { $0.storage == nil && (1...30).contains($0.seed) } >= 20, "the quick seeds of SwarmTests")
+        #expect(swarm.count { $0.storage == .real && (1_000..<1_012).contains($0.seed) } >= 10, "those of StoredWorldTests")
         #expect(Set(Self.recorded.lines.map(\.scenario)).isSuperset(of: ["steady-5", "gossip-15", "storage"]))
     }
 

@@ -1,12 +1,13 @@
 import Primitives
 import Storage
 import StorageSimulation
+import TestSupport
 import Testing
 
 /// The storage's own code on a disk that fails in every way POSIX allows (docs/internals/simulation.md#storage).
 @Suite struct StorageRunTests {
-    /// 600 seeds; `atoll simulate storage` runs as many as one likes. A failure says which command repeats it.
-    @Test(arguments: 0..<10 as Range<UInt64>)
+    /// 60 seeds a batch; `atoll simulate storage` runs as many as one likes. A failure says which command repeats it.
+    @Test(arguments: Tier.cases(0..<10 as Range<UInt64>, quick: 2))
     func whatWasAcknowledgedIsThere(batch: UInt64) {
         var crashes: UInt64 = 0
         var refusals: UInt64 = 0

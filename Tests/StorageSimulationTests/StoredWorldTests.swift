@@ -4,6 +4,7 @@ import Primitives
 import Simulation
 import Storage
 import StorageSimulation
+import TestSupport
 import Testing
 
 /// Worlds whose machines run the storage's own code on disks that fail (docs/internals/simulation.md#storage).
@@ -18,8 +19,8 @@ import Testing
         Simulation.run(.swarm(Self.map, seed: seed, storage: .real), seed: seed, storage: NodeStorage.maker(mutant: mutant))
     }
 
-    /// 60 seeds. A failure says which command repeats it.
-    @Test(arguments: 0..<10 as Range<UInt64>)
+    /// Six seeds a batch. A failure says which command repeats it.
+    @Test(arguments: Tier.cases(0..<10 as Range<UInt64>, quick: 2))
     func whatIsPromisedHolds(batch: UInt64) {
         for seed in (1_000 + batch * 6)..<(1_006 + batch * 6) {
             let result = run(seed)

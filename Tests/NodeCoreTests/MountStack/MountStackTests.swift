@@ -1,10 +1,11 @@
 import Foundation
 import NodeCore
+import TestSupport
 import Testing
 
 /// Threads on one mount of a volume, with lost replies, node deaths, failed commits, pruning and reloads. See `MountStackRun`.
 @Suite struct MountStackTests {
-    private static let seeds = ProcessInfo.processInfo.environment["ATOLL_STACK_SEEDS"].flatMap { UInt64($0) } ?? 6
+    private static let seeds = UInt64(Tier.count("ATOLL_STACK_SEEDS", quick: 3, long: 6))
 
     @Test func everyReadAndEveryVersionIsExact() async throws {
         var (steps, deaths) = (0, 0)
