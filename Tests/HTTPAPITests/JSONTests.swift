@@ -41,6 +41,18 @@ import Testing
         }
     }
 
+    @Test func binaryFieldsRoundTrip() throws {
+        for count in [0, 1, 2, 3, 1_000] {
+            let bytes = [0xff] + (0..<count).map { UInt8(truncatingIfNeeded: $0 * 37) }
+            let members = JSONWriter.text { writer in
+                writer.field("first", bytes: bytes)
+                writer.field("second", bytes: bytes.reversed())
+            }
+            let object = try JSONParser.parse(Array("{\(members)}".utf8))
+            #expect(try object.bytes("first") == bytes && object.bytes("second") == bytes.reversed())
+        }
+    }
+
     @Test func base64() {
         for (bytes, text) in [([], ""), ([0x66], "Zg=="), ([0x66, 0x6f], "Zm8="), ([0x66, 0x6f, 0x6f], "Zm9v"), ([0xff, 0xfe], "//4=")]
             as [([UInt8], String)]

@@ -1,45 +1,42 @@
 /// Base64 of RFC 4648 §4, padded.
 package enum Base64 {
     private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
+    /// The value of each character, or 255.
+    private static let digits = (0...255).map { UInt8(digit($0) ?? 255) }
 
     package static func encode(_ bytes: [UInt8]) -> String {
-        var out: [UInt8] = []
-        out.reserveCapacity((bytes.count + 2) / 3 * 4)
-        for start in stride(from: 0, to: bytes.count, by: 3) {
-            let group = bytes[start..<min(start + 3, bytes.count)]
-            var value: UInt32 = 0
-            for byte in group { value = value << 8 | UInt32(byte) }
-            value <<= UInt32(8 * (3 - group.count))
-            for index in 0..<4 {
-                out.append(index <= group.count ? alphabet[Int(value >> UInt32(18 - 6 * index)) & 63] : UInt8(ascii: "="))
+        let (alphabet, length) = (Self.alphabet, (bytes.count + 2) / 3 * 4)
+        return String(unsafeUninitializedCapacity: length) { out in
+            for group in 0..<length / 4 {
+                var value = 0
+                for index in 3 * group..<3 * group + 3 { value = value << 8 | (index < bytes.count ? Int(bytes[index]) : 0) }
+                for index in 0..<4 { out[4 * group + index] = alphabet[value &>> (18 - 6 * index) & 63] }
             }
+            for index in (4 * bytes.count + 2) / 3..<length { out[index] = UInt8(ascii: "=") }
+            return length
         }
-        return String(decoding: out, as: UTF8.self)
     }
 
     /// Nil where it is not base64; the padding may be missing, and the URL alphabet (§5) is taken too.
     package static func decode(_ text: String) -> [UInt8]? {
-        var out: [UInt8] = []
-        var value: UInt32 = 0
-        var bits: UInt32 = 0
-        var padding = 0
-        var count = 0
-        for character in text.utf8 {
-            if character == UInt8(ascii: "=") {
-                padding += 1
-                continue
-            }
-            guard padding == 0, let digit = digit(character) else { return nil }
-            count += 1
-            value = (value << 6 | digit) & 0xfffff
+        let (digits, characters) = (Self.digits, Array(text.utf8))
+        let count = characters.lastIndex { $0 != UInt8(ascii: "=") }.map { $0 + 1 } ?? 0
+        let padding = characters.count - count
+        guard padding <= 2, count % 4 != 1, padding == 0 || characters.count % 4 == 0 else { return nil }
+        var out = [UInt8](repeating: 0, count: count * 3 / 4)
+        var (value, bits, written) = (0, 0, 0)
+        for index in 0..<count {
+            let digit = digits[Int(characters[index])]
+            guard digit < 64 else { return nil }
+            value = value << 6 | Int(digit)
             bits += 6
             if bits >= 8 {
                 bits -= 8
-                out.append(UInt8(truncatingIfNeeded: value >> bits))
+                out[written] = UInt8(truncatingIfNeeded: value &>> bits)
+                written += 1
             }
         }
-        guard padding <= 2, count % 4 != 1, padding == 0 || (count + padding) % 4 == 0, value & ((1 << bits) - 1) == 0 else { return nil }
-        return out
+        return value & ((1 << bits) - 1) == 0 ? out : nil
     }
 
     private static func digit(_ character: UInt8) -> UInt32? {

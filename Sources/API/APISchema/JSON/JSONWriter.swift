@@ -142,7 +142,12 @@ package struct JSONWriter {
         if let text = String(validating: value, as: UTF8.self) {
             field(name, text)
         } else {
-            field(name + "_b64", Base64.encode(value))
+            // Base64 needs no escaping, and a mount's checkpoint has megabytes of it.
+            key(name + "_b64")
+            bytes.append(UInt8(ascii: "\""))
+            bytes.append(contentsOf: Base64.encode(value).utf8)
+            bytes.append(UInt8(ascii: "\""))
+            needsComma = true
         }
     }
 }
