@@ -43,7 +43,7 @@ struct TokenCreate: AsyncParsableCommand {
     func run() async throws {
         var token = try NewToken(name: name, expires: expires)
         (token.volumes, token.shares, token.write, token.admin, token.s3) = (volume, nfs, write, admin, s3)
-        token.environments = environment.map(current.workspace.qualified)
+        token.environments = environment.map(current.qualified)
         let target = ClientTarget(cluster: cluster, environment: current.name, region: nil, limit: nil)
         let created = try await Connection.run(cluster, .any, "token create") { try await token.create(target, $0) }
         let expiry = expires.map { "It expires in \($0)." } ?? "It does not expire."

@@ -7,15 +7,17 @@ import LocalCluster
 
 /// Which cluster.
 struct ClusterOptions: ParsableArguments {
-    @Option(
-        name: .customLong("data-dir"),
-        help: "Local cluster directory (default: ATOLL_CLUSTER, else ./atoll-data, else the cluster that the Python SDK started).")
-    var dataDirectory: String?
+    static var help: ArgumentHelp {
+        "Local cluster directory (default: ATOLL_CLUSTER, else ./atoll-data, else the cluster that the Python SDK started)."
+    }
+
+    @Option(name: .customLong("data-dir"), help: ClusterOptions.help) var dataDirectory: String?
 }
 
 /// Which cluster, local or not: what every verb takes that asks nodes by their API.
 struct EndpointOptions: ParsableArguments, ClusterSelection {
-    @OptionGroup var cluster: ClusterOptions
+    // Not a nested group: a debug build validates the options at each start, in time that is exponential in the depth of the groups.
+    @Option(name: .customLong("data-dir"), help: ClusterOptions.help) var dataDirectory: String?
 
     @Option(
         help: ArgumentHelp(
@@ -33,13 +35,11 @@ struct EndpointOptions: ParsableArguments, ClusterSelection {
     var caFile: String?
 
     func validate() throws {
-        guard endpoint == nil || cluster.dataDirectory == nil else {
+        guard endpoint == nil || dataDirectory == nil else {
             throw ValidationError("--endpoint and --data-dir are mutually exclusive; specify only one")
         }
         if let caFile { ClientTrust.setDefaultFile(caFile) }
     }
-
-    var dataDirectory: String? { cluster.dataDirectory }
 }
 
 /// Which cluster, environment and region: what every verb on file systems takes.

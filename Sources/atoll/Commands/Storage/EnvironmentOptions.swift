@@ -2,9 +2,14 @@ import ArgumentParser
 import Foundation
 
 /// Which workspace an environment's name belongs to.
-struct WorkspaceOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Workspace of the environment (default: ATOLL_WORKSPACE, else default).", valueName: "name"))
-    var workspace: String?
+protocol WorkspaceSelection {
+    var workspace: String? { get }
+}
+
+extension WorkspaceSelection {
+    static var help: ArgumentHelp {
+        ArgumentHelp("Workspace of the environment (default: ATOLL_WORKSPACE, else default).", valueName: "name")
+    }
 
     /// Nil if none was chosen.
     var chosen: String? { workspace ?? Self.variable("ATOLL_WORKSPACE") }
@@ -19,11 +24,15 @@ struct WorkspaceOptions: ParsableArguments {
     static func variable(_ name: String) -> String? { ProcessInfo.processInfo.environment[name].flatMap { $0.isEmpty ? nil : $0 } }
 }
 
+struct WorkspaceOptions: ParsableArguments, WorkspaceSelection {
+    @Option(help: WorkspaceOptions.help) var workspace: String?
+}
+
 /// Which environment holds the file systems and apps that a command names.
-struct EnvironmentOptions: ParsableArguments {
+struct EnvironmentOptions: ParsableArguments, WorkspaceSelection {
     @Option(name: [.customShort("e"), .long], help: "Environment, as NAME or WORKSPACE/NAME (default: ATOLL_ENVIRONMENT, else main).")
     var env: String?
-    @OptionGroup var workspace: WorkspaceOptions
+    @Option(help: WorkspaceOptions.help) var workspace: String?
 
-    var name: String { workspace.qualified(env ?? WorkspaceOptions.variable("ATOLL_ENVIRONMENT") ?? "main") }
+    var name: String { qualified(env ?? Self.variable("ATOLL_ENVIRONMENT") ?? "main") }
 }
