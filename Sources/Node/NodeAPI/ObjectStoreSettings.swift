@@ -16,6 +16,8 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
     package var cacheBytes: UInt64 = 10 << 30
     /// Seconds after which a pack is uploaded although it is not full. Default 60, range 1 to 86,400.
     package var uploadAfterSeconds = 60
+    /// Seconds that a write waits for an upload when the backlog is full. Nil means 20, range 1 to 20.
+    package var backlogTimeoutSeconds: Int?
 
     package init(url: String) { self.url = url }
 
@@ -25,6 +27,7 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
         case caFile = "ca_file"
         case cacheBytes = "cache_bytes"
         case uploadAfterSeconds = "upload_after_s"
+        case backlogTimeoutSeconds = "backlog_timeout_s"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -36,5 +39,6 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
         caFile = try values.decodeIfPresent(String.self, forKey: .caFile)
         cacheBytes = try values.decodeIfPresent(UInt64.self, forKey: .cacheBytes) ?? cacheBytes
         uploadAfterSeconds = try values.decodeIfPresent(Int.self, forKey: .uploadAfterSeconds) ?? uploadAfterSeconds
+        backlogTimeoutSeconds = try values.decodeIfPresent(Int.self, forKey: .backlogTimeoutSeconds)
     }
 }

@@ -77,6 +77,8 @@ extension NodeConfig {
         if let objectStore {
             try range("object_store.cache_bytes", objectStore.cacheBytes, ObjectStoreSettings.cacheRange)
             try range("object_store.upload_after_s", objectStore.uploadAfterSeconds, 1...86_400)
+            // A longer wait would outlast the request's deadline, and the client would not learn the cause.
+            if let seconds = objectStore.backlogTimeoutSeconds { try range("object_store.backlog_timeout_s", seconds, 1...20) }
         }
         try range("http.request_limit", http.requestLimit, 16...65_536)
         try range("http.window_bytes", http.windowBytes, 65_536...4_194_304)

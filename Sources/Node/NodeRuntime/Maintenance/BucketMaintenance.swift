@@ -36,6 +36,7 @@ final class BucketMaintenance: Sendable {
         guard let settings = config.objectStore else { return }
         var bucket = BucketOptions(store: objects, prefix: prefix(NodeID(config.node.id), config), cacheBytes: settings.cacheBytes)
         bucket.sealAfter = .seconds(settings.uploadAfterSeconds)
+        if let seconds = settings.backlogTimeoutSeconds { bucket.backlogTimeout = .seconds(seconds) }
         if settings.cacheBytes < 128 << 20 { bucket.blockBytes = 1 << 20 }
         options.packSize = min(32 << 20, settings.cacheBytes / 8)
         options.bucket = bucket
