@@ -19,13 +19,13 @@ TIDY = r"^TidyTests\."
 
 # Process tests, longest first. The suites of one job run in turn: the NFS tests share the name of their client kernel.
 PROCESS_JOBS = {
-    "kills": "KillTests",
     "nfs": "NFS[A-Za-z]*Tests",
     "mounts-a-l": "Mount[A-L][A-Za-z]*Tests",
     "mounts-m-z": "Mount[M-Z][A-Za-z]*",
     "compare": "(Compare|LiveNetwork)Tests",
     "bench": "BenchTests",
     "losses": "(Disk|Fault|NodeSet|Repair|Upkeep|Wait)Tests",
+    "kills": "KillTests",
 }
 COMPUTING_JOBS = {
     "simulation": r"^(Storage)?SimulationTests\.",

@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Membership
@@ -132,7 +133,7 @@ private struct SimpleQueue {
     }
 
     /// Linked lists and chains give what a sorted list gives, whatever comes and goes.
-    @Test(arguments: 1...8 as ClosedRange<UInt64>) func theQueueGivesWhatASortedListGives(seed: UInt64) {
+    @Test(arguments: Tier.cases(1...8 as ClosedRange<UInt64>, quick: 2)) func theQueueGivesWhatASortedListGives(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var queue = Dissemination()
         var simple = SimpleQueue()

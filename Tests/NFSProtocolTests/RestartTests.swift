@@ -3,12 +3,13 @@ import FileServer
 import NFSProtocol
 import Namespace
 import Primitives
+import TestSupport
 import Testing
 
 /// Many clients, two servers of one cluster that start again whenever they like, and answers that get lost: no lock is held by two
 /// clients that the servers go on serving, and nothing that COMMIT has acknowledged is lost.
 @Suite struct RestartTests {
-    @Test(arguments: 1...16) func nobodyLosesWhatWasPromised(seed: UInt64) throws {
+    @Test(arguments: Tier.cases(UInt64(1)...16, quick: 4)) func nobodyLosesWhatWasPromised(seed: UInt64) throws {
         var world = RestartWorld(seed: seed)
         for _ in 0..<600 { try world.step() }
         for place in world.clients.indices { try world.check(contentOf: place) }

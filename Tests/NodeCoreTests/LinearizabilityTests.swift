@@ -1,10 +1,11 @@
 import NodeCore
+import TestSupport
 import Testing
 
 /// Concurrent requests of one session take effect on each file in an order that respects their acknowledgements.
 @Suite struct LinearizabilityTests {
     @Test(arguments: ConcurrentClients.Kind.allCases) func concurrentRequestsAreLinearizable(kind: ConcurrentClients.Kind) throws {
-        for seed in UInt64(1)...40 {
+        for seed in Tier.cases(UInt64(1)...40, quick: 10) {
             let violations = try ConcurrentClients(kind, seed: seed).run(operations: 150)
             try #require(violations.isEmpty, "seed \(seed): \(violations.joined(separator: "\n"))")
         }

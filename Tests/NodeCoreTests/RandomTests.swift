@@ -1,11 +1,12 @@
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 
 /// Random operations of several clients on both kinds of file system while regions are cut off and
 /// nodes of a minority crash; then the cluster heals and what was promised is looked for.
 @Suite struct RandomTests {
-    @Test(arguments: 1...30 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.cases(1...30 as ClosedRange<UInt64>, quick: 8))
     func promisesAreKept(seed: UInt64) throws {
         let world = try RandomWorld(seed: seed)
         try world.run(operations: 300)
@@ -18,7 +19,7 @@ import Testing
     }
 
     /// The same while replicas move: nodes crash in the middle of it, drain, come back, join.
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.cases(1...12 as ClosedRange<UInt64>, quick: 3))
     func promisesAreKeptWhileReplicasMove(seed: UInt64) throws {
         let world = try RandomWorld(seed: seed, isMoving: true)
         try world.run(operations: 500)

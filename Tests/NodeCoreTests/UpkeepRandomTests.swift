@@ -2,6 +2,7 @@ import FileAPI
 import Namespace
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 
 /// Writers, long sessions, partitions, emptied stores and a lost node, by chance: nothing is swept that
@@ -76,7 +77,8 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...5 as ClosedRange<UInt64>) func nothingNamedIsSweptAndAllIsPlacedInTheEnd(seed: UInt64) throws {
+    @Test(arguments: Tier.cases(1...5 as ClosedRange<UInt64>, quick: 1)) func nothingNamedIsSweptAndAllIsPlacedInTheEnd(seed: UInt64) throws
+    {
         let world = try World(seed: seed)
         let cluster = world.cluster
         let options = SessionOptions(idleLimit: .seconds(86_400))

@@ -1,5 +1,6 @@
 import APIClient
 import Foundation
+import TestSupport
 import Testing
 
 extension Processes {
@@ -24,13 +25,13 @@ extension Processes {
 
         /// A client reads a file of another region's again and again, and asks nobody; a client of another node writes to it, and the first
         /// one reads that. Times are not looked at: what is asked of the server is counted.
-        @Test(arguments: ["4.2", "4.1", "4.0"]) func readsWithoutAsking(version: String) async throws {
+        @Test(arguments: Tier.cases(["4.2", "4.0", "4.1"], quick: 2)) func readsWithoutAsking(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a", "b"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let (home, far) = (cluster.node(in: "a"), cluster.node(in: "b"))
             let client = try KernelClient(cluster, servers: [far.nfs, home.nfs])
-            let rounds = 50
+            let rounds = Tier.value(quick: 20, long: 50)
             let direct = "dd if=/mnt/a/g of=/dev/null iflag=direct bs=4096 count=1 status=none"
             let (opens, calls) = ("atoll_nfs_operations_total{operation=\"open\"}", "atoll_nfs_calls_total")
             let result = try await client.run(
@@ -83,7 +84,7 @@ extension Processes {
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
             let (home, far) = (cluster.node(in: "a"), cluster.node(in: "b"))
             let client = try KernelClient(cluster, servers: [far.nfs, home.nfs])
-            let rounds = 50
+            let rounds = Tier.value(quick: 20, long: 50)
             let result = try await client.run(
                 """
                 mount_nfs 4.2 1 share /mnt/a; mount_nfs 4.2 2 share /mnt/b

@@ -1,5 +1,6 @@
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 extension Processes {
@@ -30,7 +31,7 @@ extension Processes {
     /// The kernel's own client.
     @Suite(.serialized, .enabled(if: KernelClient.obstacle.isEmpty, "no kernel client: \(KernelClient.obstacle)"))
     struct NFSKernelTests {
-        @Test(arguments: ["4.2", "4.1", "4.0"]) func programsRunUnchanged(version: String) async throws {
+        @Test(arguments: Tier.cases(["4.2", "4.1", "4.0"], quick: 1)) func programsRunUnchanged(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)

@@ -37,7 +37,7 @@ def test_outage(deploy, faulty):
     server, endpoint, inject, clear = faulty
     deployment = deploy()
     [node] = deployment.nodes
-    bucket = attach(node, server, endpoint=endpoint)
+    bucket = attach(node, server, endpoint=endpoint, backlog_timeout_s=count(quick=8, long=20))
     files = Files(deployment.start())
     files.put("/cold", 3 * MIB)
     restart_cold(node)

@@ -3,6 +3,7 @@ import Comparison
 import Membership
 import NodeCore
 import Primitives
+import TestSupport
 import Testing
 import Workloads
 
@@ -92,7 +93,7 @@ import Workloads
     }
 
     /// The process is killed, or with every other seed the machine loses power and says nothing more.
-    @Test(arguments: 1...50 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.cases(1...50 as ClosedRange<UInt64>, quick: 6))
     func aLostLeaderIsReplacedAndNoticed(seed: UInt64) throws {
         var scene = try Scene(seed: seed, regions: seed % 3 == 0 ? 5 : 3)
         scene.settle()
@@ -111,7 +112,7 @@ import Workloads
 
     /// Calls that lie at a lost leader of a network file system go to the next one as soon as its voters know it: not before the
     /// connection breaks or patience ends, which takes 2 to 10 s, but within a few round trips of the election.
-    @Test(arguments: ["leader-lost", "leader-unheard", "leader-deaf"], [1, 2, 3] as [UInt64])
+    @Test(arguments: ["leader-lost", "leader-unheard", "leader-deaf"], Tier.cases([1, 2, 3] as [UInt64], quick: 1))
     func callsFollowTheLeader(name: String, seed: UInt64) throws {
         let root = try SettingsLibrary.scenario(name)
         let scenario = try Scenario(settings: root, map: SettingsLibrary.map(ScenarioHeader(settings: root).map))

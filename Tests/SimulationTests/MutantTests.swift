@@ -2,6 +2,7 @@ import Comparison
 import Foundation
 import Primitives
 import StorageSimulation
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -77,7 +78,7 @@ import Testing
         #expect(run.run().violations.contains { $0.kind == pin.mutant.kind })
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(arguments: Tier.cases(1...12 as ClosedRange<UInt64>, quick: 3))
     func checkingAtOnceFindsNothingWhereNothingIs(seed: UInt64) {
         var run = ClusterRun(.swarm(Self.map, seed: seed), seed: seed, mutant: nil, storage: NodeStorage.maker(), sink: nil)
         run.world.checkBatch = CheckBatch(operations: 1, volumeRecords: 1)

@@ -1,5 +1,6 @@
 import Comparison
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -13,7 +14,7 @@ import Testing
 
     @Test func nobodyLosesWhatWasPromised() throws {
         var all = NFSTally()
-        for seed in 1...4 as ClosedRange<UInt64> {
+        for seed in 1...4 as ClosedRange<UInt64> where Tier.isLong || all.reclaimed == 0 {
             let result = Simulation.run(try Self.scenario(), seed: seed)
             #expect(result.violations.isEmpty, "atoll simulate nfs-clients --seed \(seed): \(result.violations.map(\.description))")
             let did = result.statistics.nfs

@@ -1,5 +1,6 @@
 import Comparison
 import Primitives
+import TestSupport
 import Testing
 import Workloads
 
@@ -7,8 +8,8 @@ import Workloads
 
 /// Random histories of calls against a small model file system.
 @Suite struct POSIXHistoryTests {
-    /// 400 histories of three clients on the namespace machine itself.
-    @Test(arguments: 0..<8 as Range<UInt64>)
+    /// Batches of 50 histories of three clients on the namespace machine itself.
+    @Test(arguments: Tier.cases(0..<8 as Range<UInt64>, quick: 2))
     func theNamespaceBehavesAsTheModel(batch: UInt64) {
         for seed in (batch * 50 + 1)...(batch * 50 + 50) {
             if let failure = POSIXHistory.checkNamespace(seed: seed, count: 250) { Issue.record("\(failure)") }
@@ -38,8 +39,8 @@ import Workloads
         }
     }
 
-    /// 200 histories of three clients in three regions, through a simulated cluster.
-    @Test(arguments: 0..<4 as Range<UInt64>)
+    /// Batches of 50 histories of three clients in three regions, through a simulated cluster.
+    @Test(arguments: Tier.cases(0..<4 as Range<UInt64>, quick: 1))
     func aClusterBehavesAsTheModel(batch: UInt64) throws {
         let map = try SettingsLibrary.map("toy")
         let machines = map.regions.prefix(3).map { WorldOptions.Machines(region: $0.id, count: 1) }
@@ -52,8 +53,8 @@ import Workloads
         }
     }
 
-    /// 100 histories on a volume: each client stages in a session of its own, which is committed when another goes on.
-    @Test(arguments: 0..<4 as Range<UInt64>)
+    /// Batches of 25 histories on a volume: each client stages in a session of its own, which is committed when another goes on.
+    @Test(arguments: Tier.cases(0..<4 as Range<UInt64>, quick: 1))
     func aVolumeBehavesAsTheModel(batch: UInt64) throws {
         let map = try SettingsLibrary.map("toy")
         let machines = map.regions.prefix(3).map { WorldOptions.Machines(region: $0.id, count: 1) }

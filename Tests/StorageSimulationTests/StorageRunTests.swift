@@ -7,7 +7,7 @@ import Testing
 /// The storage's own code on a disk that fails in every way POSIX allows (docs/internals/simulation.md#storage).
 @Suite struct StorageRunTests {
     /// 60 seeds a batch; `atoll simulate storage` runs as many as one likes. A failure says which command repeats it.
-    @Test(arguments: Tier.cases(0..<10 as Range<UInt64>, quick: 2))
+    @Test(arguments: Tier.cases(0..<10 as Range<UInt64>, quick: 1))
     func whatWasAcknowledgedIsThere(batch: UInt64) {
         var crashes: UInt64 = 0
         var refusals: UInt64 = 0
