@@ -251,7 +251,8 @@ let package = Package(
             swiftSettings: mixed + asyncWorkaround,
             // Its instructions begin where a huge page can (`ProgramText`).
             linkerSettings: [.unsafeFlags(["-Xlinker", "-z", "-Xlinker", "max-page-size=0x200000"], .when(configuration: .release))]),
-        .target(name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict),
+        .target(
+            name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict + [.unsafeFlags(["-O"])]),
         tests("Primitives", []),
         tests("Chunks", ["Primitives"]),
         tests("FileService", ["Primitives", "FileAPI", nioCore]),

@@ -82,10 +82,7 @@ import Testing
 
     static func random(seed: UInt64, count: Int) -> [UInt8] {
         var generator = SeededGenerator(seed: seed)
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(count + 8)
-        while bytes.count < count { withUnsafeBytes(of: generator.next().littleEndian) { bytes.append(contentsOf: $0) } }
-        return Array(bytes.prefix(count))
+        return generator.bytes(count)
     }
 
     static func lengths(of bytes: [UInt8], _ policy: ChunkPolicy) -> [Int] {

@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import FUSEMount
@@ -16,7 +17,7 @@ import Testing
 
     init() {
         var chance = SeededGenerator(seed: 6)
-        bytes = (0..<(5 << 20) + 12_345).map { _ in UInt8(truncatingIfNeeded: chance.next()) }
+        bytes = chance.bytes((5 << 20) + 12_345)
         file = FileOfBytes(bytes)
         file.state.withLock { $0.chunk = Self.chunk }
     }

@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import FUSEMount
@@ -16,7 +17,7 @@ import Testing
     init() {
         var chance = SeededGenerator(seed: 5)
         // An odd end, within a block.
-        bytes = (0..<(5 << 20) + 12_345).map { _ in UInt8(truncatingIfNeeded: chance.next()) }
+        bytes = chance.bytes((5 << 20) + 12_345)
         file = FileOfBytes(bytes)
         mount = MountedFiles(endpoint: file, options: MountOptions(kind: .nfs, source: "nfs/test"))
     }

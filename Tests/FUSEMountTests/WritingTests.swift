@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import FUSEMount
@@ -41,7 +42,7 @@ import Testing
     }
 
     /// Whatever overlaps, and whenever the node answers: what is read is what was written, and so is the file in the end.
-    @Test(arguments: 1..<20 as Range<UInt64>) func randomWrites(seed: UInt64) async throws {
+    @Test(arguments: Tier.cases(1..<20 as Range<UInt64>, quick: 5)) func randomWrites(seed: UInt64) async throws {
         let (number, open) = try await open()
         var chance = SeededGenerator(seed: seed)
         var model: [UInt8] = []

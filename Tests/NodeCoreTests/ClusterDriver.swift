@@ -111,10 +111,7 @@ final class ClusterDriver {
 
     static func bytes(_ count: Int, seed: UInt64) -> [UInt8] {
         var generator = SeededGenerator(seed: UInt64(count) &+ seed &* 1_000_003)
-        var out: [UInt8] = []
-        out.reserveCapacity(count + 8)
-        while out.count < count { withUnsafeBytes(of: generator.next().littleEndian) { out.append(contentsOf: $0) } }
-        return Array(out.prefix(count))
+        return generator.bytes(count)
     }
 
     // MARK: Commands

@@ -4,6 +4,7 @@ import Foundation
 import NIOCore
 import Primitives
 import Storage
+import TestSupport
 import Testing
 
 @testable import NodeRuntime
@@ -12,26 +13,19 @@ import Testing
 @Suite struct ContentReaderTests {
     private let path = NSTemporaryDirectory() + "atoll-reader-\(UUID().uuidString)"
 
-    private func bytes(_ generator: inout SeededGenerator, _ count: Int) -> [UInt8] {
-        var out: [UInt8] = []
-        out.reserveCapacity(count + 8)
-        while out.count < count { withUnsafeBytes(of: generator.next()) { out.append(contentsOf: $0) } }
-        return Array(out.prefix(count))
-    }
-
     /// Parts of chunks with holes between them, over inline bytes; each range by one thread and by several, from the disk and from memory.
     @Test func everyRangeIsThatOfTheFile() throws {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let store = try ChunkStore(path)
         defer { try? store.close() }
         var generator = SeededGenerator(seed: 1)
-        let under = bytes(&generator, 300_000)
+        let under = generator.bytes(300_000)
         var file = [UInt8](repeating: 0, count: 3 << 20)
         file.replaceSubrange(0..<under.count, with: under)
         var extents: [Extent] = []
         var position = 100_000
         while position < file.count - 300_000 {
-            let chunk = bytes(&generator, 20_000 + generator.below(230_000))
+            let chunk = generator.bytes(20_000 + generator.below(230_000))
             let start = generator.below(10_000)
             let part = Array(chunk[start...])
             extents.append(
@@ -49,7 +43,7 @@ import Testing
                     Issue.record("chunks are missing at \(offset)")
                     continue
                 }
-                #expect(read.readableBytesView.elementsEqual(file[offset..<offset + length]), "\(length) bytes at \(offset)")
+                #expect(read == ByteBuffer(bytes: file[offset..<offset + length]), "\(length) bytes at \(offset)")
             }
         }
         // All of it has been read by now, and is behind the inline bytes.
@@ -62,7 +56,7 @@ import Testing
         let store = try ChunkStore(path)
         defer { try? store.close() }
         var generator = SeededGenerator(seed: 2)
-        let there = try store.put(bytes(&generator, 400_000))
+        let there = try store.put(generator.bytes(400_000))
         let gone = ChunkReference(id: SHA256.hash([1]), length: 400_000)
         let extents = [gone, there, gone].enumerated().map { index, chunk in
             Extent(offset: UInt64(index) * 400_000, length: 400_000, chunk: chunk, chunkOffset: 0)
@@ -84,7 +78,7 @@ import Testing
         let store = try ChunkStore(path)
         defer { try? store.close() }
         var generator = SeededGenerator(seed: 3)
-        let content = bytes(&generator, 1 << 20)
+        let content = generator.bytes(1 << 20)
         let stage = Stage(store: store)
         try stage.write(SharedBytes(content), at: 0, overwrites: false)
         guard case .extents(let extents, _) = try stage.finish(inPlace: false, inlineLimit: 0) else {

@@ -5,6 +5,7 @@ import NIOCore
 import Primitives
 import Storage
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeRuntime
@@ -171,7 +172,7 @@ import Testing
         #expect(try desk.content == bytes(5, 120_000) + bytes(4, 30_000)[21_000...] + bytes(3, 70_000)[29_000...])
     }
 
-    @Test(arguments: 0..<40 as Range<UInt64>) func anyWritesGiveWhatAPlainFileHas(seed: UInt64) throws {
+    @Test(arguments: Tier.cases(0..<40 as Range<UInt64>, quick: 10)) func anyWritesGiveWhatAPlainFileHas(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let desk = try Desk()
         var model: [UInt8] = []

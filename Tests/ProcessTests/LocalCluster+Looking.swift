@@ -4,6 +4,7 @@ import FileAPI
 import Foundation
 import NIOCore
 import Primitives
+import TestSupport
 import Testing
 
 /// All process tests: one at a time, because each wants the machine's processors and measures time.
@@ -119,10 +120,7 @@ extension LocalCluster {
     /// Bytes that no compression makes smaller, the same for the same seed.
     static func noise(_ count: Int, seed: UInt64) -> [UInt8] {
         var generator = SeededGenerator(seed: seed)
-        var out: [UInt8] = []
-        out.reserveCapacity(count + 8)
-        while out.count < count { withUnsafeBytes(of: generator.next()) { out.append(contentsOf: $0) } }
-        return Array(out.prefix(count))
+        return generator.bytes(count)
     }
 
     /// What a file holds, asked at this node; nil where it can not be had.

@@ -23,8 +23,8 @@ import Testing
 
     @Test(arguments: StorageMutant.allCases)
     func mutantIsCaught(mutant: StorageMutant) {
-        // One needs a rare history: it is first seen at seed 1,785, and looked for from near there.
-        let first: UInt64 = mutant == .packNumberReused ? 1_760 : 1
+        // Two need rare histories, first seen at seeds 1,785 and 105. Their searches start near those.
+        let first: UInt64 = mutant == .packNumberReused ? 1_780 : mutant == .packRetiredEarly ? 100 : 1
         for seed in first...2_000 {
             guard let violation = StorageRun.run(seed: seed, mutant: mutant).violations.first else { continue }
             print("mutant \(mutant.rawValue): \(seed) seeds, \(violation)")

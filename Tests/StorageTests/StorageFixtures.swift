@@ -2,6 +2,7 @@ import Foundation
 import Primitives
 import Storage
 import Synchronization
+import TestSupport
 
 /// A directory that goes with the test.
 final class Scratch: Sendable {
@@ -61,10 +62,7 @@ final class Saboteur: Sendable {
 enum Sample {
     static func random(_ seed: UInt64, _ count: Int) -> [UInt8] {
         var generator = SeededGenerator(seed: seed)
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(count + 8)
-        while bytes.count < count { withUnsafeBytes(of: generator.next().littleEndian) { bytes.append(contentsOf: $0) } }
-        return Array(bytes.prefix(count))
+        return generator.bytes(count)
     }
     static func text(_ seed: UInt64, _ count: Int) -> [UInt8] {
         var generator = SeededGenerator(seed: seed)
