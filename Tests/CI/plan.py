@@ -84,7 +84,17 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     computing = [swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items()]
     computing.append(swift(bundle, "cores", ".", [PROCESSES, SOCKETS, THREADS, TIDY, *COMPUTING_JOBS.values()]))
 
-    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount", "test-dist", "test-containers"] if IS_LONG else []
+    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount"] if IS_LONG else []
+    if IS_LONG:
+        # With its 200 rounds it is the longest job.
+        waiting.sort(key=lambda job: job.name != "kills")
+        if os.geteuid() != 0:
+            print("Skipping test-dist and test-containers: they need root.")
+        elif not shutil.which("micromamba"):
+            long_only.append("test-dist")
+            print("Skipping test-containers: it needs micromamba to install helm and docker-compose.")
+        else:
+            long_only += ["test-dist", "test-containers"]
 
     return [
         [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "sockets", SOCKETS, [], parallel=True)])],

@@ -13,7 +13,7 @@ from pathlib import Path
 import budgets
 import plan
 
-JOB_TIMEOUT_S = 3600
+JOB_TIMEOUT_S = 3 * 3600 if plan.IS_LONG else 3600
 SLOWEST_SHOWN = 20
 FAILURE_LINES = 300
 SWIFT_TIME = re.compile(r"Test (?!run with|case )(?P<name>.+?) (?:with \d+ test cases? )?(?:passed|failed) after (?P<seconds>[\d.]+) ")

@@ -8,7 +8,7 @@ import pytest
 from bucket_nodes import CACHE, MIB, Files, attach, disk_bytes, metric, restart, restart_cold, wait_for_uploads
 from clusters import wait_for
 from servers import MinIO, Proxy
-from tiers import count
+from tiers import LONG, count
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def test_outage(deploy, faulty):
     server, endpoint, inject, clear = faulty
     deployment = deploy()
     [node] = deployment.nodes
-    bucket = attach(node, server, endpoint=endpoint, backlog_timeout_s=count(quick=8, long=20))
+    bucket = attach(node, server, endpoint=endpoint, **({} if LONG else {"backlog_timeout_s": 8}))
     files = Files(deployment.start())
     files.put("/cold", 3 * MIB)
     restart_cold(node)
