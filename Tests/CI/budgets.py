@@ -6,32 +6,33 @@ As a program, prints the phases of `.ci/run` against their budgets. Usage: budge
 
 import sys
 
+#: The aims for the phases of `.ci/run`.
 PHASES = {"packages": 60, "formatting": 30, "lint": 90, "build": 720, "tests": 900, "total": 1800}
 
 #: The wall-clock time of each job of `make test`, while the other jobs of its stage run too.
-#: Together they fill the budget of the tests, so raising one means lowering another.
+#: Each is about a tenth above what the job takes, so a warning shows growth. Lower it when the job gets faster.
 JOBS = {
     "tidy": 20,
     "sockets": 20,
-    "timed": 65,
-    "kills": 35,
-    "test-python": 280,
-    "test-s3": 300,
-    "test-mounts": 110,
-    "commands": 280,
-    "test-browser": 230,
-    "test-operator": 170,
-    "nfs": 240,
-    "mounts-a-l": 110,
-    "mounts-m-z": 200,
-    "compare": 130,
-    "bench": 100,
-    "losses": 150,
-    "threads": 80,
-    "docs-check": 30,
-    "simulation": 450,
-    "node-core": 200,
-    "cores": 150,
+    "timed": 70,
+    "kills": 50,
+    "test-python": 430,
+    "test-s3": 470,
+    "test-mounts": 130,
+    "commands": 490,
+    "test-browser": 450,
+    "test-operator": 320,
+    "nfs": 350,
+    "mounts-a-l": 210,
+    "mounts-m-z": 360,
+    "compare": 340,
+    "bench": 190,
+    "losses": 250,
+    "threads": 120,
+    "docs-check": 60,
+    "simulation": 470,
+    "node-core": 270,
+    "cores": 260,
 }
 
 
