@@ -31,7 +31,7 @@ import Testing
 
     func adopt(into store: ChunkStore) throws {
         let inventory = try #require(BucketInventory(store))
-        for orphan in try inventory.orphans(in: "node-1/") { try inventory.adopt(orphan) }
+        for orphan in try inventory.orphans(in: "node-1/", of: 1) { try inventory.adopt(orphan) }
         try store.uploadAll()
     }
 
@@ -58,7 +58,7 @@ import Testing
     @Test func aMigratedStoreNeedsItsBucket() throws {
         try expectSamples(in: migrated())
         #expect(try scratch.names("packs").allSatisfy { $0.hasSuffix(".stub") })
-        #expect(try String(decoding: scratch.bytes("store.json"), as: UTF8.self).contains("\"format\": 2"))
+        #expect(try String(decoding: scratch.bytes("store.json"), as: UTF8.self).contains("\"format\": 3"))
         #expect(storageError { _ = try ChunkStore(scratch.path) }?.description.contains("object_store") == true)
         try expectSamples(in: open())
     }
@@ -95,9 +95,9 @@ import Testing
         try migrated().close()
         let other = try Scratch()
         defer { withExtendedLifetime(other) {} }
-        let store = try ChunkStore(other.path, options: Sample.store(in: objects, prefix: "node-2/", cacheBytes: 1))
+        let store = try ChunkStore(other.path, options: Sample.store(in: objects, prefix: "node-2/", owner: 2, cacheBytes: 1))
         try adopt(into: store)
-        #expect(try objects.list(prefix: "node-1/").isEmpty)
+        #expect(try objects.list(prefix: "node-1/").allSatisfy { $0.key.hasPrefix("node-1/owner/") })
         try expectSamples(in: store)
     }
 

@@ -14,9 +14,9 @@ enum TestBucket {
 }
 
 extension Sample {
-    static func store(in objects: any ObjectStore, prefix: String = "node-1/", cacheBytes: UInt64) -> ChunkStoreOptions {
+    static func store(in objects: any ObjectStore, prefix: String = "node-1/", owner: UInt64 = 1, cacheBytes: UInt64) -> ChunkStoreOptions {
         var options = smallStore
-        options.bucket = BucketOptions(store: objects, prefix: prefix, cacheBytes: cacheBytes)
+        options.bucket = BucketOptions(store: objects, prefix: prefix, owner: owner, cacheBytes: cacheBytes)
         options.bucket?.blockBytes = 4_096
         options.bucket?.sealAfter = .zero
         options.bucket?.readBackoff = .zero

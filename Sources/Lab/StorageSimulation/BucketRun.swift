@@ -2,10 +2,12 @@ import Chunks
 import Primitives
 import Storage
 
-/// A chunk store with a bucket, under outages, throttling, timeouts, crashes at any disk call, a corrupt cache and lost disks.
+/// A chunk store with a bucket, under outages, throttling, timeouts, crashes at any disk call, a corrupt cache, lost disks, and starts
+/// on a wrong data directory.
 ///
 /// It checks that an acknowledged chunk is never lost with a crash, and never with the disk once it was uploaded; that cached reads
-/// and writes continue during faults; that the cache is bounded; and that the bucket ends empty when all chunks are deleted.
+/// and writes continue during faults; that the cache is bounded; and that a wrong directory is refused and changes nothing;
+/// and that no pack remains when all chunks are deleted.
 struct BucketRun {
     private static let directory = "/node/chunks"
     private static let cacheBytes: UInt64 = 32 << 10
@@ -22,6 +24,10 @@ struct BucketRun {
     private var held: [(id: ChunkID, bytes: [UInt8], isUploaded: Bool)] = []
     /// A cached file may be corrupt, so a read that looks cached can need the bucket.
     private var mayHaveCorruptCache = false
+    /// A copy of the node's disk. It is old once a chunk that was put after it has been uploaded.
+    private var copy: (disk: SimulatedFileSystem, laterChunks: [ChunkID], isOld: Bool)?
+
+    private var prefix: String { "node-\(node)/" }
 
     init(seed: UInt64, mutant: StorageMutant?) {
         random = SeededGenerator(seed: SeededGenerator.mix(seed) ^ 0x6275_636B)
@@ -71,10 +77,14 @@ struct BucketRun {
         case 23..<26: try drain(store)
         case 26..<42: _ = try PackUploader(store)?.step()
         case 42..<56: if !held.isEmpty { try store.delete([held.remove(at: random.below(held.count)).id]) }
-        case 56..<68: if !held.isEmpty { try read(random.below(held.count), store, &record) }
+        case 56..<58: copy = (try disk.copy(["/node", Self.directory, Self.directory + "/packs"], seed: random.next()), [], false)
+        case 58..<60: try startWrongDirectory(&record)
+        case 60..<70: if !held.isEmpty { try read(random.below(held.count), store, &record) }
         default:
             let bytes = (0...random.below(Self.largestChunk / 8)).flatMap { _ in withUnsafeBytes(of: random.next()) { Array($0) } }
-            held.append((try store.put(bytes).id, bytes, false))
+            let id = try store.put(bytes).id
+            held.append((id, bytes, false))
+            copy?.laterChunks.append(id)
             let used = cachedFiles().reduce(0) { $0 + (disk.content($1)?.count ?? 0) }
             if !disk.isDown, used > Self.cacheBytes { record.violate("the cache holds \(used) bytes") }
         }
@@ -82,16 +92,39 @@ struct BucketRun {
 
     private mutating func open() throws(StorageError) -> ChunkStore {
         if let store { return store }
-        var settings = BucketOptions(store: bucket, prefix: "node-\(node)/", cacheBytes: Self.cacheBytes)
+        let opened = try open(disk, owner: UInt64(node))
+        store = opened
+        return opened
+    }
+
+    private func open(_ disk: SimulatedFileSystem, owner: UInt64) throws(StorageError) -> ChunkStore {
+        var settings = BucketOptions(store: bucket, prefix: prefix, owner: owner, cacheBytes: Self.cacheBytes)
         (settings.blockBytes, settings.readaheadBlocks, settings.backlogTimeout, settings.readBackoff) = (2_048, 0, .zero, .zero)
         settings.nonce = bucket.nonce
         var options = ChunkStoreOptions()
         (options.packSize, options.cacheBytes, options.workers, options.reserveBytes, options.hollowBytes) = (6_144, 0, 1, 0, 1)
         (options.bucket, options.mutant, options.fragmentationThreshold) = (settings, mutant, 0.7)
         options.now = { Instant(nanoseconds: 1) }
-        let opened = try ChunkStore(Self.directory, options: options, system: disk)
-        store = opened
-        return opened
+        return try ChunkStore(Self.directory, options: options, system: disk)
+    }
+
+    /// Starts the old copy if there is one, and otherwise an empty directory.
+    private mutating func startWrongDirectory(_ record: inout RunRecorder) throws(StorageError) {
+        let wrong: WrongDirectory
+        if let old = copy, old.isOld {
+            (wrong, copy) = (WrongDirectory(disk: old.disk, owner: UInt64(node)), nil)
+        } else {
+            guard bucket.objects.keys.contains(where: { $0.hasPrefix(prefix) }) else { return }
+            wrong = WrongDirectory(disk: SimulatedFileSystem(seed: random.next()), owner: .max)
+        }
+        let kind = wrong.owner == .max ? "an empty directory" : "an old copy of its directory"
+        record.line("the node starts on \(kind)", 24)
+        crash(&record)
+        bucket.heal()
+        let before = bucket.objects
+        let isRefused = wrong.run(try open(wrong.disk, owner: wrong.owner), prefix: prefix)
+        let deleted = before.keys.count { $0.hasSuffix(".pack") && bucket.objects[$0] == nil }
+        if !isRefused || bucket.objects != before { record.violate("the node ran on \(kind), and deleted \(deleted) packs") }
     }
 
     private mutating func crash(_ record: inout RunRecorder) {
@@ -111,6 +144,7 @@ struct BucketRun {
         disk.restart(losesPower: true)
         (store, disk, node) = (nil, SimulatedFileSystem(seed: random.next()), node + 1)
         held.removeAll { !$0.isUploaded }
+        copy = nil
         bucket.condition = .healthy
         try recover(&record)
     }
@@ -125,7 +159,8 @@ struct BucketRun {
     private func takeInventory(_ store: ChunkStore, of owner: Int, _ record: inout RunRecorder) throws(StorageError) {
         guard let inventory = BucketInventory(store) else { return }
         for finding in try inventory.dropMissing() { record.violate("a pack that counts as uploaded: \(finding)") }
-        for orphan in try inventory.orphans(in: "node-\(owner)/") { try inventory.adopt(orphan) }
+        for orphan in try inventory.orphans(in: "node-\(owner)/", of: UInt64(owner)) { try inventory.adopt(orphan) }
+        if owner == node { try inventory.claim() }
     }
 
     private mutating func drain(_ store: ChunkStore) throws(StorageError) {
@@ -133,6 +168,7 @@ struct BucketRun {
         try uploader.sealActive()
         while try uploader.step() {}
         for index in held.indices { held[index].isUploaded = true }
+        if let later = copy?.laterChunks, held.contains(where: { later.contains($0.id) }) { copy?.isOld = true }
     }
 
     private func read(_ index: Int, _ store: ChunkStore, _ record: inout RunRecorder) throws(StorageError) {
@@ -171,6 +207,9 @@ struct BucketRun {
         try store.delete(store.list(after: nil, limit: 100_000).map(\.id))
         _ = try store.compact(budget: .max)
         try drain(store)
-        if !bucket.objects.isEmpty { record.violate("\(bucket.objects.count) objects remain after all chunks were deleted") }
+        let remaining = bucket.objects.keys.count { $0.hasSuffix(".pack") }
+        if remaining > 0 { record.violate("\(remaining) packs remain after all chunks were deleted") }
+        let markers = bucket.objects.keys.count { $0.hasPrefix(prefix + "owner/") }
+        if markers != 1, mutant == nil { record.violate("the prefix has \(markers) claims") }
     }
 }

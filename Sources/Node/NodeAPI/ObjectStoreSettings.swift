@@ -18,6 +18,8 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
     package var uploadAfterSeconds = 60
     /// Seconds that a write waits for an upload when the backlog is full. Nil means 20, range 1 to 20.
     package var backlogTimeoutSeconds: Int?
+    /// The object that a refusal to start named. The node then takes the prefix from the directory that wrote it.
+    package var takeOver: String?
 
     package init(url: String) { self.url = url }
 
@@ -28,6 +30,7 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
         case cacheBytes = "cache_bytes"
         case uploadAfterSeconds = "upload_after_s"
         case backlogTimeoutSeconds = "backlog_timeout_s"
+        case takeOver = "take_over"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -40,5 +43,6 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
         cacheBytes = try values.decodeIfPresent(UInt64.self, forKey: .cacheBytes) ?? cacheBytes
         uploadAfterSeconds = try values.decodeIfPresent(Int.self, forKey: .uploadAfterSeconds) ?? uploadAfterSeconds
         backlogTimeoutSeconds = try values.decodeIfPresent(Int.self, forKey: .backlogTimeoutSeconds)
+        takeOver = try values.decodeIfPresent(String.self, forKey: .takeOver)
     }
 }

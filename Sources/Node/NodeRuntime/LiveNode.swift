@@ -136,7 +136,7 @@ package final class LiveNode: Sendable {
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
         removedPeers.start(loop: loop, network: network, clock: clock, logger: logger)
-        bucket?.start(directory: directory.store)
+        bucket?.start(directory: directory.store) { [weak self] in self?.failed($0) }
         addMetrics { [certificates] in certificates.metrics }
     }
 

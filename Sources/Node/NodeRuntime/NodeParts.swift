@@ -48,8 +48,9 @@ struct NodeParts {
         options.reserveBytes = config.limits.diskReserveBytes
         if !config.limits.directWrites { options.directBytes = nil }
         options.touchSpan = config.limits.touchSpan
-        if let objects { BucketMaintenance.configure(&options, config, objects: objects) }
+        if let objects { BucketMaintenance.configure(&options, config, objects: objects, directory: directory.store) }
         let store = try ChunkStore(directory.chunks, options: options)
+        try BucketMaintenance.requireOwnPrefix(store)
         let snapshotStore = try SnapshotStore(directory.snapshots)
         let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity)
         let restored = try restore(recovered, snapshotStore)

@@ -32,11 +32,14 @@ package enum StorageError: Error, Hashable, Sendable {
     case objectStore(String)
     /// The local cache is full of packs that are not uploaded yet. Nothing was changed.
     case backlogFull(cause: String)
+    /// The bucket prefix belongs to another data directory, or to a later state of this one. `object` shows that.
+    case foreignPrefix(location: String, object: String, isOldCopy: Bool)
 
     /// Whether the same call may succeed later without anybody changing it.
     package var isRetryable: Bool {
         switch self {
         case .noSpace, .lostBeforeSync, .locked, .objectStore, .backlogFull: true
+        case .foreignPrefix: false
         case .io, .corrupt, .corruptChunk, .missingChunk, .newerFormat, .foreign, .index, .tooLarge, .invalid, .closed, .failed: false
         }
     }
@@ -66,6 +69,12 @@ extension StorageError: CustomStringConvertible {
         case .invalid(let operation, let what): "\(operation): \(what)"
         case .objectStore(let message): "object store: \(message)"
         case .backlogFull(let cause): "the local cache is full of data that is not uploaded yet (\(cause))"
+        case .foreignPrefix(let location, let object, isOldCopy: true):
+            "the data directory is an old copy: a later state of it has written \(object) to \(location); "
+                + "start the node on its current directory, or replace the node"
+        case .foreignPrefix(let location, let object, isOldCopy: false):
+            "\(location) belongs to another data directory, which has written \(object) there; "
+                + "check that the node's data disk is mounted, or replace the node"
         case .closed(let path): "\(path) is closed"
         case .failed(let path, let cause): "\(path) is unusable after an earlier failure (\(cause)); restart the node"
         }

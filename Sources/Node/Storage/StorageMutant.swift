@@ -27,4 +27,8 @@ package enum StorageMutant: String, CaseIterable, Sendable {
     case uploadNotConfirmed = "upload-not-confirmed"
     /// A compacted pack leaves the bucket before the copies of its chunks are there.
     case objectDeletedEarly = "object-deleted-early"
+    /// A store uses a bucket prefix that another data directory has claimed.
+    case prefixNotChecked = "prefix-not-checked"
+    /// A store claims its prefix once per start, so a copy of the running directory passes for the original.
+    case claimNotRenewed = "claim-not-renewed"
 }

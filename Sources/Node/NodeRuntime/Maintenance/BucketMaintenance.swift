@@ -20,6 +20,7 @@ final class BucketMaintenance: Sendable {
         var lastWarning: ContinuousClock.Instant?
         var listFailure: StorageError?
         var polling: Task<Void, Never>?
+        var onFault: (@Sendable (String) -> Void)?
     }
 
     private let config: NodeConfig
@@ -32,14 +33,34 @@ final class BucketMaintenance: Sendable {
     private let state = Mutex(State())
 
     /// Sizes packs and ranged reads so that many of each fit in the cache.
-    static func configure(_ options: inout ChunkStoreOptions, _ config: NodeConfig, objects: any ObjectStore) {
+    static func configure(_ options: inout ChunkStoreOptions, _ config: NodeConfig, objects: any ObjectStore, directory: UInt64) {
         guard let settings = config.objectStore else { return }
-        var bucket = BucketOptions(store: objects, prefix: prefix(NodeID(config.node.id), config), cacheBytes: settings.cacheBytes)
+        var bucket = BucketOptions(
+            store: objects, prefix: prefix(NodeID(config.node.id), config), owner: directory, cacheBytes: settings.cacheBytes)
+        bucket.takeOver = settings.takeOver
         bucket.sealAfter = .seconds(settings.uploadAfterSeconds)
         if let seconds = settings.backlogTimeoutSeconds { bucket.backlogTimeout = .seconds(seconds) }
         if settings.cacheBytes < 128 << 20 { bucket.blockBytes = 1 << 20 }
         options.packSize = min(32 << 20, settings.cacheBytes / 8)
         options.bucket = bucket
+    }
+
+    /// Throws if the prefix is not this directory's. If the bucket does not answer in time, the node starts and is stopped later.
+    static func requireOwnPrefix(_ store: ChunkStore) throws(StorageError) {
+        guard let inventory = BucketInventory(store), let failure = confirmClaim(inventory, seconds: 5), case .foreignPrefix = failure
+        else { return }
+        throw failure
+    }
+
+    /// Blocks for at most `seconds`. Returns the error, if there is one by then.
+    private static func confirmClaim(_ inventory: BucketInventory, seconds: Int) -> StorageError? {
+        let (outcome, done) = (Outcome(), DispatchSemaphore(value: 0))
+        Thread.detachNewThread {
+            do throws(StorageError) { try inventory.confirmClaim() } catch { outcome.failure.withLock { $0 = error } }
+            done.signal()
+        }
+        _ = done.wait(timeout: .now() + .seconds(seconds))
+        return outcome.failure.withLock { $0 }
     }
 
     private static func prefix(_ node: NodeID, _ config: NodeConfig) -> String { "\(config.cluster.id)/node-\(node.rawValue)/" }
@@ -51,8 +72,9 @@ final class BucketMaintenance: Sendable {
         (self.uploader, self.inventory) = (uploader, inventory)
     }
 
-    /// `directory` identifies this node's data directory in the catalog.
-    func start(directory: UInt64) {
+    /// `directory` identifies this node's data directory in the catalog. `onFault` must stop the node.
+    func start(directory: UInt64, onFault: @escaping @Sendable (String) -> Void) {
+        state.withLock { $0.onFault = onFault }
         for _ in 0..<Self.uploadThreads { Thread.detachNewThread { self.upload() } }
         let polling = Task {
             while !Task.isCancelled {
@@ -72,6 +94,8 @@ final class BucketMaintenance: Sendable {
         }
         polling?.cancel()
         await polling?.value
+        // A snapshot of the running node's disk is an old copy from here on.
+        _ = Self.confirmClaim(inventory, seconds: 2)
     }
 
     var metrics: [NodeStatus.Metric] {
@@ -100,15 +124,20 @@ final class BucketMaintenance: Sendable {
             do throws(StorageError) {
                 if try uploader.step() { pause = 0.25 } else { uploader.waitForWork(timeout: .seconds(1)) }
             } catch {
-                warn(error)
+                report(error)
                 Thread.sleep(forTimeInterval: pause)
                 pause = min(2 * pause, 4)
             }
         }
     }
 
-    /// At most once in 30 s.
-    private func warn(_ error: StorageError) {
+    /// Stops the node if its prefix is another's. Logs other errors at most once in 30 s.
+    private func report(_ error: StorageError) {
+        if case .foreignPrefix = error {
+            let onFault = state.withLock { $0.onFault }
+            onFault?(error.description)
+            return
+        }
         let isDue = state.withLock { state in
             guard !state.isStopped, state.lastWarning.map({ .now - $0 > .seconds(30) }) ?? true else { return false }
             state.lastWarning = .now
@@ -118,22 +147,22 @@ final class BucketMaintenance: Sendable {
     }
 
     /// This node, and the removed nodes of its region if it is the newest there. None if the cluster does not accept this directory.
-    private func prefixOwners(among nodes: [NodeRecord], directory: UInt64) -> [NodeID] {
+    private func prefixOwners(among nodes: [NodeRecord], directory: UInt64) -> [NodeRecord] {
         guard let own = nodes.first(where: { $0.id.rawValue == config.node.id }), own.store == directory, own.state != .removed else {
             return []
         }
         let region = nodes.filter { $0.region == own.region }
         let newest = region.filter { $0.state == .active }.max { ($0.joined, $0.id) < ($1.joined, $1.id) }
-        return [own.id] + (newest?.id == own.id ? region.filter { $0.state == .removed }.map(\.id) : [])
+        return [own] + (newest?.id == own.id ? region.filter { $0.state == .removed } : [])
     }
 
-    private func startInventory(of nodes: [NodeID]) {
-        let next: NodeID? = state.withLock { state in
+    private func startInventory(of nodes: [NodeRecord]) {
+        let next: NodeRecord? = state.withLock { state in
             let now = ContinuousClock.now
             if !state.isCheckingInventory, inventory.takeNewLoss() { state.due[NodeID(config.node.id)] = nil }
             // A prefix that was never listed comes first, then the one that has waited longest.
-            let waiting = nodes.filter { state.due[$0].map { $0 <= now } ?? true }
-            let node = waiting.first { state.due[$0] == nil } ?? waiting.min { state.due[$0] ?? now < state.due[$1] ?? now }
+            let waiting = nodes.filter { state.due[$0.id].map { $0 <= now } ?? true }
+            let node = waiting.first { state.due[$0.id] == nil } ?? waiting.min { state.due[$0.id] ?? now < state.due[$1.id] ?? now }
             guard !state.isCheckingInventory, let node else { return nil }
             state.isCheckingInventory = true
             return node
@@ -141,23 +170,28 @@ final class BucketMaintenance: Sendable {
         guard let next else { return }
         Thread.detachNewThread { [self] in
             var failure: StorageError?
-            do throws(StorageError) { try checkInventory(of: next) } catch { failure = error }
-            if let failure { warn(failure) }
+            do throws(StorageError) {
+                try checkInventory(of: next)
+                if next.id.rawValue == config.node.id { try inventory.claim() }
+            } catch { failure = error }
+            if let failure { report(failure) }
             let interval = failure == nil ? Int(config.limits.upkeepIntervalSeconds) : 5
             state.withLock { state in
-                state.due[next] = .now + .seconds(interval)
+                state.due[next.id] = .now + .seconds(interval)
                 (state.listFailure, state.isCheckingInventory) = (failure, false)
             }
         }
     }
 
-    private func checkInventory(of node: NodeID) throws(StorageError) {
-        if node.rawValue == config.node.id {
+    private func checkInventory(of node: NodeRecord) throws(StorageError) {
+        if node.id.rawValue == config.node.id {
+            // Another directory's packs are adopted only once its claim is gone.
+            if config.objectStore?.takeOver != nil { try inventory.claim() }
             let findings = try inventory.dropMissing()
             for finding in findings.prefix(20) { logger.error("the bucket has lost a pack", metadata: ["where": "\(finding)"]) }
             state.withLock { if !findings.isEmpty, !$0.isStopped { loop.post(.chunks(.decayed)) } }
         }
-        let orphans = try inventory.orphans(in: Self.prefix(node, config))
+        let orphans = try inventory.orphans(in: Self.prefix(node.id, config), of: node.store)
         guard !orphans.isEmpty else { return }
         let outcome = Outcome()
         let group = DispatchGroup()
@@ -174,7 +208,7 @@ final class BucketMaintenance: Sendable {
         }
         group.wait()
         if let failure = outcome.failure.withLock({ $0 }) { throw failure }
-        logger.notice("adopted packs in the bucket", metadata: ["of": "\(node)", "packs": "\(orphans.count)"])
+        logger.notice("adopted packs in the bucket", metadata: ["of": "\(node.id)", "packs": "\(orphans.count)"])
     }
 
     private final class Outcome: Sendable {

@@ -5,6 +5,7 @@ import Primitives
 ///
 /// An unknown pack is never just deleted. It may be the remainder of a crash, but also the only copy in the region after a lost disk.
 /// It is adopted, and garbage collection decides. Adoption copies the object, so two stores may safely adopt the same one.
+/// Nothing is compared or adopted unless the store owns its prefix (`PrefixClaim`).
 package struct BucketInventory: Sendable {
     private let store: ChunkStore
     private let bucket: PackBucket
@@ -17,11 +18,20 @@ package struct BucketInventory: Sendable {
         self.bucket = bucket
     }
 
+    /// Claims the store's prefix, so that every earlier copy of the directory is refused. Throws `.foreignPrefix` if it is another's.
+    package func claim() throws(StorageError) { try bucket.claim.renew(store) }
+
+    /// As `claim`, but makes no first claim: the cluster may yet refuse the directory.
+    package func confirmClaim() throws(StorageError) {
+        if bucket.claim.hasClaimed { try claim() } else { try bucket.claim.check(store) }
+    }
+
     /// Whether a read has found an object missing since the last call. Until `dropMissing` runs, writes deduplicate against it.
     package func takeNewLoss() -> Bool { bucket.reader.takeNewLoss() }
 
     /// Finds uploaded packs that the bucket has lost. They are uploaded again if they are cached; otherwise their chunks count as missing.
     package func dropMissing() throws(StorageError) -> [StorageFinding] {
+        try bucket.claim.check(store)
         let expected = bucket.uploaded.values.sorted { $0.number < $1.number }
         let listed = Set(try objects.list(prefix: bucket.options.prefix))
         var findings: [StorageFinding] = []
@@ -50,8 +60,18 @@ package struct BucketInventory: Sendable {
     }
 
     /// The packs below `prefix` that this store does not know, oldest first. No other running store may own the prefix.
-    package func orphans(in prefix: String) throws(StorageError) -> [StoredObject] {
-        try objects.list(prefix: prefix).filter { $0.key.hasSuffix(".pack") && !bucket.knows($0.key) }
+    /// Throws if a data directory other than `owner` has claimed it.
+    package func orphans(in prefix: String, of owner: UInt64) throws(StorageError) -> [StoredObject] {
+        try bucket.claim.check(store)
+        let listed = try objects.list(prefix: prefix)
+        let packs = listed.filter { $0.key.hasSuffix(".pack") && !bucket.knows($0.key) }
+        let isForeign = ClaimMarker.all(in: listed, prefix: prefix).last.map { $0.directory != owner } ?? false
+        guard packs.isEmpty || !isForeign else {
+            throw .invalid(
+                operation: "adopt \(objects.location)\(prefix)",
+                what: "its packs belong to another data directory than the node had in this cluster; move them elsewhere")
+        }
+        return packs
     }
 
     /// Adds an orphan's chunks to the store without downloading them. Throws `.corrupt`, and leaves it alone, if it is not a pack.

@@ -30,8 +30,12 @@ package struct StoredObject: Hashable, Sendable {
 /// Settings of a chunk store that keeps its sealed packs in a bucket.
 package struct BucketOptions: Sendable {
     package let store: any ObjectStore
-    /// Starts the key of every pack. No other chunk store may write below it.
+    /// Starts the key of every pack. It belongs to one data directory (`PrefixClaim`).
     package let prefix: String
+    /// The id of that data directory.
+    package let owner: UInt64
+    /// The object that a refusal named. While that is the newest conflict, the store claims the prefix regardless.
+    package var takeOver: String?
     /// Bound of the packs and fetched blocks on the local disk.
     package let cacheBytes: UInt64
     /// Size of a ranged read.
@@ -47,9 +51,10 @@ package struct BucketOptions: Sendable {
     /// Makes keys unique. The simulator seeds it.
     package var nonce: @Sendable () -> UInt64 = { SystemCall.random() }
 
-    package init(store: any ObjectStore, prefix: String, cacheBytes: UInt64) {
+    package init(store: any ObjectStore, prefix: String, owner: UInt64, cacheBytes: UInt64) {
         self.store = store
         self.prefix = prefix
+        self.owner = owner
         self.cacheBytes = cacheBytes
     }
 }

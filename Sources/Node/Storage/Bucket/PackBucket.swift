@@ -13,6 +13,7 @@ final class PackBucket: @unchecked Sendable {
     }
 
     let options: BucketOptions
+    let claim: PrefixClaim
     let stubs: PackStubs
     let cache: DiskCache
     /// Orders the changes of stubs. It is taken before `monitor` and the locks of the index and the cache.
@@ -30,6 +31,7 @@ final class PackBucket: @unchecked Sendable {
 
     init(_ directory: String, _ options: BucketOptions, store: ChunkStoreOptions, files: PackFiles, system: any FileSystem) {
         self.options = options
+        claim = PrefixClaim(directory, options)
         stubs = PackStubs(directory: directory + "/packs", system: system)
         cache = DiskCache(directory + "/cache", options: options, files: files, system: system)
         reader = ColdReader(options: options, cache: cache, reserveBytes: store.reserveBytes, now: store.now)
@@ -106,13 +108,16 @@ final class PackBucket: @unchecked Sendable {
     }
 
     /// Deletes one object that is due. Returns false if there is none.
-    func deleteOne() throws(StorageError) -> Bool {
+    func deleteOne(of store: ChunkStore) throws(StorageError) -> Bool {
         let due: Deletion? = monitor.withLock {
             let oldest = cache.backlogPacks.first ?? .max
             return deletions.firstIndex { $0.barrier < oldest }.map { deletions.remove(at: $0) }
         }
         guard let due else { return false }
-        do throws(StorageError) { try options.store.delete(due.key) } catch {
+        do throws(StorageError) {
+            try claim.check(store)
+            try options.store.delete(due.key)
+        } catch {
             monitor.withLock { deletions.append(due) }
             throw error
         }

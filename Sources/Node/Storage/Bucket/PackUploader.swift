@@ -18,7 +18,7 @@ package struct PackUploader: Sendable {
         try store.requireOpen()
         try sealActive(olderThan: bucket.options.sealAfter)
         // Each is tried even if the other fails: a bucket that is over its quota accepts only deletions.
-        let deleted = Result { () throws(StorageError) in try bucket.deleteOne() }
+        let deleted = Result { () throws(StorageError) in try bucket.deleteOne(of: store) }
         if try uploadOne() { return true }
         return try deleted.get()
     }
@@ -49,6 +49,7 @@ package struct PackUploader: Sendable {
         guard bucket.cache.isInBacklog(number) else { return }
         if store.state.withLock({ store.unindexed.contains { $0.location.pack == number } }) { try store.flush() }
         guard let file = try store.files.reader(number) else { return bucket.cache.forget(number) }
+        try bucket.claim.renew(store)
         let size = try file.size()
         let (bytes, footer) = try Self.content(of: file, size: size)
         let created = try bucket.create(number, size: UInt64(bytes.count)) { key throws(StorageError) in

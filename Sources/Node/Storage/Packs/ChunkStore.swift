@@ -31,8 +31,9 @@ import Primitives
 /// Locks, in the order in which they are taken: `compactor`, `writer` (the active pack's tail), `touchGuard`,
 /// `state` (everything else here), then the locks inside the index, the cache and the file table.
 package final class ChunkStore: @unchecked Sendable {
-    /// Format 2 adds stubs of packs that are in a bucket. A store stays at format 1 until it is opened with a bucket.
-    package static let format: UInt64 = 2
+    /// Format 2 adds stubs of packs that are in a bucket, and format 3 the claim of its prefix.
+    /// A store stays at format 1 until it is opened with a bucket.
+    package static let format: UInt64 = 3
     /// Rows that may wait for a failing index before puts are refused.
     static let unindexedLimit = 65_536
     /// Rows from which on whoever syncs writes them too, and does not leave that to others.
@@ -121,7 +122,7 @@ package final class ChunkStore: @unchecked Sendable {
         touches = RecentTouches(span: options.touchSpan, now: options.now())
         try system.makeDirectories(directory + "/packs")
         lock = try system.lock(directory)
-        identity = try Self.openIdentity(directory, minimumFormat: options.bucket == nil ? 1 : 2, system: system)
+        identity = try Self.openIdentity(directory, minimumFormat: options.bucket == nil ? 1 : Self.format, system: system)
         let files = PackFiles(directory + "/packs", system: system, mutant: options.mutant)
         self.files = files
         bucket = options.bucket.map { PackBucket(directory, $0, store: options, files: files, system: system) }
@@ -138,7 +139,10 @@ package final class ChunkStore: @unchecked Sendable {
             watchIndex()
             try recover()
         }
-        if let bucket { try bucket.cache.load(uploaded: bucket.uploaded) }
+        if let bucket {
+            try bucket.cache.load(uploaded: bucket.uploaded)
+            try bucket.claim.load(self)
+        }
         hadPacksAtOpen = nextPack > 1
     }
 
