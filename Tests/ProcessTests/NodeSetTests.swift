@@ -43,6 +43,13 @@ extension Processes {
             #expect(await put(client, share, "one", bytes))
             await client.shutdown()
 
+            // The only node of its region has no successor, so it keeps draining.
+            let drain = cluster.run(["node", "drain", "a-1"])
+            #expect(drain.status == 0 && drain.output.contains("a-1 (n1) is draining"), "\(drain)")
+            #expect(await LocalCluster.eventually { cluster.run(["status"]).output.contains("draining") })
+            #expect(cluster.run(["members"]).output.contains("draining"))
+            #expect(cluster.run(["node", "drain", "a-1", "--undo"]).status == 0)
+
             // Three voters in a, for which a needs four nodes once one is lost.
             let grown = cluster.run(["up", "--detach", "--nodes-per-region", "2"])
             #expect(grown.status == 0 && grown.output.contains("3 of 6 nodes started"), "\(grown)")
@@ -61,16 +68,9 @@ extension Processes {
                     await cluster.groups()["a-2"]?.contains { $0.filesystem == share && $0.voters.count == 2 } == true
                 })
 
-            // a-1 drains: its volume's vote goes to a-2. The share has no third node in a, and keeps its two voters.
+            // a-1 drains, and a-2 takes over its votes.
             let early = cluster.run(["node", "remove", "a-1", "-y"])
             #expect(early.status == 1 && early.errors.contains("drain it first"), "\(early)")
-            let drain = cluster.run(["node", "drain", "a-1"])
-            #expect(drain.status == 0 && drain.output.contains("a-1 (n1) is draining"), "\(drain)")
-            #expect(cluster.run(["status"]).output.contains("draining"))
-            #expect(cluster.run(["members"]).output.contains("draining"))
-            let third = cluster.run(["up", "--detach", "--nodes-per-region", "3"])
-            #expect(third.status == 0, "\(third)")
-            try cluster.reload()
             let done = cluster.run(["node", "drain", "a-1", "--wait", "60"])
             #expect(done.status == 0 && done.output.contains("is drained"), "\(done)")
             let groups = await cluster.groups()

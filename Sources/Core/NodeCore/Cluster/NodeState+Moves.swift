@@ -40,12 +40,23 @@ extension NodeState {
             looked += 1
             place = id
             guard let record = state.filesystem(of: id), record.isActive, record.settledPlan > 0 else { continue }
+            guard !record.isSettled || mayHaveMajority(record.plan, outlook) else { continue }
             let next = nextPlan(
                 id, record.plan, record.policy, writers: record.writers, isSettled: record.isSettled, lost: lost, table, state)
             if let next { change(id, to: next, record.planRevision, &left, into: &effects) }
         }
         let isWhole = looked < Self.lookedAt && left > 0
         rebalancer.mover.endPass(stoppedAt: isWhole ? nil : place, hasMoved: left < settings.movesPerSecond, outlook)
+    }
+
+    /// A group without a majority cannot move. Its plan must then keep naming its voters, which is how other nodes know that it is
+    /// unavailable or lost. A node that was removed by force counts until it exits.
+    private func mayHaveMajority(_ plan: ReplicaPlan, _ outlook: Mover.Outlook) -> Bool {
+        let up = plan.voters.map(\.node).count { node in
+            if directory[node]?.state == .removed { return swim.isPresent(node) }
+            return !outlook.lost.contains(node) && !outlook.absent.contains(node)
+        }
+        return up >= plan.majority
     }
 
     private mutating func change(
@@ -69,8 +80,8 @@ extension NodeState {
         let badLearners = group == .catalog ? [] : plan.learners.map(\.node).filter(isBad)
         guard isSettled || !bad.isEmpty || !badLearners.isEmpty else { return nil }
         // Voters that nobody can stand in for are kept, as few as possible: a group never gets fewer voters,
-        // or voters in fewer regions, because nodes are lost or drain. Those that were removed are gone.
-        let keepable = bad.filter { state.nodes[$0].map { $0.state != .removed } ?? false }
+        // or voters in fewer regions, because nodes are lost or drain. Those that were removed or replaced are gone.
+        let keepable = bad.filter { state.nodes[$0].map { $0.state != .removed && !Self.isReplaced($0, table, state) } ?? false }
         for staying in Self.choices(of: keepable) {
             let avoided = lost.filter { !staying.contains($0) }
             let planner = ReplicaPlanner(
@@ -83,6 +94,14 @@ extension NodeState {
             return next == plan ? nil : next
         }
         return nil
+    }
+
+    /// Whether a node drains, and its region has as many live nodes without it as the region began with.
+    /// A replacement that joined before the drain became one more voter, so the group must lose one to return to its former size.
+    private static func isReplaced(_ node: NodeRecord, _ table: Catalog.RegionTable, _ state: CatalogState) -> Bool {
+        guard node.state == .draining, let since = state.regions[node.region]?.since else { return false }
+        let founders = state.nodes.values.count { $0.region == node.region && $0.joined == since }
+        return table.nodes(in: node.region).count(where: { $0.acceptsData && $0.isAlive }) >= max(founders, 1)
     }
 
     /// Some of these, few first: where one of two can be replaced, that may be either. A group has a handful of voters.
