@@ -171,11 +171,10 @@ import Testing
     // MARK: Draining
 
     @Test func aFounderDrainsAndIsRemoved() throws {
-        let cluster = try cluster(us: 2)
+        let cluster = try cluster(us: 3)
         let volume = try cluster.create(.volume, "data", region: "us", on: 0)
         let share = try cluster.create(.nfs, "share", region: "us", on: 0)
         #expect(settles(cluster))
-        _ = join(cluster, "us")
         try put(cluster, volume, "a", content, on: 0)
         try put(cluster, share, "b", content, on: 0)
         #expect(cluster.run(for: .seconds(60)) { cluster.configuration(of: share)?.voters.count == 3 && cluster.isSettled })
@@ -202,6 +201,48 @@ import Testing
         let again = cluster.join("us", name: "again", number: id(node).rawValue)
         #expect(cluster.run(for: .seconds(20)) { !cluster.hosts[again].faults.isEmpty })
         #expect(cluster.hosts[again].faults.first?.contains("numbers are not used again") == true)
+    }
+
+    @Test(arguments: [true, false]) func theOnlyNodeOfARegionIsReplacedInEitherOrder(addsFirst: Bool) throws {
+        let cluster = try cluster()
+        let volume = try cluster.create(.volume, "data", region: "us", on: 0)
+        let share = try cluster.create(.nfs, "share", region: "us", on: 0)
+        #expect(settles(cluster))
+        for filesystem in [volume, share] { try put(cluster, filesystem, "a", content, on: 0) }
+        if addsFirst {
+            _ = join(cluster, "us")
+            #expect(cluster.run(for: .seconds(60)) { cluster.configuration(of: share)?.voters.count == 2 && cluster.isSettled })
+        }
+        _ = try cluster.change(.drainNode(id(0)), on: 2).get()
+        if !addsFirst {
+            #expect(!cluster.run(for: .seconds(30)) { cluster.catalog.isDrained(id(0)) })
+            _ = join(cluster, "us")
+        }
+        #expect(cluster.run(for: .seconds(90)) { cluster.catalog.isDrained(id(0)) })
+        _ = try cluster.change(.removeNode(id(0), force: false), on: 2).get()
+        cluster.fail(0)
+        for filesystem in [volume, share] { #expect(try get(cluster, filesystem, "a", on: 1).bytes == content) }
+        #expect(cluster.configuration(of: share)?.voters == [id(3)] && cluster.configuration(of: volume)?.voters.count == 3)
+    }
+
+    @Test func aFileSystemWaitsForItsNodeAndIsLostWithIt() throws {
+        let cluster = try cluster()
+        _ = try cluster.create(.volume, "data", region: "us", on: 0)
+        let share = try cluster.create(.nfs, "share", region: "ap", on: 0)
+        #expect(settles(cluster))
+        func outages() -> [String] { cluster.hosts[0].state.outages.map { "\($0.subject) is \($0.condition)" } }
+        cluster.run(for: .seconds(5))
+        #expect(outages() == [])
+        cluster.fail(2)
+        cluster.run(for: .seconds(60))
+        #expect(outages() == ["network file system 'share' is waiting for node node3"])
+        _ = try cluster.change(.removeNode(id(2), force: true), on: 0).get()
+        // A replacement must not take over the plan: it has none of the data.
+        cluster.join("ap", newRegion: true)
+        cluster.run(for: .seconds(60))
+        #expect(outages() == ["network file system 'share' is lost with the removed node node3"])
+        let failure = #expect(throws: FileFailure.self) { try get(cluster, share, "a", on: 0) }
+        #expect(failure?.cause.contains("is lost with the removed node node3") == true, "\(String(describing: failure))")
     }
 
     @Test func aDrainIsTakenBack() throws {

@@ -117,6 +117,8 @@ package struct NodeStatus: Sendable {
     package var featureLevel = FeatureLevel.baseline
     package var supportedFeatureLevel = FeatureLevel.newest
     package var certificateExpiry: CertificateExpiry?
+    /// Collected with any `Detail`.
+    package var outages: [Outage] = []
     package init(
         node: NodeID, region: RegionID, clusterName: String, version: String, state: String, uptime: Duration, dataDirectory: String,
         endpoints: [(name: String, address: String)], members: [Member], groups: [GroupReport], regions: [RegionPair], metrics: [Metric]

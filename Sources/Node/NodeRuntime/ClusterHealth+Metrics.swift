@@ -1,9 +1,10 @@
+import FileAPI
 import Membership
 import NodeAPI
 import NodeCore
 import Primitives
 
-// The gauges that alerts are built on (docs/reference/metrics.md). No label names a file system, so the number of series is bounded.
+// The gauges that alerts are built on (docs/reference/metrics.md). The number of series is bounded.
 
 extension ClusterHealth {
     var metrics: [NodeStatus.Metric] {
@@ -40,5 +41,19 @@ extension ClusterHealth {
             gauge("replication_lag_bytes", "Content that a region lacks, in volumes led by this node.", Double(lag.bytes), labels)
         }
         return out
+    }
+}
+
+extension [Outage] {
+    /// File systems appear by id, because a token that may read metrics need not be allowed to know their names.
+    var metrics: [NodeStatus.Metric] {
+        prefix(100).map { outage in
+            let labels = [
+                ("kind", outage.filesystem?.kind.word ?? "catalog"), ("filesystem", outage.filesystem?.description ?? ""),
+                ("state", outage.state.rawValue),
+            ]
+            return NodeStatus.Metric(
+                name: "atoll_group_unavailable", help: "1 for each Raft group that cannot commit.", kind: .gauge, labels: labels, value: 1)
+        }
     }
 }

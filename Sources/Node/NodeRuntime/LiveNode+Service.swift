@@ -230,7 +230,8 @@ extension LiveNode: NodeService {
             metrics: [])
         status.featureLevel = view.featureLevel
         status.certificateExpiry = certificates.expiry
-        if detail == .metrics { status.metrics = await metrics(view) }
+        if detail != nil { status.outages = await loop.read { $0.outages } }
+        if detail == .metrics { status.metrics = await metrics(view) + status.outages.metrics }
         if detail == .sizes { status.groups = await addingSizes(to: status.groups) }
         return status
     }

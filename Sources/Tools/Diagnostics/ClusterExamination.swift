@@ -27,7 +27,8 @@ struct ClusterExamination {
             rows = await StatusRows.collect(cluster)
         }
         let history = await HistoryExamination(cluster: cluster, nodes: reports.map { $0.node }).findings()
-        return faults + states(rows) + (await members(rows)) + groups(rows) + versions(reports.map { ($0.node.name, $0.answer.version) })
+        let groups = await GroupExamination(cluster: cluster, rows: rows).findings()
+        return faults + states(rows) + (await members(rows)) + groups + versions(reports.map { ($0.node.name, $0.answer.version) })
             + certificates + history
             + (await links(isWhole: reports.count == cluster.nodes.count))
     }
@@ -71,44 +72,6 @@ struct ClusterExamination {
             }
         }
     }
-
-    /// Every group must have a leader on whom its members agree, and those who are equally far must agree in
-    /// what they hold.
-    private func groups(_ rows: [StatusRows.Row]) -> [Finding] {
-        var views: [UInt64: [(node: String, report: GroupReport)]] = [:]
-        for row in rows { for report in row.groups { views[report.id.rawValue, default: []].append((row.node.name, report)) } }
-        var out: [Finding] = HaltedReplicas.findings(rows)
-        for (group, members) in views.sorted(by: { $0.key < $1.key }) {
-            let what = members[0].report.filesystem.map { "file system \($0)" } ?? (group == 0 ? "catalog" : "group \(group)")
-            let voters = Set(members.flatMap { $0.report.voters.map(\.rawValue) })
-            let heard = members.filter { voters.contains(nodeID($0.node)) }
-            if heard.count * 2 <= voters.count {
-                out.append(
-                    Finding(
-                        .wrong, what, "no majority: \(heard.count)/\(voters.count) voters are reachable; start the missing nodes"))
-            } else if members.allSatisfy({ $0.report.leader == nil }) {
-                out.append(Finding(.wrong, what, "no leader; wait for an election, then check the node logs"))
-            }
-            let digests = Dictionary(grouping: members) { $0.report.appliedIndex }.mapValues {
-                Set($0.compactMap { $0.report.digest?.hex })
-            }
-            for (index, found) in digests.sorted(by: { $0.key < $1.key }) where found.count > 1 {
-                out.append(
-                    Finding(
-                        .wrong, what,
-                        "replicas diverge at entry \(index); stop writes, keep all data directories and run `atoll check log` on each"))
-            }
-            if let last = members.map(\.report.appliedIndex).max() {
-                for member in members where member.report.appliedIndex + 1_000 < last {
-                    out.append(Finding(.doubtful, what, "\(member.node) is \(last - member.report.appliedIndex) log entries behind"))
-                }
-            }
-        }
-        guard !views.isEmpty else { return [Finding(.wrong, "groups", "cannot check Raft groups: no node reports any")] }
-        return out.isEmpty ? [Finding(.good, "groups", "\(views.count)/\(views.count) Raft groups have a leader; replicas agree")] : out
-    }
-
-    private func nodeID(_ name: String) -> UInt64 { cluster.nodes.first { $0.name == name }?.id ?? 0 }
 
     private func versions(_ seen: [(node: String, version: String)]) -> [Finding] {
         let distinct = Set(seen.map(\.version) + [AtollVersion.text])

@@ -19,6 +19,7 @@ package enum StatusRows {
         /// Nil where it is not known.
         var dataDirectory: String?
         var groups: [GroupReport] = []
+        var outages: [Outage] = []
 
         package func write(to writer: inout JSONWriter) {
             writer.object {
@@ -50,6 +51,7 @@ package enum StatusRows {
                 endpoints: known?.endpoints ?? [], dataDirectory: nil)
             guard let report = reports.first(where: { $0.node.id == node.id })?.answer else { return row }
             (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, report.state, report.groups, report.dataDirectory)
+            row.outages = report.outages
             row.endpoints = report.endpoints.sorted { $0.name < $1.name }
             return row
         }
@@ -94,6 +96,7 @@ package enum StatusRows {
             let report = try await Bounded.run(.seconds(2)) { try await client.status() }
             row.state = report.state
             row.groups = report.groups
+            row.outages = report.outages
         } catch {
             row.state = (error as? FileFailure)?.isAboutToken == true ? refused : "no answer"
         }

@@ -19,6 +19,8 @@ package struct NodeReport: Sendable, Hashable {
     package var supportedFeatureLevel: UInt64?
     /// Nil from a node of an older version.
     package var certificateExpiry: CertificateExpiry?
+    /// Empty from a node of an older version.
+    package var outages: [Outage] = []
 
     package init(
         node: NodeID, region: RegionID, cluster: String, version: String, state: String, process: Int, uptimeSeconds: Double,
@@ -79,6 +81,7 @@ extension NodeReport: JSONEncodable {
             $0.field("data_dir", dataDirectory)
             $0.field("endpoints", endpoints: endpoints)
             $0.field("groups", groups)
+            $0.field("outages", outages)
             $0.field("feature_level", featureLevel)
             $0.field("supported_feature_level", supportedFeatureLevel)
             if let certificateExpiry { $0.field("certificate_expiry_s", certificateExpiry) }
@@ -95,6 +98,7 @@ extension NodeReport: JSONEncodable {
         featureLevel = json["feature_level"]?.uint64
         supportedFeatureLevel = json["supported_feature_level"]?.uint64
         certificateExpiry = json["certificate_expiry_s"].flatMap { CertificateExpiry(json: $0) }
+        if json["outages"] != nil { outages = try json.rows("outages") { json throws(FileFailure) in try Outage(json: json) } }
     }
 }
 

@@ -216,7 +216,7 @@ extension NodeState {
         let failure = FileFailure(
             .timedOut, operation: record.kind.name, object: object(of: record.kind),
             cause: "timed out waiting for \(waitingFor(record))",
-            hint: adviceAfterDeadline(record))
+            hint: loss(of: record.kind)?.advice ?? adviceAfterDeadline(record))
         finish(record.kind, progress: record.progress, with: .failure(failure), into: &effects)
     }
 

@@ -110,8 +110,15 @@ extension NodeState {
     /// Who was asked by the call that ends this wait, where it is a call to one node.
     private func fixedDestination(_ token: WaitToken) -> NodeID? { calls.pending.first { $0.value.token == token }?.value.fixed }
 
+    /// The outage of a request's file system, if that is lost.
+    func loss(of kind: RequestKind) -> Outage? {
+        guard let record = filesystem(of: kind).flatMap({ catalogRecord($0) }), let outage = outage(of: record) else { return nil }
+        return outage.state == .lost ? outage : nil
+    }
+
     /// Who leads the group that a request needs, and which of its voters are alive.
     private func leaderWords(_ kind: RequestKind) -> String {
+        if let loss = loss(of: kind) { return "\(loss.subject) is \(loss.condition)" }
         var id = GroupID.catalog
         var name = "the catalog"
         // One that the catalog does not know yet is looked for there.

@@ -11,6 +11,10 @@ function outageNotice() {
   const { filesystem, usage } = known;
   const isLost = usage.health === "unavailable";
   const notice = (title, ...text) => el("p", { class: `notice ${isLost ? "bad" : "warn"}` }, el("strong", {}, title), " ", text);
+  if (usage.outage?.state === "lost") {
+    const title = el("strong", {}, `This file system is ${usage.outage.condition}.`);
+    return el("p", { class: "notice bad" }, title, ` You can ${usage.outage.advice.replaceAll("`", "")}.`);
+  }
   if (!isVolume()) {
     if (!isLost) return notice("This network file system has no leader.", "Reads and writes wait for an election.");
     return notice(

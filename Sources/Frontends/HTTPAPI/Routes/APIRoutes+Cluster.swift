@@ -72,6 +72,12 @@ extension APIRoutes {
                 group.filesystem != nil && catalog.filesystem(of: group.id).map { request.principal.allows($0, write: false) } != true
             }
         }
+        if !status.outages.isEmpty, !request.principal.isAdmin {
+            let catalog = await service.catalog()
+            status.outages.removeAll { outage in
+                outage.filesystem != nil && catalog.filesystem(of: outage.group).map { request.principal.allows($0, write: false) } != true
+            }
+        }
         return .json(NodeReport(status, process: Int(getpid())))
     }
 
@@ -137,6 +143,7 @@ extension NodeReport {
             node: status.node, region: status.region, cluster: status.clusterName, version: status.version, state: status.state,
             process: process, uptimeSeconds: status.uptime.inMilliseconds / 1_000, dataDirectory: status.dataDirectory,
             endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups)
+        outages = status.outages
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
         certificateExpiry = status.certificateExpiry

@@ -1,5 +1,6 @@
 internal import APISchema
 internal import Catalog
+internal import FileAPI
 internal import NodeAPI
 internal import Primitives
 
@@ -26,11 +27,11 @@ struct ClusterProblem: Sendable, JSONEncodable {
 
     /// Critical problems come first.
     static func all(in survey: ClusterSurvey, faults: [RegionFault]) -> [ClusterProblem] {
-        var found = ofCatalog(survey.catalogGroup).map { [$0] } ?? []
+        var found = ofCatalog(survey.catalogGroup, survey.outage(of: .catalog)).map { [$0] } ?? []
         found += survey.nodes.flatMap { [ofState($0), ofDisk($0)].compactMap { $0 } }
         found += survey.nodes.flatMap(ofCertificates)
         found += faults.compactMap(ofFault)
-        found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0)) }
+        found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0), survey.outage(of: $0.group)) }
         let versions = Set(survey.nodes.compactMap { $0.report?.version }).sorted()
         if versions.count > 1 {
             found.append(warning("Nodes run different versions: \(versions.joined(separator: ", ")).", "Finish the upgrade."))
@@ -48,14 +49,18 @@ struct ClusterProblem: Sendable, JSONEncodable {
         ClusterProblem(isCritical: false, message: message, hint: hint)
     }
 
-    private static func ofCatalog(_ group: GroupSurvey) -> ClusterProblem? {
+    private static func ofCatalog(_ group: GroupSurvey, _ outage: Outage?) -> ClusterProblem? {
         switch group.health {
         case .unavailable:
-            critical("The catalog has no majority, so nothing can be created or deleted.", "Restart or reconnect the nodes that are down.")
-        case .noLeader: warning("The catalog has no leader.", "An election takes a few seconds. If this lasts, run `atoll doctor`.")
+            critical(
+                "The catalog has no majority, so nothing can be created or deleted.",
+                outage.map(explanation) ?? "Restart or reconnect the nodes that are down.")
+        case .noLeader: warning("The catalog is waiting for an election.", "If this lasts more than seconds, run `atoll doctor`.")
         case .ok, .degraded, .unknown: nil
         }
     }
+
+    private static func explanation(_ outage: Outage) -> String { "It is \(outage.condition); \(outage.advice)." }
 
     private static func ofState(_ node: ClusterSurvey.Node) -> ClusterProblem? {
         let name = node.record.name
@@ -106,15 +111,17 @@ struct ClusterProblem: Sendable, JSONEncodable {
         return warning("An injected fault \(effect).", "Run `atoll fault heal`.")
     }
 
-    private static func ofFilesystem(_ record: FilesystemRecord, _ group: GroupSurvey) -> ClusterProblem? {
+    private static func ofFilesystem(_ record: FilesystemRecord, _ group: GroupSurvey, _ outage: Outage?) -> ClusterProblem? {
         let name = "\(record.kind == .volume ? "Volume" : "Network file system") \(record.name ?? record.id.description)"
         var problem: ClusterProblem
+        let cause = outage.map(explanation) ?? "It needs a majority of its voters."
         switch group.health {
+        case _ where group.leader == nil && outage?.state == .lost:
+            problem = critical("\(name) is \(outage?.condition ?? "lost").", "You can \(outage?.advice ?? "restore it").")
         case .unavailable where record.kind == .volume:
-            problem = critical("\(name) has no majority, so it cannot commit.", "Open mounts can still read their snapshots.")
-        case .unavailable:
-            problem = critical("\(name) is unavailable.", "It needs a majority of its replicas in \(record.region.name).")
-        case .noLeader: problem = warning("\(name) has no leader.", "An election takes a few seconds. If this lasts, run `atoll doctor`.")
+            problem = critical("\(name) has no majority, so it cannot commit.", "\(cause) Open mounts can still read their snapshots.")
+        case .unavailable: problem = critical("\(name) is unavailable.", cause)
+        case .noLeader: problem = warning("\(name) is waiting for an election.", "If this lasts more than seconds, run `atoll doctor`.")
         case .ok, .degraded, .unknown: return nil
         }
         problem.filesystem = record.id

@@ -1,6 +1,7 @@
 internal import APIClient
 internal import APISchema
 internal import Catalog
+internal import FileAPI
 internal import NodeAPI
 internal import Primitives
 
@@ -31,6 +32,7 @@ struct ClusterSurvey: Sendable {
     let filesystems: [FilesystemRecord]
     private let upNodes: Set<NodeID>
     private let respondingNodes: Set<NodeID>
+    private let outages: [GroupID: Outage]
     private var replicas: [GroupID: [NodeID: GroupReport]] = [:]
 
     init(status: NodeStatus, catalog: CatalogState, reports: [NodeReport], skipped: Set<NodeID> = [], principal: Principal) {
@@ -44,6 +46,9 @@ struct ClusterSurvey: Sendable {
         filesystems = catalog.filesystems(of: nil, in: nil).filter { principal.allows($0, write: false) }
         upNodes = Set(nodes.filter(\.isUp).map(\.record.id))
         respondingNodes = Set(reports.map(\.node))
+        outages = Dictionary((status.outages + reports.flatMap(\.outages)).map { ($0.group, $0) }) { first, other in
+            other.state == .lost ? other : first
+        }
         for report in reports {
             for group in report.groups { replicas[group.id, default: [:]][report.node] = group }
         }
@@ -72,6 +77,9 @@ struct ClusterSurvey: Sendable {
     var catalogGroup: GroupSurvey { group(.catalog, voters: catalog.catalogPlan?.voters.map(\.node) ?? []) }
 
     func group(of filesystem: FilesystemRecord) -> GroupSurvey { group(filesystem.group, voters: filesystem.plan.voters.map(\.node)) }
+
+    /// Why a group cannot commit: as this node sees it, unless another knows more. It may be out of date if the group has a leader.
+    func outage(of group: GroupID) -> Outage? { outages[group] }
 
     func responded(_ node: NodeID) -> Bool { respondingNodes.contains(node) }
 

@@ -30,7 +30,7 @@ enum DashboardSchemas {
         "Usage": {"type": "object", "properties": {"filesystems": {"type": "array", "items": {"type": "object", "properties": {
             "id": {"type": "string"}, "bytes": {"type": ["integer", "null"]}, "files": {"type": ["integer", "null"]},
             "health": {"$ref": "#/components/schemas/Health"}, "leader": {"type": ["integer", "null"]},
-            "version": {"type": ["integer", "null"]},
+            "version": {"type": ["integer", "null"]}, "outage": {"$ref": "#/components/schemas/Outage"},
             "replicas": {"type": "array", "items": {"type": "object", "properties": {"node": {"type": "integer"},
                 "region": {"type": "string"}, "voter": {"type": "boolean"}, "reachable": {"type": "boolean"},
                 "version": {"type": ["integer", "null"]}}}}}}}}},

@@ -1,5 +1,6 @@
 internal import APISchema
 internal import Catalog
+internal import FileAPI
 internal import NodeAPI
 internal import Primitives
 
@@ -84,6 +85,7 @@ struct UsageReport: JSONEncodable {
         writer.field("bytes", group.newest?.bytes)
         writer.field("files", group.newest?.files)
         writer.field("health", group.health.rawValue)
+        if group.leader == nil, let outage = survey.outage(of: record.group) { writer.field("outage", outage) }
         writer.field("leader", group.leader?.rawValue)
         writer.field("version", group.newest?.version.rawValue)
         writer.objects("replicas", record.plan.replicas) { replica, writer in

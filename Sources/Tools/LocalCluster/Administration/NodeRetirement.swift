@@ -1,6 +1,7 @@
 package import APIClient
 package import APISchema
 import Console
+import FileAPI
 import Foundation
 import Primitives
 
@@ -26,6 +27,25 @@ package enum NodeRetirement {
             if let now = try await client.nodes().first(where: { $0.id == report.id }) { report = now }
         }
         return report
+    }
+
+    /// Lists on standard error the file systems that can never form a majority again without the node. Returns their number.
+    package static func listLosses(withoutNode name: String, _ client: APIClient) async throws -> Int {
+        let nodes = try await client.nodes()
+        let members = nodes.filter { $0.state != "removed" }
+        let numbered = members.first { name == "\($0.id.rawValue)" || name == "\($0.id)" }
+        // The removal itself reports an unknown node.
+        guard let node = members.first(where: { $0.name == name }) ?? numbered else { return 0 }
+        let remaining = Set(members.map(\.id)).subtracting([node.id])
+        let lost = try await client.filesystems().filter { filesystem in
+            filesystem.voters.contains(node.id) && 2 * filesystem.voters.count(where: remaining.contains) <= filesystem.voters.count
+        }
+        if !lost.isEmpty { Terminal.error("Without \(node.name), these file systems have no majority of their voters and are lost:") }
+        for filesystem in lost {
+            let line = "  \(filesystem.id.kind.noun) '\(filesystem.label)' in \(filesystem.environment) (\(filesystem.id))"
+            Terminal.error(Terminal.escaped(line))
+        }
+        return lost.count
     }
 
     /// Stops a removed node and deletes it from `cluster.json`, so that `atoll up` does not start it again.

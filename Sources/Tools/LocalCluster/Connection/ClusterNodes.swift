@@ -64,6 +64,7 @@ package struct ClusterNodes: Sendable {
             let nodes = try await telling(operation, to: remote) {
                 let report = try await client.status()
                 let catalog = try await client.nodes().filter { $0.state != "removed" }.sorted { $0.id < $1.id }
+                guard !catalog.isEmpty else { throw withoutCatalog(report, remote, operation) }
                 let seen = Seen(
                     by: catalog.first { $0.id == report.node }?.name ?? "\(report.node)", cluster: report.cluster, catalog: catalog,
                     members: try await client.members())
@@ -83,6 +84,13 @@ package struct ClusterNodes: Sendable {
         }
         await client.shutdown()
         return try result.get()
+    }
+
+    private static func withoutCatalog(_ report: NodeReport, _ remote: RemoteEndpoint, _ operation: String) -> CommandFailure {
+        let outage = report.outages.first
+        return CommandFailure(
+            operation, remote.address, "the node does not know the cluster yet" + (outage.map { ": it is \($0.condition)" } ?? ""),
+            hint: outage?.advice ?? "start all founders, and see the node's log")
     }
 
     package func node(_ name: String, _ operation: String) throws -> ClusterFile.Node {
@@ -149,12 +157,19 @@ package struct ClusterNodes: Sendable {
         await withTaskGroup(of: (ClusterFile.Node, Said<Answer>).self) { group in
             for node in some ?? nodes {
                 guard let address = address(node) else { continue }
+                // A replacement may answer at the address of a node that is down.
+                let mayBeReplaced = seen.map { !$0.members.contains { $0.id.rawValue == node.id && $0.status == "alive" } } ?? false
                 group.addTask {
                     let options = APIClientOptions(timeout: bound / 2, connectTimeout: .seconds(1), retryFor: .zero)
                     let client = APIClient(address: address, token: token, options: options)
                     let said: Said<Answer>
                     do {
-                        said = .answer(try await Bounded.run(bound) { try await question(client) })
+                        said = try await Bounded.run(bound) { () async throws -> Said<Answer> in
+                            if mayBeReplaced, try await client.status().node.rawValue != node.id { return .nothing }
+                            let answer = try await question(client)
+                            if let report = answer as? NodeReport, report.node.rawValue != node.id { return .nothing }
+                            return .answer(answer)
+                        }
                     } catch {
                         said = Self.said(error)
                     }

@@ -82,17 +82,22 @@ struct NodeRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove", abstract: "Permanently remove a drained node from the cluster. Its id is never reused.")
     @Argument(help: "Node name or id.") var node: String
-    @Flag(help: "Remove the node even if it is not drained. Data stored only on that node is lost.") var force = false
+    @Flag(help: "Remove the node even if it is not drained. Lists the file systems that are lost with it, then asks.") var force = false
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let question =
-            force ? "Force removal of \(node)? Data stored only on this node will be lost." : "Remove \(node)? Its id cannot be reused."
-        try Terminal.confirm(question, yes: confirm.yes, operation: "node remove", object: node)
-        let (report, directory) = try await Connection.run(cluster, .any, "node remove") { connection in
-            (try await connection.client.removeNode(node, force: force), connection.directory)
+        let operation = "node remove"
+        if !force { try Terminal.confirm("Remove \(node)? Its id cannot be reused.", yes: confirm.yes, operation: operation, object: node) }
+        let (report, directory) = try await Connection.run(cluster, .any, operation) { connection in
+            if force {
+                let count = try await NodeRetirement.listLosses(withoutNode: node, connection.client)
+                let losses = count > 0 ? "The file systems above, and other data" : "Data"
+                let question = "Force removal of \(node)? \(losses) stored only on this node will be lost."
+                try Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node)
+            }
+            return (try await connection.client.removeNode(node, force: force), connection.directory)
         }
         if let directory { try await NodeRetirement.forget(report, directory) }
         if output.json { return Show.json { report.write(to: &$0) } }

@@ -3,6 +3,7 @@ import APISchema
 import ArgumentParser
 import Console
 import Diagnostics
+import FileAPI
 import LocalCluster
 import Primitives
 
@@ -46,13 +47,14 @@ struct Status: AsyncParsableCommand {
                     $0.field("network", file.network.name)
                     $0.field("data_dir", directory.path)
                     $0.field("nodes", rows)
+                    $0.field("outages", ClusterOutages.merged(rows))
                     $0.field("faults", faults)
                 }
             }
             return
         }
         table(rows).show()
-        showHalted(rows)
+        showProblems(rows)
         // The first field tells programs that it is no node.
         for fault in faults {
             Terminal.line(
@@ -67,11 +69,15 @@ struct Status: AsyncParsableCommand {
         Terminal.line(Terminal.outputIsTerminal ? "Regions are network namespaces in \(subnet); \(words)." : "network\t\(subnet)\t\(words)")
     }
 
-    /// One line per halted replica. In a pipe the first field distinguishes it from a node's row.
-    private static func showHalted(_ rows: [StatusRows.Row]) {
+    /// One line per halted replica and unavailable group. In a pipe the first field distinguishes it from a node's row.
+    private static func showProblems(_ rows: [StatusRows.Row]) {
         for finding in HaltedReplicas.findings(rows) {
             let text = "\(finding.what): \(finding.text)"
             Terminal.line(Terminal.outputIsTerminal ? "Error: \(text)." : "halted\t\(Terminal.escaped(text))")
+        }
+        for outage in ClusterOutages.merged(rows) {
+            let text = Terminal.escaped("\(outage.subject) is \(outage.condition); \(outage.advice)")
+            Terminal.line(Terminal.outputIsTerminal ? "Unavailable: \(text)." : "unavailable\t\(text)")
         }
     }
 
@@ -89,7 +95,7 @@ struct Status: AsyncParsableCommand {
         let rows = await StatusRows.collect(found)
         guard json else {
             table(rows).show()
-            showHalted(rows)
+            showProblems(rows)
             if Terminal.outputIsTerminal, let seen = found.seen { Terminal.line("Cluster \(seen.cluster), as seen by \(seen.by).") }
             return
         }
@@ -98,6 +104,7 @@ struct Status: AsyncParsableCommand {
                 $0.field("cluster", found.seen?.cluster)
                 $0.field("seen_by", found.seen?.by)
                 $0.field("nodes", rows)
+                $0.field("outages", ClusterOutages.merged(rows))
             }
         }
     }
