@@ -98,8 +98,11 @@ extension APIClient {
         return try FilesystemReport(json: try await json(call))
     }
 
-    package func filesystems(kind: FilesystemKind? = nil, environment: String? = nil) async throws(FileFailure) -> [FilesystemReport] {
-        try await list(kind, environment, name: nil)
+    /// With `fresh`, the node first catches up with the catalog's leader, for at most two seconds.
+    package func filesystems(kind: FilesystemKind? = nil, environment: String? = nil, fresh: Bool = false) async throws(FileFailure)
+        -> [FilesystemReport]
+    {
+        try await list(kind, environment, name: nil, fresh: fresh)
     }
 
     package func filesystem(kind: FilesystemKind?, environment: String = "main", name: String) async throws(FileFailure) -> FilesystemReport
@@ -110,8 +113,8 @@ extension APIClient {
         return found
     }
 
-    private func list(_ kind: FilesystemKind?, _ environment: String?, name: String?) async throws(FileFailure) -> [FilesystemReport] {
-        let query = Self.query([("kind", kind?.word), ("environment", environment), ("name", name)])
+    private func list(_ kind: FilesystemKind?, _ environment: String?, name: String?, fresh: Bool = false) async throws(FileFailure) -> [FilesystemReport] {
+        let query = Self.query([("kind", kind?.word), ("environment", environment), ("name", name), ("fresh", fresh ? "true" : nil)])
         return try await json(Call(.GET, "/v1/filesystems\(query)", object: name ?? "file systems"))
             .rows("filesystems") { json throws(FileFailure) in try FilesystemReport(json: json) }
     }

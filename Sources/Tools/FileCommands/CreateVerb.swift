@@ -42,7 +42,8 @@ extension FilesystemVerb {
 
     package func list(allEnvironments: Bool, json: Bool) async throws {
         try await run { connection in
-            let reports = try await connection.client.filesystems(kind: kind, environment: allEnvironments ? nil : target.environment)
+            let reports = try await connection.client.filesystems(
+                kind: kind, environment: allEnvironments ? nil : target.environment, fresh: true)
             guard !json else { return Show.json("filesystems", reports) }
             var table =
                 kind == .nfs ? Table("Name", "Location", "Created at", "Id") : Table("Name", "Created at", "Created by", "Regions", "Id")

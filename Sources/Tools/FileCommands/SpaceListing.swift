@@ -49,7 +49,7 @@ package struct SpaceListing: Sendable {
     /// `name` is a name or an id.
     private func select(_ name: String?, _ connection: Connection) async throws -> [FilesystemReport] {
         let client = connection.client
-        guard let name else { return try await client.filesystems(environment: allEnvironments ? nil : target.environment) }
+        guard let name else { return try await client.filesystems(environment: allEnvironments ? nil : target.environment, fresh: true) }
         guard !allEnvironments else {
             throw CommandFailure.usage(Self.operation, name, "--all-environments takes no name", hint: "choose its environment with -e")
         }

@@ -37,7 +37,7 @@ package enum NodeRetirement {
         // The removal itself reports an unknown node.
         guard let node = members.first(where: { $0.name == name }) ?? numbered else { return 0 }
         let remaining = Set(members.map(\.id)).subtracting([node.id])
-        let lost = try await client.filesystems().filter { filesystem in
+        let lost = try await client.filesystems(fresh: true).filter { filesystem in
             filesystem.voters.contains(node.id) && 2 * filesystem.voters.count(where: remaining.contains) <= filesystem.voters.count
         }
         if !lost.isEmpty { Terminal.error("Without \(node.name), these file systems have no majority of their voters and are lost:") }

@@ -12,7 +12,7 @@ package enum DashboardLink {
     {
         try await Connection.run(cluster, region.map { .region($0) } ?? .last, "dashboard") { connection in
             guard let name else { return try await connection.client.loginLink(to: "/") }
-            let found = try await connection.client.filesystems(environment: environment).filter {
+            let found = try await connection.client.filesystems(environment: environment, fresh: true).filter {
                 $0.name == name || $0.id.description == name
             }
             guard let first = found.first else {

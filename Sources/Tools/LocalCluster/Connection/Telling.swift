@@ -16,6 +16,10 @@ package func telling<Result>(
             told.object = remote?.address ?? directory?.path ?? ""
             told.hint = "give a token of this cluster: ATOLL_TOKEN, ATOLL_TOKEN_FILE or --token-file"
             if remote == nil, let directory { told.hint = "is \(directory.tokenFile) this cluster's token?" }
+            if remote?.token.isEmpty == true { told.cause = "no token was given" }
+        } else if remote != nil, failure.hint.contains("`atoll up`") {
+            told.object = ""
+            told.hint = "check the address and that the node is running, or name another node with \(remote?.source ?? "--endpoint")"
         }
         throw told
     }

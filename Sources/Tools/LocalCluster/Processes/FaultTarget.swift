@@ -16,6 +16,13 @@ package struct FaultTarget {
         process = directory.process(of: found)
     }
 
+    /// Nil unless `name` is a region and no node.
+    package static func all(inRegion name: String, _ directory: ClusterDirectory, _ operation: String) throws -> [FaultTarget]? {
+        let file = try ClusterFile.require(directory, operation)
+        guard file.node(name) == nil, file.regions.contains(name) else { return nil }
+        return try file.nodes.filter { $0.region == name }.map { try FaultTarget($0.name, directory, operation) }
+    }
+
     package func running(_ operation: String) throws -> NodeProcess {
         guard let process, process.state != .gone else {
             throw CommandFailure(operation, node.name, "it is not running", hint: "start it with `atoll fault restart \(node.name)`")

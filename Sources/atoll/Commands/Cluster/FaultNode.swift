@@ -4,11 +4,16 @@ import Foundation
 import LocalCluster
 
 struct FaultKill: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "kill", abstract: "Kill a node (SIGKILL).")
-    @Argument(help: "Node name or id.") var node: String
+    static let configuration = CommandConfiguration(commandName: "kill", abstract: "Kill a node, or all nodes of a region (SIGKILL).")
+    @Argument(help: "Node name or id, or a region.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault kill")
+        let directory = ClusterDirectory(cluster.dataDirectory)
+        if try FaultTarget.all(inRegion: node, directory, "fault kill") != nil {
+            try await RegionOutage.kill(node, directory, "fault kill")
+            return Terminal.line("The nodes of \(node) were killed. `atoll fault restart \(node)` starts them again.")
+        }
+        let target = try FaultTarget(node, directory, "fault kill")
         let process = try target.running("fault kill")
         process.signal(SIGKILL)
         guard await process.waitUntilGone(.seconds(5)) else {
@@ -19,13 +24,16 @@ struct FaultKill: AsyncParsableCommand {
 }
 
 struct FaultRestart: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "restart", abstract: "Restart a node, stopping it first if it is running.")
-    @Argument(help: "Node name or id.") var node: String
+    static let configuration = CommandConfiguration(
+        commandName: "restart", abstract: "Restart a node or a region's nodes, stopping any that is running.")
+    @Argument(help: "Node name or id, or a region.") var node: String
     @OptionGroup var cluster: ClusterOptions
     func run() async throws {
-        let target = try FaultTarget(node, ClusterDirectory(cluster.dataDirectory), "fault restart")
-        try await target.restart("fault restart")
-        Terminal.line("\(target.node.name) is ready.")
+        let (directory, operation) = (ClusterDirectory(cluster.dataDirectory), "fault restart")
+        for target in try FaultTarget.all(inRegion: node, directory, operation) ?? [FaultTarget(node, directory, operation)] {
+            try await target.restart(operation)
+            Terminal.line("\(target.node.name) is ready.")
+        }
     }
 }
 

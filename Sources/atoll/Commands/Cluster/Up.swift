@@ -78,7 +78,8 @@ struct Up: AsyncParsableCommand {
                         + "run `atoll fault resume \(paused[0].name)` to resume it.")
         } else {
             Terminal.line(
-                "The cluster is up: \(started) of \(file.nodes.count) nodes started in \(seconds) s. Links are \(file.linkWords)."
+                "The cluster is up: \(started) of \(file.nodes.count) nodes started in \(seconds) s. "
+                    + (file.map == "none" ? "Links add no latency." : "Links have the latency and bandwidth of the \(file.map) map.")
             )
         }
         var table = Table("Region", "Node", "HTTP", "NFS", "S3")

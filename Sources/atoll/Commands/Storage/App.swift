@@ -2,6 +2,7 @@ import APIClient
 import APISchema
 import ArgumentParser
 import Console
+import FileAPI
 import FileCommands
 import LocalCluster
 import Primitives
@@ -29,8 +30,9 @@ struct AppList: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
     func run() async throws {
         try await Connection.run(target.cluster, .region(target.region), limit: target.limit, "app list") { connection in
+            let shares = try await connection.client.filesystems(kind: .nfs, environment: target.environment, fresh: true)
+                .filter { $0.name != nil }
             let apps = try await connection.client.apps(environment: target.environment)
-            let shares = try await connection.client.filesystems(kind: .nfs, environment: target.environment).filter { $0.name != nil }
             guard !output.json else {
                 return Show.json { writer in
                     writer.object {
@@ -68,7 +70,15 @@ struct AppStop: AsyncParsableCommand {
             if let filesystem = FilesystemID(app) { return try await stop(filesystem, connection) }
             try Terminal.confirm(
                 "Stop the app '\(app)'? Its ephemeral file systems will be deleted.", yes: confirm.yes, operation: "app stop", object: app)
-            let ended = try await connection.client.stopApp(app, environment: target.environment)
+            let ended: (apps: [String], filesystems: [String])
+            do throws(FileFailure) { ended = try await connection.client.stopApp(app, environment: target.environment) } catch {
+                guard error.code == .notFound,
+                    let share = try? await connection.client.filesystem(kind: .nfs, environment: target.environment, name: app)
+                else { throw error }
+                throw CommandFailure(
+                    "app stop", app, "it is a network file system, and stopping it deletes its data",
+                    hint: "to do that, name it by its id: `atoll app stop \(share.id)`")
+            }
             Terminal.line("Stopped \(ended.apps.joined(separator: ", ")).")
             for filesystem in ended.filesystems { Terminal.line("Deleted \(filesystem).") }
         }
