@@ -54,11 +54,18 @@ package struct BucketAddress: Sendable, CustomStringConvertible {
         (self.bucket, self.region, self.endpoint, self.caFile) = (bucket, region, endpoint, fields[0] == "https:" ? caFile : nil)
     }
 
-    /// Takes the server from the standard AWS environment variables.
+    /// Takes the server from the standard AWS environment variables, or else from the user's AWS configuration file.
     package init(url: String) throws(BucketFailure) {
+        let profile = try AWSProfile.configured()
         try self.init(
-            url: url, endpoint: variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL"),
-            region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? "us-east-1", caFile: variable("AWS_CA_BUNDLE"))
+            url: url, endpoint: variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL") ?? profile.s3Endpoint,
+            region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile["region"] ?? "us-east-1",
+            caFile: variable("AWS_CA_BUNDLE") ?? profile["ca_bundle"])
+    }
+
+    /// The same prefix in the region that a server has named. Nil if that is no other valid region.
+    func moved(to other: String) -> BucketAddress? {
+        other == region ? nil : try? BucketAddress(url: description, endpoint: endpoint, region: other, caFile: caFile)
     }
 
     /// The percent-encoded path of an object, or with nil of the bucket.

@@ -1,3 +1,4 @@
+internal import APISchema
 internal import AsyncHTTPClient
 internal import Foundation
 internal import NIOCore
@@ -6,6 +7,7 @@ internal import NIOPosix
 internal import NIOSSL
 internal import Primitives
 internal import S3Protocol
+internal import Synchronization
 
 /// Signs and sends requests to one bucket, and retries transient failures with exponential backoff and jitter. Calls block.
 final class BucketConnection: Sendable {
@@ -20,10 +22,11 @@ final class BucketConnection: Sendable {
 
     private static let transientCodes: Set<String> = [
         "RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable", "OperationAborted", "ConditionalRequestConflict",
-        "XAmzContentSHA256Mismatch", "IncompleteBody",
+        "XAmzContentSHA256Mismatch", "IncompleteBody", "BadDigest",
     ]
 
-    private let address: BucketAddress
+    /// It changes when the server names another region for the bucket.
+    private let current: Mutex<BucketAddress>
     private let credentialsFile: String?
     private let retry: BucketClient.Retry
     /// Reads of objects have a short idle timeout, so that a node turns to another replica within a request's deadline.
@@ -37,18 +40,21 @@ final class BucketConnection: Sendable {
             guard let roots = try? NIOSSLCertificate.fromPEMFile(file) else { throw BucketFailure("cannot read certificates from \(file)") }
             tls.trustRoots = .certificates(roots)
         }
+        let proxy = try HTTPSProxy.selected(for: address.origin)
         func client(idleSeconds: Int64) -> HTTPClient {
             var configuration = HTTPClient.Configuration(tlsConfiguration: tls, redirectConfiguration: .disallow)
             configuration.timeout = .init(connect: .seconds(5), read: .seconds(idleSeconds), write: .seconds(idleSeconds))
             configuration.connectionPool = .init(idleTimeout: .seconds(5), concurrentHTTP1ConnectionsPerHostSoftLimit: 256)
             configuration.connectionPool.retryConnectionEstablishment = false
+            configuration.proxy = proxy
             configuration.httpVersion = .http1Only
             configuration.http1_1ConnectionDebugInitializer = {
                 $0.setOption(.recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 4_096, initial: 16_384, maximum: 256 << 10))
             }
             return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         }
-        (self.address, self.credentialsFile, self.retry) = (address, credentialsFile, retry)
+        current = Mutex(address)
+        (self.credentialsFile, self.retry) = (credentialsFile, retry)
         (reads, others) = (client(idleSeconds: 8), client(idleSeconds: 30))
     }
 
@@ -58,7 +64,12 @@ final class BucketConnection: Sendable {
 
     /// Returns the body of a successful response.
     func send(_ call: Call) throws(BucketFailure) -> ByteBuffer {
+        var call = call
         let payload = SHA256.hash(call.body).hex
+        // A bucket with Object Lock refuses uploads without it.
+        if call.method == .PUT, call.headers["x-amz-copy-source"] == nil {
+            call.headers["content-md5"] = Base64.encode(Checksum.Algorithm.md5.of(call.body))
+        }
         let deadline = ContinuousClock.now + retry.time
         var attempt = 1
         while true {
@@ -71,18 +82,19 @@ final class BucketConnection: Sendable {
     }
 
     private func sendOnce(_ call: Call, payload: String) throws(BucketFailure) -> ByteBuffer {
-        let headers = try signedHeaders(call, payload: payload)
+        let address = current.withLock { $0 }
+        let headers = try signedHeaders(call, payload: payload, address)
         let url = address.origin + address.path(call.key) + (call.query.isEmpty ? "" : "?" + SignatureV4.canonicalQuery(call.query))
-        let (status, body): (HTTPResponseStatus, ByteBuffer)
+        let response: BucketExchange.Response
         do {
-            let request = try HTTPClient.Request(
-                url: url, method: call.method, headers: headers, body: call.body.isEmpty ? nil : .bytes(call.body))
+            let request = try HTTPClient.Request(url: url, method: call.method, headers: headers, body: BucketExchange.body(call.body))
             let client = call.method == .GET && call.key != nil ? reads : others
-            let collector = BodyCollector(limit: call.responseLimit, hasBody: call.method != .HEAD)
-            (status, body) = try client.execute(request: request, delegate: collector, deadline: .now() + .minutes(10)).wait()
+            let exchange = BucketExchange(limit: call.responseLimit, hasBody: call.method != .HEAD)
+            response = try client.execute(request: request, delegate: exchange, deadline: .now() + .minutes(10)).wait()
         } catch {
-            throw error as? BucketFailure ?? unreachable(error)
+            throw error as? BucketFailure ?? unreachable(error, address)
         }
+        let (status, body) = (response.status, response.body)
         let isSuccess = (200..<300).contains(status.code)
         if isSuccess, call.headers["range"] != nil, status != .partialContent, call.headers["range"]?.hasPrefix("bytes=0-") != true {
             throw BucketFailure("\(address.origin) does not support ranged reads")
@@ -96,10 +108,14 @@ final class BucketConnection: Sendable {
         var failure = BucketFailure("\(address.origin) returned \(status.code) \(code.isEmpty ? status.reasonPhrase : code)\(message)")
         (failure.status, failure.code) = (status.code, code)
         failure.isTransient = isSuccess || [408, 429, 500, 502, 503, 504].contains(status.code) || Self.transientCodes.contains(code)
+        if [301, 307, 400].contains(status.code), let moved = response.region.flatMap({ address.moved(to: $0) }) {
+            current.withLock { $0 = moved }
+            failure.isTransient = true
+        }
         throw failure
     }
 
-    private func unreachable(_ error: any Error) -> BucketFailure {
+    private func unreachable(_ error: any Error, _ address: BucketAddress) -> BucketFailure {
         var cause = "\(error)"
         let connection = error as? NIOConnectionError
         if let system = (connection?.connectionErrors.first?.error ?? error) as? IOError {
@@ -116,7 +132,7 @@ final class BucketConnection: Sendable {
     }
 
     /// Loads the credentials for every request, so that their file can be replaced at any time.
-    private func signedHeaders(_ call: Call, payload: String) throws(BucketFailure) -> HTTPHeaders {
+    private func signedHeaders(_ call: Call, payload: String, _ address: BucketAddress) throws(BucketFailure) -> HTTPHeaders {
         let credentials = try BucketCredentials.load(file: credentialsFile)
         let now = WallTime(nanoseconds: Int64(time(nil)) * 1_000_000_000)
         var fields = call.headers
@@ -133,34 +149,4 @@ final class BucketConnection: Sendable {
             + "SignedHeaders=\(sorted.map(\.name).joined(separator: ";")), Signature=\(signature)"
         return HTTPHeaders(sorted.map { ($0.name, $0.value) } + [("authorization", authorization)])
     }
-}
-
-/// Collects a body in one allocation. Only the connection's event loop calls it.
-private final class BodyCollector: HTTPClientResponseDelegate, @unchecked Sendable {
-    typealias Response = (HTTPResponseStatus, ByteBuffer)
-
-    private let limit: Int
-    private let hasBody: Bool
-    private var status = HTTPResponseStatus.badGateway
-    private var body = ByteBuffer()
-
-    init(limit: Int, hasBody: Bool) { (self.limit, self.hasBody) = (limit, hasBody) }
-
-    func didReceiveHead(task: HTTPClient.Task<Response>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
-        status = head.status
-        if hasBody, let length = head.headers.first(name: "content-length").flatMap({ Int($0) }), length <= limit {
-            body.reserveCapacity(length)
-        }
-        return task.eventLoop.makeSucceededVoidFuture()
-    }
-
-    func didReceiveBodyPart(task: HTTPClient.Task<Response>, _ buffer: ByteBuffer) -> EventLoopFuture<Void> {
-        guard body.readableBytes + buffer.readableBytes <= limit else {
-            return task.eventLoop.makeFailedFuture(BucketFailure("the response exceeds \(limit) bytes"))
-        }
-        body.writeImmutableBuffer(buffer)
-        return task.eventLoop.makeSucceededVoidFuture()
-    }
-
-    func didFinishRequest(task: HTTPClient.Task<Response>) -> Response { (status, body) }
 }

@@ -1,0 +1,63 @@
+internal import Foundation
+
+/// One profile of an AWS configuration or credentials file.
+struct AWSProfile {
+    /// The values by section and lowercase key. A nested setting has the key `parent.child`.
+    private var sections: [String: [String: String]] = [:]
+    private var section: String
+
+    /// The profile that the user has selected.
+    static var selectedName: String { variable("AWS_PROFILE") ?? "default" }
+
+    /// The selected profile of the user's configuration file. It is empty if there is no such file.
+    static func configured() throws(BucketFailure) -> AWSProfile {
+        guard let path = userFile("config", or: "AWS_CONFIG_FILE") else { return AWSProfile(text: "", section: "") }
+        var profile = try AWSProfile(path: path, section: "profile \(selectedName)", kind: "configuration")
+        if selectedName == "default", profile.sections[profile.section] == nil { profile.section = "default" }
+        return profile
+    }
+
+    /// The file that the variable names, or else the one in `~/.aws`. Nil if this user cannot find it.
+    static func userFile(_ name: String, or override: String) -> String? {
+        guard let path = variable(override) ?? variable("HOME").map({ "\($0)/.aws/\(name)" }), access(path, F_OK) == 0 else { return nil }
+        return path
+    }
+
+    init(path: String, section: String, kind: String) throws(BucketFailure) {
+        guard let file = FileHandle(forReadingAtPath: path) else {
+            throw BucketFailure("cannot read the \(kind) file \(path): \(String(cString: strerror(errno)))")
+        }
+        self.init(text: String(decoding: (try? file.read(upToCount: 1 << 20)) ?? Data(), as: UTF8.self), section: section)
+    }
+
+    private init(text: String, section: String) {
+        self.section = section
+        let blank = CharacterSet.whitespaces.union(["\u{FEFF}"])
+        var current = "default"
+        var parent: (key: String, indent: Int)?
+        for raw in text.split(whereSeparator: \.isNewline) {
+            let (line, indent) = (raw.trimmingCharacters(in: blank), raw.prefix(while: \.isWhitespace).count)
+            if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") { continue }
+            if line.hasPrefix("[") {
+                (current, parent) = (
+                    line.dropFirst().prefix { $0 != "]" }.split(whereSeparator: \.isWhitespace).joined(separator: " "), nil
+                )
+                continue
+            }
+            let fields = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: blank) }
+            guard fields.count == 2 else { continue }
+            let key = fields[0].lowercased()
+            if let parent, indent > parent.indent {
+                sections[current, default: [:]]["\(parent.key).\(key)"] = fields[1]
+            } else if fields[1].isEmpty {
+                parent = (key, indent)
+            } else {
+                (sections[current, default: [:]][key], parent) = (fields[1], nil)
+            }
+        }
+    }
+
+    subscript(key: String) -> String? { sections[section]?[key] }
+
+    var s3Endpoint: String? { self["services"].flatMap { sections["services \($0)"]?["s3.endpoint_url"] } ?? self["endpoint_url"] }
+}
