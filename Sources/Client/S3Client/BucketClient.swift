@@ -26,6 +26,9 @@ package struct BucketClient: Sendable {
         connection = try BucketConnection(address, credentialsFile: credentialsFile, retry: retry)
     }
 
+    /// Whether the keys are those of a role. They expire, so they must not be copied to a file.
+    package var usesRole: Bool { connection.keys.usesRole }
+
     /// The server verifies the SHA-256 of the bytes.
     package func put(_ bytes: [UInt8], to key: String) throws(BucketFailure) {
         _ = try connection.send(Call(method: .PUT, key: key, body: bytes))

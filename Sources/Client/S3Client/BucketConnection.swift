@@ -27,14 +27,14 @@ final class BucketConnection: Sendable {
 
     /// It changes when the server names another region for the bucket.
     private let current: Mutex<BucketAddress>
-    private let credentialsFile: String?
+    let keys: KeyProvider
     private let retry: BucketClient.Retry
     /// Reads of objects have a short idle timeout, so that a node turns to another replica within a request's deadline.
     private let reads: HTTPClient
     private let others: HTTPClient
 
     init(_ address: BucketAddress, credentialsFile: String?, retry: BucketClient.Retry) throws(BucketFailure) {
-        _ = try BucketCredentials.load(file: credentialsFile)
+        let keys = try KeyProvider(file: credentialsFile, address)
         var tls = TLSConfiguration.makeClientConfiguration()
         if let file = address.caFile {
             guard let roots = try? NIOSSLCertificate.fromPEMFile(file) else { throw BucketFailure("cannot read certificates from \(file)") }
@@ -54,7 +54,7 @@ final class BucketConnection: Sendable {
             return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         }
         current = Mutex(address)
-        (self.credentialsFile, self.retry) = (credentialsFile, retry)
+        (self.keys, self.retry) = (keys, retry)
         (reads, others) = (client(idleSeconds: 8), client(idleSeconds: 30))
     }
 
@@ -131,10 +131,9 @@ final class BucketConnection: Sendable {
         return failure
     }
 
-    /// Loads the credentials for every request, so that their file can be replaced at any time.
     private func signedHeaders(_ call: Call, payload: String, _ address: BucketAddress) throws(BucketFailure) -> HTTPHeaders {
-        let credentials = try BucketCredentials.load(file: credentialsFile)
         let now = WallTime(nanoseconds: Int64(time(nil)) * 1_000_000_000)
+        let credentials = try keys.keys(at: now)
         var fields = call.headers
         fields["host"] = address.host
         fields["x-amz-date"] = now.amzDate

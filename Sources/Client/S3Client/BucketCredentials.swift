@@ -4,6 +4,9 @@ package struct BucketCredentials: Sendable, Equatable {
     let secretKey: String
     let sessionToken: String?
 
+    /// The code of the failure when no keys are stored and no profile is named.
+    static let missingCode = "NoCredentials"
+
     /// From the `default` profile of `file`. Without a file: from the environment, or else from the user's AWS files.
     package static func load(file: String?) throws(BucketFailure) -> BucketCredentials {
         if let file { return try read(file, profile: "default") }
@@ -17,6 +20,7 @@ package struct BucketCredentials: Sendable, Equatable {
             }
             failure = incomplete(shared, AWSProfile.selectedName)
         }
+        if variable("AWS_PROFILE") == nil { failure.code = missingCode }
         guard let configured = try keys(of: AWSProfile.configured(), in: "~/.aws/config") else { throw failure }
         return configured
     }

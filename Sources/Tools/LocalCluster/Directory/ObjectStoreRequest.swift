@@ -27,11 +27,12 @@ package struct ObjectStoreRequest: Sendable {
             let fields = argument.hasPrefix(BucketAddress.scheme) ? [] : argument.split(separator: "=", maxSplits: 1).map(String.init)
             let (region, url) = fields.count == 2 ? (fields[0], fields[1]) : (Self.everyRegion, argument)
             guard wanted[region] == nil else { throw CommandFailure.usage("up", "--object-store", "a region can have only one bucket") }
-            let address = try Self.probe(url)
+            let client = try Self.probe(url)
+            let address = client.address
             var settings = ObjectStoreSettings(url: url)
             (settings.endpoint, settings.region) = (address.endpoint, address.region)
             settings.caFile = address.caFile.map { LocalFiles.absolute($0) }
-            settings.credentialsFile = "../../" + Self.credentialsName(region)
+            settings.credentialsFile = client.usesRole ? nil : "../../" + Self.credentialsName(region)
             settings.cacheBytes = cacheBytes ?? settings.cacheBytes
             wanted[region] = settings
         }
@@ -41,7 +42,7 @@ package struct ObjectStoreRequest: Sendable {
         "object-store\(region == everyRegion ? "" : "-" + region).credentials"
     }
 
-    private static func probe(_ url: String) throws -> BucketAddress {
+    private static func probe(_ url: String) throws -> BucketClient {
         let client: BucketClient
         do { client = try BucketClient(BucketAddress(url: url), retry: .brief) } catch {
             throw CommandFailure.usage("up", "--object-store", error.description)
@@ -54,7 +55,7 @@ package struct ObjectStoreRequest: Sendable {
         } catch {
             throw CommandFailure("up", url, error.description, hint: "check the bucket's name, AWS_ENDPOINT_URL, AWS_REGION and the keys")
         }
-        return client.address
+        return client
     }
 
     func check(regions: [String]) throws {
@@ -90,7 +91,7 @@ package struct ObjectStoreRequest: Sendable {
             }
             changes.append((configuration, try LocalFiles.text(configuration) + "\n" + encoder.encode(["object_store": settings])))
         }
-        for region in wanted.keys {
+        for (region, settings) in wanted where settings.credentialsFile != nil {
             let text = try BucketCredentials.load(file: nil).fileText
             try LocalFiles.write(text, to: "\(directory.path)/\(Self.credentialsName(region))", secret: true)
         }
