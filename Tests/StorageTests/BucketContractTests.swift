@@ -35,6 +35,24 @@ import Testing
         try store.uploadAll()
     }
 
+    @Test func smallPacksAreMergedOnceThereAreMany() throws {
+        var options = Sample.store(in: objects, cacheBytes: 1 << 20)
+        options.bucket?.smallPacks.count = 10
+        let store = try ChunkStore(scratch.path, options: options)
+        let tiny = (0..<10).map { Sample.random($0, 100) }
+        func packs() throws -> Int { try objects.list(prefix: "node-1/").count { $0.key.hasSuffix(".pack") } }
+        for (index, bytes) in tiny.enumerated() {
+            try store.put(bytes)
+            try store.uploadAll()
+            #expect(try packs() == index + 1)
+            #expect(try store.compact(budget: .max).removedPacks == (index == 9 ? 10 : 0))
+        }
+        try store.uploadAll()
+        #expect(try packs() == 1 && store.compact(budget: .max).copiedBytes == 0)
+        for bytes in tiny { #expect(try store.get(SHA256.hash(bytes)) == bytes) }
+        try store.close()
+    }
+
     @Test func objectsAreReadCopiedAndDeleted() throws {
         let key = "a b+&é/c"
         try objects.put([1, 2, 3, 4], to: key)

@@ -100,7 +100,7 @@ struct BucketRun {
     private func open(_ disk: SimulatedFileSystem, owner: UInt64) throws(StorageError) -> ChunkStore {
         var settings = BucketOptions(store: bucket, prefix: prefix, owner: owner, cacheBytes: Self.cacheBytes)
         (settings.blockBytes, settings.readaheadBlocks, settings.backlogTimeout, settings.readBackoff) = (2_048, 0, .zero, .zero)
-        settings.nonce = bucket.nonce
+        (settings.nonce, settings.smallPacks.count) = (bucket.nonce, 3)
         var options = ChunkStoreOptions()
         (options.packSize, options.cacheBytes, options.workers, options.reserveBytes, options.hollowBytes) = (6_144, 0, 1, 0, 1)
         (options.bucket, options.mutant, options.fragmentationThreshold) = (settings, mutant, 0.7)

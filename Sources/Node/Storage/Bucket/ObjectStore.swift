@@ -38,6 +38,8 @@ package struct BucketOptions: Sendable {
     package var takeOver: String?
     /// Bound of the packs and fetched blocks on the local disk.
     package let cacheBytes: UInt64
+    /// Packs that were sealed for their age can be tiny. Those below `bytes` are merged once there are `count` of them.
+    package var smallPacks: (bytes: UInt64, count: Int) = (1 << 20, 256)
     /// Size of a ranged read.
     package var blockBytes: UInt64 = 4 << 20
     /// Blocks fetched ahead of a sequential reader.

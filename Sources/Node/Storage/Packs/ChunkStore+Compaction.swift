@@ -80,7 +80,8 @@ extension ChunkStore {
         try sealHollow(thoroughUpTo)
         let (current, next) = writer.withLock { (active?.number, nextPack) }
         var best: (number: UInt64, share: Double)?
-        for row in try index.packs() where row.number != current && row.number < next {
+        let sealed = try index.packs().filter { $0.number != current && $0.number < next }
+        for row in sealed {
             let share = Double(row.liveBytes) / Double(max(row.length, 1))
             var isFragmented = share < options.fragmentationThreshold
             // A pack that was sealed for its age can be mostly header and footer, and so would its copy be.
@@ -88,7 +89,16 @@ extension ChunkStore {
             if let thoroughUpTo { isFragmented = row.number <= thoroughUpTo && Self.hasDeadBytes(row, length: row.length) }
             if row.liveBytes == 0 || isFragmented, share < best?.share ?? .infinity { best = (row.number, share) }
         }
-        return best?.number
+        return best?.number ?? (thoroughUpTo == nil ? smallPackToMerge(among: sealed) : nil)
+    }
+
+    /// Each pack is an object that every inventory lists. All small ones are merged in one round, because a single one would only
+    /// become another small pack.
+    private func smallPackToMerge(among sealed: [PackRow]) -> UInt64? {
+        guard let limits = bucket?.options.smallPacks else { return nil }
+        let small = sealed.filter { $0.length < min(limits.bytes, UInt64(options.packSize) / 4) }.map(\.number)
+        if small.count >= limits.count { mergingUpTo = small.max() ?? 0 }
+        return small.filter { $0 <= mergingUpTo }.min()
     }
 
     /// Whether a thorough compaction rewrites the pack. The header and the footer do not count as dead.

@@ -101,6 +101,8 @@ package final class ChunkStore: @unchecked Sendable {
 
     let compactor = Monitor()
     var compaction: CompactionCursor?
+    /// Small packs up to this number are being merged.
+    var mergingUpTo: UInt64 = 0
     var scrubCursor: ChunkID?
     var freedBytes: UInt64 = 0
     var movedBytes: UInt64 = 0
