@@ -50,6 +50,18 @@ static inline int atoll_mount_empty(const char *source, const char *path) {
     return (int)syscall(SYS_mount, source, path, "tmpfs", 1UL | 2UL | 4UL | 8UL, "mode=0555");
 }
 
+// mount(2) with its flags, umount2(2) with MNT_DETACH, and pivot_root(2).
+static const unsigned long atoll_mount_read_only = 32UL | 1UL;
+static const unsigned long atoll_mount_bind_tree = 4096UL | 16384UL;
+static const unsigned long atoll_mount_move = 8192UL;
+static const unsigned long atoll_mount_unbindable = 1UL << 17;
+static const unsigned long atoll_mount_private = 1UL << 18;
+static inline int atoll_mount(const char *source, const char *path, const char *type, unsigned long flags, const char *options) {
+    return (int)syscall(SYS_mount, source, path, type, flags, options);
+}
+static inline int atoll_detach(const char *path) { return (int)syscall(SYS_umount2, path, 2); }
+static inline int atoll_pivot_root(const char *root, const char *old) { return (int)syscall(SYS_pivot_root, root, old); }
+
 // The calling thread alone moves to a new network namespace, or to that of the descriptor.
 static inline int atoll_unshare_network(void) { return (int)syscall(SYS_unshare, ATOLL_CLONE_NEWNET); }
 static inline int atoll_enter_network(int namespace_file) { return (int)syscall(SYS_setns, namespace_file, ATOLL_CLONE_NEWNET); }

@@ -2,6 +2,7 @@ import APIClient
 package import APISchema
 import Console
 import FileAPI
+import Foundation
 package import LocalCluster
 package import Primitives
 
@@ -102,7 +103,7 @@ package struct FilesystemVerb: Sendable {
         _ filesystem: FilesystemReport, _ connection: Connection, readOnly: Bool, version: VersionID? = nil,
         _ body: (Files) async throws -> Result
     ) async throws -> Result {
-        let options = SessionOptions(readOnly: readOnly, version: version, attributeCache: .zero)
+        let options = SessionOptions(readOnly: readOnly, version: version, userID: geteuid(), groupID: getegid(), attributeCache: .zero)
         let names = FailureNames(filesystem, operation)
         let id = try await names.run { try await connection.client.openSession(filesystem.id, options: options) }
         let files = Files(connection, names, session: id)

@@ -3,6 +3,7 @@ package import APISchema
 import Console
 package import FileAPI
 import FileService
+import Foundation
 package import LocalCluster
 import Primitives
 
@@ -104,7 +105,7 @@ package struct StagedSessions {
     package func open(_ volume: FilesystemReport) async throws -> SessionID {
         let names = FailureNames(volume, operation)
         if let session = try find(volume), try await isOpen(Files(connection, names, session: session)) { return session }
-        let options = SessionOptions(idleLimit: .seconds(86_400))
+        let options = SessionOptions(userID: geteuid(), groupID: getegid(), idleLimit: .seconds(86_400))
         let session = try await names.run { try await connection.client.openSession(volume.id, options: options) }
         var entries = try read().filter { $0.volume != volume.id.description || $0.node != connection.node }
         entries.append(

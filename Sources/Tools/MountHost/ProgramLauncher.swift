@@ -38,6 +38,7 @@ package struct ProgramLauncher {
         guard !mounts.isEmpty || app != nil else { return try become(try namespace(isNeeded: true)) }
         if !mounts.isEmpty { try MountPoint.requireFUSE(helper: false) }
         guard RunNamespace.isInside else { try RunNamespace.enter() }
+        if geteuid() != 0 { try MountPointCover.provide(mounts.map(\.path)) }
         let inheritance = RunCommand.Inheritance()
         try MountRecord.makeFolder()
         let status = try await withApp { variables in try await mounted(mounts[...], [], variables, inheritance) }
