@@ -8,23 +8,23 @@ package import LocalCluster
 import NIOCore
 import Primitives
 
-/// `put`: a file, a directory with all that is in it, or the standard input (`-`).
+/// `put`: files, directories with all that is in them, or the standard input (`-`).
 package struct PutVerb: Sendable {
     let verb: FilesystemVerb
-    let local: String
-    let remote: String
-    let force: Bool
+    private let sources: [String]
+    private let remote: String
+    /// Whether the user gave --force.
+    private let isForced: Bool
     let commit: CommitOptions
     /// A session that stays open: nothing is committed.
     let stage: SessionID?
 
-    package init(
-        _ verb: FilesystemVerb, local: String, remote: String, force: Bool, commit: CommitOptions = CommitOptions(), stage: SessionID? = nil
-    ) {
+    /// `paths` are the sources and, if there are two or more, the destination.
+    package init(_ verb: FilesystemVerb, paths: [String], force: Bool, commit: CommitOptions = CommitOptions(), stage: SessionID? = nil) {
         self.verb = verb
-        self.local = local
-        self.remote = remote
-        self.force = force
+        sources = paths.count > 1 ? Array(paths.dropLast()) : paths
+        remote = paths.count > 1 ? paths[paths.count - 1] : "/"
+        isForced = force
         self.commit = commit
         self.stage = stage
     }
@@ -39,9 +39,30 @@ package struct PutVerb: Sendable {
     private static let concurrency = 8
     private var operation: String { verb.operation }
 
+    /// Whether stored files are replaced. A network file system needs no flag for that.
+    var force: Bool { isForced || verb.kind == .nfs }
+
     package func check() throws {
-        guard !local.contains("*") else {
-            throw CommandFailure.usage(operation, local, "globs are not supported", hint: "let the shell expand it, or name a directory")
+        for source in sources { try check(source) }
+        guard sources.count > 1 else { return }
+        guard !sources.contains("-") else { throw CommandFailure.usage(operation, "-", "the standard input must be the only source") }
+        var names: Set<[UInt8]> = []
+        for source in sources where !names.insert(Self.name(of: source)).inserted {
+            throw CommandFailure.usage(operation, source, "another source has the same name", hint: "upload them separately")
+        }
+    }
+
+    /// The name that a source has in a destination directory.
+    private static func name(of source: String) -> [UInt8] {
+        let name = (source as NSString).lastPathComponent
+        return Array((name == "." || name == ".." ? URL(fileURLWithPath: source).standardizedFileURL.lastPathComponent : name).utf8)
+    }
+
+    private func check(_ local: String) throws {
+        guard !local.contains("*") || FileStatus(local) != nil else {
+            throw CommandFailure.usage(
+                operation, local, "globs are not supported",
+                hint: "let the shell expand it, and add a destination directory that ends in /, as in `*.csv /`")
         }
         guard local != "-" || !remote.hasSuffix("/") else {
             throw CommandFailure.usage(operation, remote, "the standard input has no name", hint: "name the remote file")
@@ -76,19 +97,50 @@ package struct PutVerb: Sendable {
     }
 
     private func store(_ files: Files) async throws -> TransferTotals {
-        var destination = try verb.path(remote)
-        if local == "-" { return try await storeInput(files, destination) }
-        guard let status = FileStatus(local) else { throw CommandFailure(operation, local, "there is no such local file or directory") }
+        let destination = try verb.path(remote)
+        if sources == ["-"] { return try await storeInput(files, destination) }
         let existing = try await files.stat(destination)
-        if !status.isDirectory, remote.hasSuffix("/") || destination.isRoot || existing?.type == .directory {
-            destination = destination.appending(Array((local as NSString).lastPathComponent.utf8))
+        let isDirectory = remote.hasSuffix("/") || destination.isRoot || existing?.type == .directory
+        guard isDirectory || sources.count == 1 else {
+            throw CommandFailure.usage(
+                operation, files.shown(destination), "with several sources, the destination must be a directory",
+                hint: "end it in /, or add / as the last argument")
         }
-        let root = Item(local: local, remote: destination, status: status)
-        if status.isDirectory, try await files.client.acceptsBatches(files.session) {
-            return try await TreeUpload(self, files, root: root, targetExists: existing != nil).run()
+        let roots = try sources.map { (source: String) throws -> Item in
+            guard let status = FileStatus(source) else { throw CommandFailure(operation, source, "there is no such local file or directory") }
+            let keepsName = sources.count > 1 || (isDirectory && !status.isDirectory)
+            return Item(local: source, remote: keepsName ? destination.appending(Self.name(of: source)) : destination, status: status)
         }
-        let items = try status.isDirectory ? tree(root) : [root]
-        if !force { try await refuseExisting(items, files, isNew: existing == nil && status.isDirectory) }
+        if !isDirectory, existing != nil, !isForced { try refuseSecondSource(destination, files) }
+        var totals = TransferTotals(bytes: 0, files: 0)
+        for root in roots where root.status.isDirectory {
+            let targetExists = try await (root.remote == destination ? existing : files.stat(root.remote)) != nil
+            if try await files.client.acceptsBatches(files.session) {
+                totals.add(try await TreeUpload(self, files, root: root, targetExists: targetExists).run())
+            } else {
+                totals.add(try await store(try tree(root), files, keeping: targetExists ? root.remote : nil, isNew: !targetExists))
+            }
+        }
+        let others = roots.filter { !$0.status.isDirectory }
+        if !others.isEmpty { totals.add(try await store(others, files, keeping: nil, isNew: false)) }
+        return totals
+    }
+
+    /// A shell glob with two matches looks like a source and a destination, and would store one file over the other.
+    private func refuseSecondSource(_ destination: FilePath, _ files: Files) throws {
+        var (source, other) = (stat(), stat())
+        guard stat(sources[0], &source) == 0, stat(remote, &other) == 0, other.st_mode & S_IFMT == S_IFREG,
+            source.st_dev != other.st_dev || source.st_ino != other.st_ino
+        else { return }
+        throw CommandFailure(
+            operation, files.shown(destination), "it exists, and \(remote) is also a local file",
+            hint: "to upload both files, add the destination / as the last argument; to replace it with \(sources[0]), add --force",
+            exitCode: 2)
+    }
+
+    /// Uploads items one request at a time. The directory `known` existed before, and keeps its attributes.
+    private func store(_ items: [Item], _ files: Files, keeping known: FilePath?, isNew: Bool) async throws -> TransferTotals {
+        if !force { try await refuseExisting(items, files, isNew: isNew) }
         let progress = ProgressLine(operation, total: items.reduce(0) { $0 + ($1.status.isFile ? $1.status.size : 0) })
         defer { progress.end() }
         for item in items where item.status.isDirectory {
@@ -99,9 +151,7 @@ package struct PutVerb: Sendable {
         try await Self.concurrently(items.filter { !$0.status.isDirectory }) { item in
             try await files.names.run(item.remote) { try await put(item, files, progress) }
         }
-        // Times of directories come last: what is put into one changes its time. One that was there before, and into
-        // which the rest goes, keeps its own.
-        let known = existing == nil ? nil : destination
+        // Times of directories come last, because a new entry changes them.
         try await Self.concurrently(items.filter { $0.status.isDirectory && $0.remote != known }) { item in
             let changes = AttributeChanges(mode: item.status.permissions, modified: item.status.modified)
             try await files.names.run(item.remote) {

@@ -13,6 +13,10 @@ package struct TransferTotals: Sendable {
         "\(bytes) bytes in \(Self.counted(files))" + (unchanged > 0 ? "; \(Self.counted(unchanged)) unchanged" : "")
     }
 
+    mutating func add(_ other: TransferTotals) {
+        (bytes, files, unchanged) = (bytes + other.bytes, files + other.files, unchanged + other.unchanged)
+    }
+
     package func showJSON() {
         Show.json { writer in
             writer.object {

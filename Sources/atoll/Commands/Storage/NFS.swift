@@ -68,20 +68,26 @@ struct NFSLs: AsyncParsableCommand {
 
 struct NFSPut: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put", abstract: "Upload a file or directory. Each file appears atomically.",
+        commandName: "put", abstract: "Upload files and directories. Each file appears atomically.",
         discussion: """
-            Example:
+            Examples:
               atoll nfs put share ./docs /docs
+              atoll nfs put share *.csv /tables/
             """)
     @Argument(help: "Network file system name.") var name: String
     @Argument(help: "Local file or directory, or - for standard input.") var local: String
-    @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
+    @Argument(
+        help: ArgumentHelp(
+            "More local paths, then the destination (default: /). A trailing / keeps a file's name. Several sources need a directory.",
+            valueName: "remote"))
+    var rest: [String] = []
+    @Flag(name: [.customShort("f"), .long], help: "Replace the destination even if it also names another local file.") var force = false
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.nfs, "put", distance)
-        let put = PutVerb(verb, local: local, remote: remote, force: true)
+        let put = PutVerb(verb, paths: [local] + rest, force: force)
         try put.check()
         try await verb.run { connection in
             let stored = try await put.run(try await verb.find(name, connection), connection)

@@ -130,15 +130,20 @@ struct CommitArguments: ParsableArguments {
 
 struct VolumePut: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put", abstract: "Upload a file or directory and commit it; --stage defers the commit to `volume commit`.",
+        commandName: "put", abstract: "Upload files and directories in one commit; --stage defers the commit to `volume commit`.",
         discussion: """
             Examples:
               atoll volume put models ./weights /v1 --wait all
+              atoll volume put models *.json /v1/
               atoll volume put models ./notes.txt /notes.txt --stage
             """)
     @Argument(help: "Volume name.") var name: String
     @Argument(help: "Local file or directory, or - for standard input.") var local: String
-    @Argument(help: "Destination path. With a trailing /, the local name is kept.") var remote = "/"
+    @Argument(
+        help: ArgumentHelp(
+            "More local paths, then the destination (default: /). A trailing / keeps a file's name. Several sources need a directory.",
+            valueName: "remote"))
+    var rest: [String] = []
     @Flag(name: [.customShort("f"), .long], help: "Replace existing files.") var force = false
     @Flag(help: "Stage the upload in this region's session; publish it with `volume commit`.") var stage = false
     @OptionGroup var commit: CommitArguments
@@ -151,7 +156,7 @@ struct VolumePut: AsyncParsableCommand {
             let options = try commit.options(verb.operation)
             let volume = try await verb.find(name, connection)
             let session = stage ? try await StagedSessions(connection, verb.operation).open(volume) : nil
-            let put = PutVerb(verb, local: local, remote: remote, force: force, commit: options, stage: session)
+            let put = PutVerb(verb, paths: [local] + rest, force: force, commit: options, stage: session)
             try put.check()
             let clock = ContinuousClock.now
             let stored = try await put.run(volume, connection)
