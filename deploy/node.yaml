@@ -1,4 +1,5 @@
 # A node of a cluster on real machines: docs/reference/configuration.md has every setting.
+# `atoll ca issue --founder` writes a working file (docs/guides/deploy.md); this sample shows common additions.
 node:
   id: 1
   name: fra-1

@@ -10,23 +10,25 @@ import Yams
 /// Reads a node's configuration. Every mistake is one line that names the file and the key.
 package enum ReadConfig {
     package static func read(_ path: String) throws -> NodeConfig {
-        let text = try LocalFiles.text(path)
-        do {
-            try YAMLLimits.check(text, name: path)
-        } catch {
-            throw ConfigError(file: path, key: "", reason: "line \(error.line): \(error.reason)")
-        }
+        try parse(LocalFiles.text(path), path: path)
+    }
+
+    /// `path` names the file in errors, and is the base of relative paths.
+    static func parse(_ text: String, path: String) throws -> NodeConfig {
         let root: Node?
         do {
+            try YAMLLimits.check(text, name: path)
             root = try Yams.compose(yaml: text)
         } catch {
-            throw ConfigError(file: path, key: "", reason: "no YAML: \("\(error)".split(separator: "\n").first.map(String.init) ?? "")")
+            let problem = error as? SettingsError ?? SettingsFile.describe(error, name: path)
+            let hint = problem.hint.isEmpty ? "" : "; \(problem.hint)"
+            throw ConfigError(file: path, key: problem.key, reason: "line \(problem.line): \(problem.reason)\(hint)")
         }
         guard let root, let mapping = root.mapping else { throw ConfigError(file: path, key: "", reason: "expected a mapping of settings") }
         try checkKeys(mapping, Self.known, file: path, prefix: "")
         var config: NodeConfig
         do {
-            config = try YAMLDecoder().decode(NodeConfig.self, from: root)
+            config = try YAMLDecoder().decode(NodeConfig.self, from: .mapping(expandingSizes(mapping, file: path)))
         } catch let error as DecodingError {
             throw describe(error, path)
         }
@@ -74,6 +76,23 @@ package enum ReadConfig {
             if let inner = value.mapping { try checkKeys(inner, known, file: file, prefix: place) }
             for item in value.sequence ?? [] { if let inner = item.mapping { try checkKeys(inner, known, file: file, prefix: place) } }
         }
+    }
+
+    /// Replaces sizes with units, such as `4 GiB`, by their bytes.
+    private static func expandingSizes(_ root: Node.Mapping, file: String) throws -> Node.Mapping {
+        var root = root
+        for section in known.keys.sorted() {
+            guard var mapping = root[section]?.mapping else { continue }
+            for key in known[section] ?? [] where key.contains("_bytes") {
+                guard let value = mapping[key], let text = value.scalar?.string, value.int == nil, value.null == nil else { continue }
+                guard let bytes = ByteSize.parse(text) else {
+                    throw ConfigError(file: file, key: "\(section).\(key)", reason: "must be a size, such as 1048576, 512 MiB or 4GiB")
+                }
+                mapping[key] = Node(String(bytes))
+            }
+            root[section] = .mapping(mapping)
+        }
+        return root
     }
 
     private static func describe(_ error: DecodingError, _ path: String) -> ConfigError {

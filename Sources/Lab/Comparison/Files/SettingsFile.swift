@@ -15,10 +15,8 @@ package enum SettingsFile {
         let node: Node?
         do {
             node = try Yams.compose(yaml: text)
-        } catch let error as YamlError {
-            throw describe(error, name: name)
         } catch {
-            throw SettingsError(file: name, line: 1, key: "", reason: "\(error)")
+            throw describe(error, name: name)
         }
         guard let node else { throw SettingsError(file: name, line: 1, key: "", reason: "is empty") }
         return try convert(node, name: name, path: "")
@@ -57,10 +55,13 @@ package enum SettingsFile {
         }
     }
 
-    private static func describe(_ error: YamlError, name: String) -> SettingsError {
-        switch error {
+    /// Translates an error of the YAML parser.
+    package static func describe(_ error: any Error, name: String) -> SettingsError {
+        switch error as? YamlError {
         case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _), .composer(_, let problem, let mark, _):
-            SettingsError(file: name, line: mark.line, key: "", reason: "invalid YAML: \(problem)")
+            SettingsError(
+                file: name, line: mark.line, key: "", reason: "invalid YAML: \(problem)",
+                hint: "check the indentation, brackets and quotes at or before column \(mark.column)")
         case .duplicatedKeysInMapping(let duplicates, let context):
             SettingsError(
                 file: name, line: context.mark.line, key: "\(duplicates.first.map { "\($0)" } ?? "")", reason: "duplicate key")

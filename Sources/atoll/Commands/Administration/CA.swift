@@ -1,6 +1,5 @@
 import ArgumentParser
 import Console
-import NodeAPI
 import NodeServer
 
 /// `atoll ca …`: the cluster's authority, for nodes on real machines.
@@ -22,7 +21,7 @@ struct CAInit: AsyncParsableCommand {
               ca.pem, ca-key.pem   the certificate authority; keep ca-key.pem here
               gossip-keys          copy to every node
               admin-token          copy to every node and to cluster administrators
-            Next: atoll ca issue \(directory) --node 1 --host ADDRESS OUTPUT-DIRECTORY
+            Next: atoll ca issue \(directory) OUTPUT-DIRECTORY --node 1 --founder NAME,REGION,HOST --founder …
             """)
     }
 }
@@ -43,7 +42,12 @@ struct CARenew: AsyncParsableCommand {
 
 struct CAIssue: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "issue", abstract: "Issue a key and certificate for a node or an NFS client.")
+        commandName: "issue", abstract: "Issue a key and certificate for a node or an NFS client, and write a node's configuration.",
+        discussion: """
+            Examples:
+              atoll ca issue authority out/1 --node 1 --founder a,eu,10.0.1.10 --founder b,us,10.0.2.10 --founder c,ap,10.0.3.10
+              atoll ca issue authority out/4 --node 4 --name d --region eu --host 10.0.1.11 --seed 10.0.1.10:7400
+            """)
     @Argument(help: "CA directory.") var authority: String
     @Argument(help: "Output directory; for a node, its tls_dir.") var output: String
     @Option(help: "Node id, 1 or higher.") var node: UInt64?
@@ -52,48 +56,66 @@ struct CAIssue: AsyncParsableCommand {
     @Option(help: "Node name. With --region, --host and --seed, also writes node.yaml for a joining node.") var name: String?
     @Option(help: "Node region.") var region: String?
     @Option(help: "Peer address (host:port) of an existing node; repeatable.") var seed: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "A founding node; repeat it for each, in the order of their ids. Also writes node.yaml for founder --node.",
+            valueName: "name,region,host"))
+    var founder: [String] = []
+    @Option(help: "In node.yaml, the node's share of its region's data, such as its disk size in GiB. (default: 100)") var weight: Int?
+    @Flag(help: "With --seed: the node is the first of its region.") var newRegion = false
     @Option(help: "Directory where these files will be installed on the node.") var directory = "/etc/atoll"
     @Option(help: "Days until the certificate expires, 1 to 3650.") var days = 365
     @Flag(help: "In node.yaml, serve plain HTTP on 127.0.0.1 only.") var httpsOnly = false
 
     func run() async throws {
-        guard !httpsOnly || !seed.isEmpty else {
+        guard !(httpsOnly || weight != nil) || !(seed + founder).isEmpty else {
             throw CommandFailure.usage(
-                "ca issue", output, "--https-only applies only to node.yaml", hint: "add --name, --region, --host and --seed")
+                "ca issue", output, "\(httpsOnly ? "--https-only" : "--weight") applies only to node.yaml",
+                hint: "add --name, --region, --host and --seed, or --founder")
         }
+        guard !newRegion || !seed.isEmpty else { throw CommandFailure.usage("ca issue", output, "--new-region needs --seed") }
         if let client { return try issue(client: client) }
         guard let node else {
             throw CommandFailure.usage("ca issue", output, "no node or client specified", hint: "specify --node N or --client NAME")
         }
         guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "node ids start at 1") }
-        let cluster = try Certificates.issue(node: node, hosts: host, days: days, from: authority, to: output)
-        let configuration = try writeConfiguration(node, cluster)
+        var template = try template(node)
+        template?.directory = directory
+        template?.httpsOnly = httpsOnly
+        template?.beginsRegion = newRegion
+        if let weight { template?.weight = weight }
+        try template?.check()
+        let hosts = template.map { known in [known.member.host] + host.filter { $0 != known.member.host } } ?? host
+        let cluster = try Certificates.issue(node: node, hosts: hosts, days: days, from: authority, to: output)
+        try template?.write(to: "\(output)/node.yaml", cluster: cluster)
         Terminal.line("Created the identity of node \(node) of cluster \(cluster) in \(output).")
         Terminal.line(
-            "  node.pem, node-key.pem, ca.pem, gossip-keys, admin-token\(configuration ? ", node.yaml" : ""): copy all to the node")
+            "  node.pem, node-key.pem, ca.pem, gossip-keys, admin-token\(template == nil ? "" : ", node.yaml"): copy all to the node")
     }
 
     private func issue(client: String) throws {
-        guard node == nil, host.isEmpty, name == nil, region == nil, seed.isEmpty else {
+        guard node == nil, host.isEmpty, name == nil, region == nil, seed.isEmpty, founder.isEmpty else {
             throw CommandFailure.usage(
-                "ca issue", output, "--client cannot be combined with --node, --host, --name, --region or --seed",
+                "ca issue", output, "--client cannot be combined with --node, --host, --name, --region, --seed or --founder",
                 hint: "these options apply only to nodes")
         }
         try Certificates.issue(client: client, days: days, from: authority, to: output)
         Terminal.line("Created the identity of client \(client) in \(output): copy client.pem, client-key.pem and ca.pem to its host.")
     }
 
-    /// The configuration of a node that joins; false where too little was said for one.
-    private func writeConfiguration(_ node: UInt64, _ cluster: String) throws -> Bool {
-        guard let name, let region, let address = host.first, !seed.isEmpty else {
-            guard name == nil, region == nil, seed.isEmpty else {
-                throw CommandFailure.usage("ca issue", output, "node.yaml needs --name, --region, --host and --seed")
+    /// Nil if the options ask for a certificate alone.
+    private func template(_ node: UInt64) throws -> NodeTemplate? {
+        let joins = name != nil || region != nil || !seed.isEmpty
+        guard founder.isEmpty else {
+            guard !joins else {
+                throw CommandFailure.usage("ca issue", output, "--founder cannot be combined with --name, --region or --seed")
             }
-            return false
+            return try NodeTemplate(founder: node, of: founder.map { try NodeTemplate.Member(founder: $0) })
         }
-        try JoinConfiguration.write(
-            to: "\(output)/node.yaml", node: .init(id: node, name: name, region: region), cluster: cluster, address: address, seeds: seed,
-            directory: directory, httpsOnly: httpsOnly)
-        return true
+        guard joins else { return nil }
+        guard let name, let region, let address = host.first, !seed.isEmpty else {
+            throw CommandFailure.usage("ca issue", output, "node.yaml needs --name, --region, --host and --seed")
+        }
+        return NodeTemplate(joining: node, .init(name: name, region: region, host: address), seeds: seed)
     }
 }
