@@ -34,10 +34,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Holds: a volume keeps the version that a session stands on, and the outcome of that session's last commit.
     package static let sessionHolds = FeatureLevel(7)
 
+    /// Clones of more than 512 MiB of metadata. The command that follows a rebuild also belongs to this level.
+    package static let largeClones = FeatureLevel(8)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(7)
+    package static let newest = FeatureLevel(8)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

@@ -40,7 +40,9 @@ package struct CommitUploads: Sendable, Equatable {
     package static let wholeBytes = 2 << 20
     /// Parts of one change: 512 MiB of metadata, which is the content of two million inodes and more.
     package static let partLimit: UInt32 = 512
-    /// Bytes of all changes under way in one file system.
+    /// Parts of a clone's tree, from `FeatureLevel.largeClones` on: 1 TiB, which is more than a node's memory holds.
+    package static let treePartLimit: UInt32 = 1 << 20
+    /// Bytes of all changes under way in one file system. A tree's parts beyond `partLimit` are accepted regardless.
     package static let totalBytes = 1 << 30
     /// Changes under way in one file system.
     package static let capacity = 1_024
@@ -72,10 +74,10 @@ package struct CommitUploads: Sendable, Equatable {
         }
         var upload = uploads[id] ?? Upload(parts: [])
         if part < upload.parts.count, !upload.parts[Int(part)].isEmpty { return nil }
-        guard part < Self.partLimit, (1...Self.partBytes).contains(content.count) else {
+        guard part < Self.treePartLimit, (1...Self.partBytes).contains(content.count) else {
             return refuse(.tooLarge, "a change has at most \(Self.partLimit) parts of 1 MiB", "commit in smaller steps")
         }
-        guard bytes + content.count <= Self.totalBytes, uploads[id] != nil || uploads.count < Self.capacity else {
+        guard part >= Self.partLimit || bytes + content.count <= Self.totalBytes, uploads[id] != nil || uploads.count < Self.capacity else {
             return refuse(.overloaded, "too many large changes of this file system are under way", "try again when they are through")
         }
         while upload.parts.count <= part { upload.parts.append([]) }
@@ -195,7 +197,7 @@ extension CommitUploads: XDRCodable {
             let idle = try reader.uint32()
             guard idle < Self.tickLimit else { throw .badValue(what: "age of an upload", value: UInt64(idle)) }
             let count = try reader.uint32()
-            guard count <= Self.partLimit else { throw .badValue(what: "number of parts", value: UInt64(count)) }
+            guard count <= Self.treePartLimit else { throw .badValue(what: "number of parts", value: UInt64(count)) }
             uploads[id] = Upload(parts: Array(repeating: [], count: Int(count)), idle: idle)
         }
     }

@@ -65,7 +65,11 @@ extension NodeState {
     {
         guard work.whole == nil else { return }
         if work.upload == nil {
-            guard work.parts <= CommitUploads.partLimit else {
+            if case .clone = operation, work.parts <= CommitUploads.treePartLimit {
+                guard work.parts <= CommitUploads.partLimit || supports(.largeClones) else {
+                    throw .failure(unsupported(.largeClones, operation: operation.name, object: "of more than 512 MiB of metadata"))
+                }
+            } else if work.parts > CommitUploads.partLimit {
                 throw .failure(
                     FileFailure(
                         .tooLarge, operation: operation.name, object: session.filesystem.description,
