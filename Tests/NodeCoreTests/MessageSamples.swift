@@ -62,6 +62,7 @@ enum MessageSamples {
             .lock(InodeID(2), LockRange(start: 1, length: .max), exclusive: true, owner),
             .unlock(InodeID(2), LockRange(start: 1, length: 2), owner),
             .endSession(NodeID(1), SessionID(2)),
+            .rebuilt(isClone: true),
         ]
         return bodies.flatMap {
             [

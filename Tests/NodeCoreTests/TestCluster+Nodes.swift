@@ -12,6 +12,7 @@ struct TestDisk {
         var snapshot: (metadata: SnapshotMetadata, machine: GroupMachine)?
     }
     private(set) var groups: [GroupID: Group] = [:]
+    var fenced: [NodeID] = []
 
     /// Everything that is written is durable at once; that it is told later is legal.
     mutating func write(_ writes: [(GroupID, RaftPersist)]) {
@@ -35,7 +36,7 @@ struct TestDisk {
     mutating func remove(_ id: GroupID) { groups[id] = nil }
 
     var restored: NodeState.Restored {
-        NodeState.Restored(
+        var restored = NodeState.Restored(
             groups: groups.sorted { $0.key < $1.key }.map { id, group in
                 (
                     id,
@@ -45,6 +46,8 @@ struct TestDisk {
                     group.snapshot?.machine
                 )
             })
+        restored.fenced = fenced
+        return restored
     }
 }
 

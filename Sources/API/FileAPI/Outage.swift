@@ -50,9 +50,9 @@ package struct Outage: Hashable, Sendable {
     package var advice: String {
         switch state {
         case .election: "if this lasts, check the nodes' logs"
-        case .waiting: "start or reconnect the missing nodes, with their data directories"
+        case .waiting: "start or reconnect the missing nodes; if their data is gone for good, see `atoll node recover`"
         case .founding: "start the missing nodes, and check that their peer ports are reachable"
-        case .lost: "delete it, and restore it from a backup"
+        case .lost: "rebuild it from a surviving replica with `atoll node recover`, or delete it and restore it from a backup"
         }
     }
 }

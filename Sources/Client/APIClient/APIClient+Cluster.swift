@@ -104,6 +104,14 @@ extension APIClient {
 
     package func document() async throws(FileFailure) -> JSON { try await json(Call(.GET, "/v1/openapi.json", object: "document")) }
 
+    /// One step of the recovery from a lost majority. The step and the node's report are in XDR.
+    package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
+        var call = Call(.POST, "/v1/recovery", object: "recovery", isRepeatable: true)
+        call.body = .bytes(ByteBuffer(bytes: step))
+        call.contentType = "application/octet-stream"
+        return Array(try await exchange(call).1.readableBytesView)
+    }
+
     /// Local clusters only: `rules` are link rules in XDR.
     package func putLinkRules(_ rules: [UInt8]) async throws(FileFailure) {
         var call = Call(.PUT, "/v1/faults/links", object: "link rules", isRepeatable: true)

@@ -56,6 +56,8 @@ package enum Event: Sendable {
     indirect case joinRequest(SyncToken, from: NodeID, JoinRequest)
     /// What a seed answered; nil where it could not be asked.
     indirect case joinReply(JoinReply?)
+    /// The host has made a fence durable before it posts one.
+    indirect case recovery(RecoveryStep)
 
     /// Hand over what is led here, and tell when that is done (`NodeNotice.handedOver`).
     case handOver

@@ -55,6 +55,7 @@ package struct NodeState {
     /// What the disk held when the node started.
     package struct Restored {
         package var groups: [(GroupID, RaftRestored, GroupMachine?)]
+        package var fenced: [NodeID] = []
         package init(groups: [(GroupID, RaftRestored, GroupMachine?)] = []) { self.groups = groups }
     }
 
@@ -78,6 +79,7 @@ package struct NodeState {
         upkeep = ChunkUpkeep(settings.garbage)
         self.now = now
         clock = NodeClock(startedAt: now, wallTime: civil)
+        admission.fence(restored.fenced)
         restore(restored)
     }
 
@@ -120,7 +122,13 @@ package struct NodeState {
         case .changeCatalog(let request, let command, let deadline):
             beginCatalogChange(request, command, deadline: deadline, into: &effects)
         case .abandoned(let request): abandon(request, into: &effects)
-        case .message(let from, let message, let attachment): receive(message, from: from, attachment: attachment, into: &effects)
+        case .message(let from, let message, let attachment):
+            if !admission.fenced.contains(from) {
+                receive(message, from: from, attachment: attachment, into: &effects)
+            } else if let attachment {
+                effects.append(.dropBuffer(attachment.buffer))
+            }
+        case .recovery(let step): recover(step, into: &effects)
         case .peerConnected(let peer): peerConnected(peer, into: &effects)
         case .peerLost(let peer):
             peerLost(peer, into: &effects)

@@ -73,6 +73,7 @@ extension Event {
         case .handOver: 38
         case .disk: 39
         case .computed: 40
+        case .recovery: 41
         }
     }
 

@@ -51,6 +51,8 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     /// Replaces the rules by which this node's links are delayed, limited or cut (a local cluster only).
     /// The bytes are a `Transport.LinkRules` in XDR.
     func applyLinkRules(_ encoded: [UInt8]) async throws(FileFailure)
+    /// Performs a `NodeCore.RecoveryStep`, and returns the node's `RecoveryReport`. Both are in XDR.
+    func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8]
     /// The numbers of the keys of gossip, the one that seals first; with `reloading` after reading the file of keys again. A
     /// file that cannot be read fails, and leaves the keys as they were.
     func gossipKeys(reloading: Bool) async throws(FileFailure) -> [UInt8]
@@ -59,6 +61,10 @@ package protocol NodeService: SessionServer, VolumeUsageService {
 extension NodeService {
     package var eventLoop: (any EventLoop)? { nil }
     package var catalogFailure: FileFailure? { nil }
+
+    package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
+        throw FileFailure(.notSupported, operation: "recover", object: "node", cause: "it holds no replicas")
+    }
 
     package func status(with detail: NodeStatus.Detail) async -> NodeStatus { await status() }
 

@@ -53,7 +53,8 @@ struct NodeParts {
         try BucketMaintenance.requireOwnPrefix(store)
         let snapshotStore = try SnapshotStore(directory.snapshots)
         let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity)
-        let restored = try restore(recovered, snapshotStore)
+        var restored = try restore(recovered, snapshotStore)
+        restored.fenced = try directory.fencedNodes()
 
         let clock = NodeClock()
         // One loop for the node's state, two for sockets.
@@ -65,6 +66,7 @@ struct NodeParts {
         let network = try PeerNetwork(
             identity: tls, region: region, clusterSettings: settings, incarnation: incarnation, group: group, shaper: shaper, logger: logger
         )
+        for node in restored.fenced { RemovedPeers.fence(node, network) }
         let gossip = try GossipSocket(cluster: config.cluster.id, keys: keys, group: group, shaper: shaper, logger: logger)
 
         let member = try memberRecord(config, id, region, incarnation: incarnation, disk: store.contentSpace())

@@ -41,6 +41,7 @@ package struct StorageIdentity: Hashable, Sendable, CustomStringConvertible {
 /// | name | what |
 /// |---|---|
 /// | `atoll.json` | format version, cluster, node, and the directory's own name: `{"format": 1, "cluster": "…32 hex digits…", "node": 3, "store": "…16 hex digits…"}` |
+/// | `fenced.json` | the nodes that a recovery has declared lost, if any: `{"nodes": "2 3"}` |
 /// | `lock` | held while a process uses the directory |
 /// | `chunks/` | the chunk store (`ChunkStore`) |
 /// | `log/` | the write-ahead log of all groups (`WriteAheadLog`) |
@@ -84,6 +85,23 @@ package final class DataDirectory: Sendable {
             ])
             try system.replace(path + "/atoll.json", with: description.bytes)
         }
+    }
+
+    /// The nodes that this node must never listen to again.
+    package func fencedNodes(system: any FileSystem = .posix) throws(StorageError) -> [NodeID] {
+        let name = path + "/fenced.json"
+        guard system.exists(name) else { return [] }
+        let words = FlatJSON(try system.file(name, .read).read(at: 0, count: 1 << 20))?.text("nodes")?.split(separator: " ")
+        guard let words, case let nodes = words.compactMap({ UInt64($0) }), nodes.count == words.count else {
+            throw .corrupt(path: name, offset: 0, what: "it does not list node ids")
+        }
+        return nodes.map { NodeID($0) }
+    }
+
+    /// Adds to `fencedNodes`, durably. Calls must not overlap.
+    package func fence(_ nodes: [NodeID], system: any FileSystem = .posix) throws(StorageError) {
+        let all = Set(try fencedNodes(system: system) + nodes).sorted().map { String($0.rawValue) }
+        try system.replace(path + "/fenced.json", with: FlatJSON([("nodes", .text(all.joined(separator: " ")))]).bytes)
     }
 
     /// Lets the directory go, for another process or another part of this one.

@@ -48,6 +48,8 @@ package enum RaftEvent: Sendable {
     /// The leader of a new group writes the configuration in force into the log, where none is in it: from
     /// then on a replica needs nothing but the log to know it.
     case recordMembership
+    /// See `GroupRebuild`. The state machine applies `command` before any later one.
+    indirect case rebuild(GroupRebuild, command: [UInt8]?)
     /// Medians as measured; nodes that are not members are ignored.
     case roundTrips([(NodeID, Duration)])
     case preference(preferredLeaders: [NodeID])

@@ -191,6 +191,7 @@ package struct RaftState: Sendable {
         case .transferLeadership(let target): transferLeadership(to: target, into: &effects)
         case .changeMembership(let target): changeMembership(target, into: &effects)
         case .recordMembership: recordMembership(into: &effects)
+        case .rebuild(let order, let command): rebuild(order, command: command, into: &effects)
         case .roundTrips(let spans):
             roundTrips = spans
             recomputeTiming()

@@ -13,6 +13,10 @@ struct JoinState {
     /// The founders that are known to have started without data, and the ids of their data directories.
     private var newFounders = OrderedTable<NodeID, UInt64>()
     private var lastCheck: Instant?
+    /// Nodes that a recovery has declared lost. Their messages are dropped.
+    private(set) var fenced: [NodeID] = []
+
+    mutating func fence(_ nodes: [NodeID]) { fenced += nodes.filter { !fenced.contains($0) } }
 
     mutating func beginJoining() { isJoining = true }
     mutating func endJoining() { isJoining = false }

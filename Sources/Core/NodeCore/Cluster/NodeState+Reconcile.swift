@@ -65,6 +65,9 @@ extension NodeState {
         else { return }
         guard status.configurationIndex > 0 || id == .catalog else { return drive(id, .recordMembership, into: &effects) }
         let present = status.configuration
+        if let rebuilt = planAfterRebuild(plan, present, state) {
+            return tellCatalog(.changePlacement(id, rebuilt, expectedRevision: revision), into: &effects)
+        }
         let members = voters + learners
         let added = members.filter { !present.contains($0) }
         if !added.isEmpty { return change(id, voters: present.voters, learners: present.learners + added, into: &effects) }

@@ -72,6 +72,9 @@ extension FilesCommand: XDRCodable {
             writer.write(node)
             writer.write(session)
         case .tick: writer.write(UInt32(8))
+        case .rebuilt(let isClone):
+            writer.write(UInt32(15))
+            writer.write(isClone)
         case .client(let node, let request):
             writer.write(UInt32(9))
             writer.write(node)
@@ -125,6 +128,7 @@ extension FilesCommand: XDRCodable {
             let (request, number, inner): (HoldRequest, UInt64, UInt32) = (try reader.value(), try reader.uint64(), try reader.uint32())
             guard inner == 1 || inner == 6 else { throw .badValue(what: "command of a commit", value: UInt64(inner)) }
             body = .hold(request, .commit(number: number, try Self.body(tagged: inner, from: &reader)))
+        case 15: body = .rebuilt(isClone: try reader.bool())
         case let other: throw .badValue(what: "file system's command", value: UInt64(other))
         }
         return body

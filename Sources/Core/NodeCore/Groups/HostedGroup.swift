@@ -70,10 +70,15 @@ struct HostedGroup {
         precondition(entry.index == applied + 1, "\(id): entry \(entry.index) after \(applied)")
         var result: [UInt8]?
         if entry.kind == .command {
+            let before = version?.rawValue ?? 0
             do throws(UndecodableEntry) {
                 result = try machine.apply(entry.payload, index: entry.index, adopting: &adopting)
             } catch {
                 return .failure(error)
+            }
+            if version?.rawValue == before + NamespaceState.lostVersionGap {
+                // After a rebuild, chunks of earlier versions may never come. Waiting for them would hold back every later version.
+                (lag.incoming, lag.awaited) = (OrderedTable(), OrderedTable())
             }
             noteApplied(bytes: entry.payload.count)
             adopting.removeRepeatedChunks()

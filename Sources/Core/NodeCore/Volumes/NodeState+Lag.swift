@@ -107,7 +107,9 @@ extension NodeState {
         var wanted: ChunkTargets?
         while !left.isEmpty {
             // A version that is no longer kept, as in a log that is replayed, needs nothing.
-            guard groups.with(group, { $0.machine.files?.namespace.history.contains(version) }) == true,
+            guard
+                groups.with(group, { $0.lag.awaited.contains(version) && $0.machine.files?.namespace.history.contains(version) == true })
+                    == true,
                 withRecord(of: group, { _ in true }) == true
             else { return }
             var missing: [ChunkReference] = []

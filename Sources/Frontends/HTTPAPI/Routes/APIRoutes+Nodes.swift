@@ -41,6 +41,16 @@ extension APIRoutes {
                     "A snapshot of this node's applied state of a group, for repairing a corrupt replica. The header atoll-snapshot has its metadata (XDR in base64), atoll-digest the SHA-256 of the body.",
                 access: .admin, gives: .bytes
             ) { try await snapshot($0) },
+            APIRoute(
+                method: .post, path: "/v1/recovery", name: "recoverGroups",
+                about: "One XDR-encoded step of `atoll node recover` on this node. Returns the positions of its replicas.", access: .admin,
+                takes: .bytes, gives: .bytes
+            ) { request in
+                let report = try await service.recover(Array(try await request.body(limit: 1 << 20).readableBytesView))
+                return Response(
+                    status: .ok, headers: [.contentType: "application/octet-stream", .contentLength: String(report.count)],
+                    body: ResponseBody(byteBuffer: ByteBuffer(bytes: report)))
+            },
         ]
     }
 

@@ -43,10 +43,18 @@ final class RemovedPeers: Sendable {
         await polling?.value
     }
 
-    /// A node that hears no catalog leader asks a seed whether it is still a member, and exits with the refusal that it gets.
+    /// For a node that a recovery has declared lost. The catalog may not list it as removed yet.
+    static func fence(_ node: NodeID, _ network: PeerNetwork) {
+        revoke(node, named: "\(node)", "\(node) was removed from the cluster by `atoll node recover`", network)
+    }
+
     private static func revoke(_ record: NodeRecord, _ network: PeerNetwork) {
-        let reason = "\(record.id) was removed from the cluster at \(record.changed.rfc3339)"
+        revoke(record.id, named: record.name, "\(record.id) was removed from the cluster at \(record.changed.rfc3339)", network)
+    }
+
+    /// The node gets the refusal in response to its next gossip sync or membership query, and exits with it.
+    private static func revoke(_ node: NodeID, named name: String, _ reason: String, _ network: PeerNetwork) {
         let hint = "numbers are not used again: issue a certificate with a new one, and begin with an empty data directory"
-        network.revoke(record.id, reason: reason, syncReply: SyncExchange.joinRefusal("node join '\(record.name)': \(reason); \(hint)"))
+        network.revoke(node, reason: reason, syncReply: SyncExchange.joinRefusal("node join '\(name)': \(reason); \(hint)"))
     }
 }

@@ -46,11 +46,20 @@ final class SyncExchange: Sendable {
     /// The encoded response that refuses a request to join.
     static func joinRefusal(_ reason: String) -> [UInt8] { tagged(Tag.join, JoinReply.refused(reason)) }
 
+    private static func refusal(in bytes: [UInt8]) -> JoinReply? {
+        var reader = XDRReader(bytes)
+        guard (try? reader.uint32()) == Tag.join, let reply: JoinReply = try? reader.value(), case .refused = reply else { return nil }
+        return reply
+    }
+
     private func ask<Answer: XDRCodable & SendableMetatype>(
         _ endpoint: Endpoint, _ tag: UInt32, _ question: some XDRCodable,
         then end: @escaping @Sendable (Result<Answer, TransportError>) -> Void
     ) {
-        network.sync(host: endpoint.host, port: Int(endpoint.port), payload: Self.tagged(tag, question), timeout: .seconds(5)) { result in
+        network.sync(host: endpoint.host, port: Int(endpoint.port), payload: Self.tagged(tag, question), timeout: .seconds(5)) {
+            [post] result in
+            // A node that refuses this one answers gossip so too. A majority that was declared lost learns of it in no other way.
+            if tag == Tag.gossip, case .success(let bytes) = result, let refusal = Self.refusal(in: bytes) { post(.joinReply(refusal)) }
             end(
                 result.flatMap { bytes in
                     var reader = XDRReader(bytes)

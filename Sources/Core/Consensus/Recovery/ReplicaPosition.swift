@@ -1,0 +1,76 @@
+package import Primitives
+
+/// How far one replica's log goes. It is enough to choose the replica from which a group that has lost its majority is rebuilt.
+package struct ReplicaPosition: Hashable, Sendable {
+    /// An entry's index and term.
+    package struct Mark: Hashable, Comparable, Sendable {
+        package let index: UInt64
+        package let term: UInt64
+
+        package init(index: UInt64, term: UInt64) { (self.index, self.term) = (index, term) }
+
+        /// The order of logs in an election.
+        package static func < (a: Mark, b: Mark) -> Bool { (a.term, a.index) < (b.term, b.index) }
+    }
+
+    package let term: UInt64
+    package let configuration: RaftConfiguration
+    package let mayCampaign: Bool
+    package let committed: Mark
+    /// The last entry of each term after `committed`, ascending.
+    package let tail: [Mark]
+
+    package init(term: UInt64, configuration: RaftConfiguration, mayCampaign: Bool, committed: Mark, tail: [Mark]) {
+        (self.term, self.configuration, self.mayCampaign, self.committed, self.tail) = (term, configuration, mayCampaign, committed, tail)
+    }
+
+    package var last: Mark { tail.last ?? committed }
+
+    /// Whether the log has an entry that some replica knows to be committed.
+    func contains(committed entry: Mark) -> Bool {
+        entry.index <= committed.index || tail.first { $0.index >= entry.index }?.term == entry.term
+    }
+}
+
+extension ReplicaPosition.Mark: XDRCodable {
+    package func encode(to writer: inout XDRWriter) { for field in [index, term] { writer.write(field) } }
+
+    package init(from reader: inout XDRReader) throws(XDRError) { self.init(index: try reader.uint64(), term: try reader.uint64()) }
+}
+
+extension ReplicaPosition: XDRCodable {
+    package func encode(to writer: inout XDRWriter) {
+        writer.write(term)
+        writer.write(configuration)
+        writer.write(mayCampaign)
+        writer.write(committed)
+        writer.write(tail)
+    }
+
+    package init(from reader: inout XDRReader) throws(XDRError) {
+        self.init(
+            term: try reader.uint64(), configuration: try reader.value(), mayCampaign: try reader.bool(), committed: try reader.value(),
+            tail: try reader.array())
+    }
+}
+
+extension RaftState {
+    var position: ReplicaPosition {
+        var tail: [ReplicaPosition.Mark] = []
+        for entry in log.entries where entry.index > commitIndex {
+            if tail.last?.term == entry.term { tail.removeLast() }
+            tail.append(ReplicaPosition.Mark(index: entry.index, term: entry.term))
+        }
+        let committed = ReplicaPosition.Mark(index: commitIndex, term: log.term(at: commitIndex) ?? 0)
+        return ReplicaPosition(term: term, configuration: configuration, mayCampaign: mayCampaign, committed: committed, tail: tail)
+    }
+}
+
+extension MultiRaft {
+    package func position(of group: GroupID) -> ReplicaPosition? { slot(of: group).map { states[$0].position } }
+
+    /// The payload of the newest command that is still in the log.
+    package func lastCommand(of group: GroupID) -> [UInt8]? {
+        slot(of: group).flatMap { states[$0].log.entries.last { $0.kind == .command }?.payload }
+    }
+}

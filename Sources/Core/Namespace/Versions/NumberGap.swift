@@ -1,0 +1,17 @@
+package import Primitives
+
+extension NamespaceState {
+    /// Only `skipLostNumbers` raises the version by this much.
+    package static let lostVersionGap: UInt64 = 1_000_000
+
+    /// Skips the numbers that a lost end of the log may have used, so that a client which saw them never finds another file, or another
+    /// version, under one. With `sealing`, the tree becomes a version after the gap.
+    package mutating func skipLostNumbers(sealing: Bool, time: WallTime) {
+        nextInode += min(1 << 32, (InodeID.stableNumbers.lowerBound - min(nextInode, InodeID.stableNumbers.lowerBound)) / 2)
+        lastChange += 1 << 40
+        guard sealing else { return }
+        let info = CommitInfo(author: "", message: "recovered from a surviving replica; later versions may be lost")
+        let id = VersionID(version.rawValue + Self.lostVersionGap)
+        history.append(VersionRecord(id: id, time: time, info: info, digest: tree.digest, tree: tree))
+    }
+}
