@@ -22,9 +22,7 @@ package struct NewFilesystem: Sendable {
     /// Of `bounded`: seconds, bytes.
     package var maximumLag: Double?
     package var maximumLagBytes: UInt64?
-    package var replicasPerRegion: UInt32?
-    /// Of a volume: 1, 3 or 5; nil for the standard.
-    package var voterRegions: UInt32?
+    package var settings = CreationSettings()
     package var version: UInt32?
     /// How many bytes it may hold; nil for no bound.
     package var quotaBytes: UInt64?
@@ -48,7 +46,7 @@ package struct NewFilesystem: Sendable {
         self.mode = mode
         self.owner = owner
         self.durability = durability
-        self.replicasPerRegion = replicasPerRegion
+        settings.replicasPerRegion = replicasPerRegion
         self.version = version
     }
 }
@@ -67,8 +65,7 @@ extension APIClient {
                 $0.field("durability", new.durability)
                 if let lag = new.maximumLag { $0.field("max_lag_s", lag) }
                 if let bytes = new.maximumLagBytes { $0.field("max_lag_bytes", bytes) }
-                $0.field("replicas_per_region", new.replicasPerRegion)
-                $0.field("voter_regions", new.voterRegions)
+                new.settings.writeFields(to: &$0)
                 $0.field("version", new.version)
                 if let bytes = new.quotaBytes { $0.field("quota_bytes", bytes) }
                 if let files = new.quotaFiles { $0.field("quota_files", files) }
@@ -113,7 +110,9 @@ extension APIClient {
         return found
     }
 
-    private func list(_ kind: FilesystemKind?, _ environment: String?, name: String?, fresh: Bool = false) async throws(FileFailure) -> [FilesystemReport] {
+    private func list(_ kind: FilesystemKind?, _ environment: String?, name: String?, fresh: Bool = false) async throws(FileFailure)
+        -> [FilesystemReport]
+    {
         let query = Self.query([("kind", kind?.word), ("environment", environment), ("name", name), ("fresh", fresh ? "true" : nil)])
         return try await json(Call(.GET, "/v1/filesystems\(query)", object: name ?? "file systems"))
             .rows("filesystems") { json throws(FileFailure) in try FilesystemReport(json: json) }

@@ -108,6 +108,9 @@ enum OpenAPISchemas {
             "durability": {"type": "string"}, "created_at": {"type": "string", "format": "date-time"}, "created_at_ns": {"type": "integer"},
             "created_by": {"type": "string"}, "owner": {"type": ["string", "null"]}, "group": {"type": "integer"},
             "voters": {"type": "array", "items": {"type": "integer"}}, "learners": {"type": "array", "items": {"type": "integer"}},
+            "replicas_per_region": {"type": "integer"}, "voter_regions": {"type": "integer"}, "copies_per_region": {"type": "integer"},
+            "background_commit_s": {"type": "integer"},
+            "may_lack_content": {"type": "boolean", "description": "for one file system: a node was removed, and not all chunks were found since"},
             "created": {"type": "boolean", "description": "in a create response: false if it already existed"}}},
         "NFSState": {"type": "object", "properties": {"clients": {"type": "array", "items": {"type": "object", "properties": {
             "number": {"type": "string"}, "owner": {"type": "string", "description": "the identifier that the client supplied"},

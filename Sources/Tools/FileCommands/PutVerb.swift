@@ -43,9 +43,10 @@ package struct PutVerb: Sendable {
     var force: Bool { isForced || verb.kind == .nfs }
 
     package func check() throws {
+        guard sources.count == 1 || !sources.contains("-") else {
+            throw CommandFailure.usage(operation, "-", "the standard input must be the only source")
+        }
         for source in sources { try check(source) }
-        guard sources.count > 1 else { return }
-        guard !sources.contains("-") else { throw CommandFailure.usage(operation, "-", "the standard input must be the only source") }
         var names: Set<[UInt8]> = []
         for source in sources where !names.insert(Self.name(of: source)).inserted {
             throw CommandFailure.usage(operation, source, "another source has the same name", hint: "upload them separately")
@@ -107,7 +108,9 @@ package struct PutVerb: Sendable {
                 hint: "end it in /, or add / as the last argument")
         }
         let roots = try sources.map { (source: String) throws -> Item in
-            guard let status = FileStatus(source) else { throw CommandFailure(operation, source, "there is no such local file or directory") }
+            guard let status = FileStatus(source) else {
+                throw CommandFailure(operation, source, "there is no such local file or directory")
+            }
             let keepsName = sources.count > 1 || (isDirectory && !status.isDirectory)
             return Item(local: source, remote: keepsName ? destination.appending(Self.name(of: source)) : destination, status: status)
         }
@@ -116,7 +119,10 @@ package struct PutVerb: Sendable {
         for root in roots where root.status.isDirectory {
             let targetExists = try await (root.remote == destination ? existing : files.stat(root.remote)) != nil
             if try await files.client.acceptsBatches(files.session) {
-                totals.add(try await TreeUpload(self, files, root: root, targetExists: targetExists).run())
+                let report = force && targetExists ? try await files.client.filesystem(files.filesystem) : nil
+                let upload = try TreeUpload(
+                    self, files, root: root, targetExists: targetExists, mayLackContent: report?.mayLackContent == true)
+                totals.add(try await upload.run())
             } else {
                 totals.add(try await store(try tree(root), files, keeping: targetExists ? root.remote : nil, isNew: !targetExists))
             }

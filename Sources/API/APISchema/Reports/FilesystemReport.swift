@@ -24,6 +24,9 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
     package var wasCreated: Bool?
     /// The `version` that it was created with, which the Python SDK checks. Nil from an older node.
     package var version: UInt32?
+    package var settings = CreationSettings()
+    /// Only in the answer to `GET /v1/filesystems/{id}`: a node was removed, and not every chunk has been found in its place since.
+    package var mayLackContent: Bool?
 
     package init(
         id: FilesystemID, name: String?, environment: String, region: RegionID, location: String, durability: String, created: WallTime,
@@ -65,6 +68,8 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
             writer.key("learners")
             writer.array { for node in learners { $0.value(node.rawValue) } }
             if let version { writer.field("version", version) }
+            settings.writeFields(to: &writer)
+            if let mayLackContent { writer.field("may_lack_content", mayLackContent) }
             if let wasCreated { writer.field("created", wasCreated) }
         }
     }
@@ -80,6 +85,8 @@ package struct FilesystemReport: Sendable, Hashable, JSONEncodable {
             learners: try json.array("learners").map { NodeID($0.uint64 ?? 0) },
             wasCreated: json["created"]?.flag)
         version = json["version"]?.uint64.flatMap { UInt32(exactly: $0) }
+        settings = CreationSettings(json: json)
+        mayLackContent = json["may_lack_content"]?.flag
     }
 }
 

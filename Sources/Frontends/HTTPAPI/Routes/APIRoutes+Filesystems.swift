@@ -33,7 +33,14 @@ extension APIRoutes {
             filesystemList,
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.", givesSchema: "Filesystem"
-            ) { .json(FilesystemReport(try await record($0, write: false))) },
+            ) { request in
+                let found = try await record(request, write: false)
+                var report = FilesystemReport(found)
+                let catalog = await service.catalog()
+                let isPlaced = found.isSettled && found.settledNodes == catalog.nodesRevision
+                report.mayLackContent = !isPlaced && catalog.nodes.values.contains { $0.state == .removed }
+                return .json(report)
+            },
             APIRoute(
                 method: .patch, path: "/v1/filesystems/{id}", name: "renameFilesystem",
                 about: "Renames a file system, changes its quota, or both.", takes: .json, takesSchema: "FilesystemChange",
@@ -238,5 +245,8 @@ extension FilesystemReport {
             created: record.created, createdBy: record.createdBy, owner: record.owner, group: record.group,
             voters: record.plan.voters.map(\.node), learners: record.plan.learners.map(\.node))
         version = record.options.version
+        settings = CreationSettings(
+            replicasPerRegion: record.policy.replicasPerRegion, voterRegions: record.policy.voterRegions,
+            copiesPerRegion: record.policy.copiesPerRegion, backgroundCommitSeconds: record.options.backgroundCommitSeconds)
     }
 }

@@ -79,6 +79,10 @@ class BatchedUpload:
         """The attributes of the stored files that can be kept if their content is the same."""
         if not paths:
             return {}
+        # Digests outlive chunks that were lost with their nodes, so a stored file with the right ones may be unreadable.
+        lookup = Request("GET", f"/filesystems/{self._files.record.id}", f"look up {self._files.record.label}")
+        if session.transport.send(session.address, lookup).get("may_lack_content"):
+            return {}
         if self._files.record.kind == "volume":
             # A file that is unchanged only in an older version must be sent.
             session.perform("reload", mode="latest")

@@ -94,7 +94,7 @@ struct ColdBench: Sendable {
         if kind == .volume {
             // A commit that waits for no other region.
             new.durability = "region"
-            new.voterRegions = 1
+            new.settings.voterRegions = 1
         }
         let made = try await clients[0].createFilesystem(new)
         let before = try await NodeMetrics.read(clients[1])[Self.stored]

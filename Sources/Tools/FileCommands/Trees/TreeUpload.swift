@@ -52,22 +52,25 @@ final class TreeUpload: Sendable {
     private let files: Files
     private let tree: LocalTree
     private let targetExists: Bool
+    /// Digests outlive chunks that were lost with their nodes, so a stored file with the right ones may be unreadable.
+    private let mayLackContent: Bool
     private let progress: ProgressLine
     private let outcome = Mutex(Outcome())
 
-    init(_ put: PutVerb, _ files: Files, root: PutVerb.Item, targetExists: Bool) throws {
+    init(_ put: PutVerb, _ files: Files, root: PutVerb.Item, targetExists: Bool, mayLackContent: Bool) throws {
         let tree = try LocalTree(root, files.names.operation)
         self.put = put
         self.files = files
         self.tree = tree
         self.targetExists = targetExists
+        self.mayLackContent = mayLackContent
         progress = ProgressLine(files.names.operation, total: tree.bytes)
     }
 
     private var operation: String { files.names.operation }
     private var mayReplace: Bool { put.force && targetExists }
     /// A staging session may be behind the newest version. A file that it skipped would not replace what others committed since.
-    private var skipsUnchanged: Bool { mayReplace && put.stage == nil }
+    private var skipsUnchanged: Bool { mayReplace && put.stage == nil && !mayLackContent }
 
     func run() async throws -> TransferTotals {
         defer { progress.end() }

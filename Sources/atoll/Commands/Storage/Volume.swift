@@ -73,7 +73,7 @@ struct VolumeCreate: AsyncParsableCommand {
         }
         var new = NewFilesystem(
             kind: .volume, name: name, environment: target.environment, region: home.map { RegionID($0) }, durability: durability)
-        (new.maximumLag, new.maximumLagBytes, new.voterRegions) = (maxLag, maxLagBytes, voterRegions)
+        (new.maximumLag, new.maximumLagBytes, new.settings.voterRegions) = (maxLag, maxLagBytes, voterRegions)
         new.retention = try retention.change("volume create")
         try quota.apply(to: &new, "volume create")
         try root.apply(to: &new, "volume create")
