@@ -54,10 +54,7 @@ struct Entry: Sendable, XDRCodable {
         writer.write(parent)
         writer.write(opaque: name)
         writer.write(isLink)
-        for word in [status.type.rawValue, status.mode, status.links, status.owner, status.group] { writer.write(word) }
-        writer.write(status.size)
-        writer.write(status.device)
-        writer.write(status.modified.nanoseconds)
+        status.encode(to: &writer)
         writer.write(accessed.nanoseconds)
         writer.write(opaque: details.target)
         writer.write(UInt32(details.xattrs.count))
@@ -104,6 +101,13 @@ extension Entry.Status {
             type: attributes.type, mode: attributes.type == .symlink ? 0o777 : attributes.mode, links: attributes.links,
             owner: attributes.owner, group: attributes.group, size: attributes.type == .file ? attributes.size : 0,
             device: attributes.device, modified: attributes.modified)
+    }
+
+    func encode(to writer: inout XDRWriter) {
+        for word in [type.rawValue, mode, links, owner, group] { writer.write(word) }
+        writer.write(size)
+        writer.write(device)
+        writer.write(modified.nanoseconds)
     }
 }
 

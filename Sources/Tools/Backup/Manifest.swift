@@ -46,17 +46,21 @@ struct Manifest: Sendable, JSONEncodable {
         guard let bytes = try await store.read(key) else {
             throw CommandFailure(operation, store.location, "it has no backup \(id)", hint: "see `atoll backup \(store.location) --list`")
         }
-        let body = Array(bytes.dropFirst(65))
-        guard bytes.starts(with: (SHA256.hash(body).hex + "\n").utf8) else {
-            throw Damage(cause: "\(key.path) does not match its SHA-256").failure(operation, store, backup: id)
-        }
+        do { return try Manifest(id: id, decoding: bytes) } catch { throw error.failure(operation, store, backup: id) }
+    }
+}
+
+extension Manifest {
+    init(id: UInt64, decoding bytes: [UInt8]) throws(Damage) {
+        let (path, body) = (StoreKey.manifest(id).path, Array(bytes.dropFirst(65)))
+        guard bytes.starts(with: (SHA256.hash(body).hex + "\n").utf8) else { throw Damage(cause: "\(path) does not match its SHA-256") }
         do {
             let json = try JSONParser.parse(body, valueLimit: body.count)
-            return Manifest(
+            self.init(
                 id: id, created: WallTime(nanoseconds: try json.signed("created_at_ns")), cluster: try json.string("cluster"),
                 filesystems: try json.array("filesystems").map { try SavedFilesystem(json: $0) })
         } catch {
-            throw Damage(cause: "\(key.path) is not a valid manifest").failure(operation, store, backup: id)
+            throw Damage(cause: "\(path) is not a valid manifest")
         }
     }
 }
@@ -80,6 +84,7 @@ struct SavedFilesystem: Sendable {
     var region: String
     var modalVersion: UInt32?
     var durability: SavedDurability?
+    var settings: CreationSettings
     var quotaBytes: UInt64?
     var quotaFiles: UInt64?
     var retention = RetentionChange()
@@ -92,6 +97,7 @@ struct SavedFilesystem: Sendable {
         name = QualifiedName(report)
         region = report.region.name
         modalVersion = report.version
+        settings = report.settings
         durability = report.id.kind == .volume ? SavedDurability(statement: report.durability) : nil
     }
 
@@ -106,6 +112,7 @@ struct SavedFilesystem: Sendable {
         durability = json["durability"]?.text.map {
             SavedDurability(word: $0, lagSeconds: json["max_lag_s"]?.double, lagBytes: json["max_lag_bytes"]?.uint64)
         }
+        settings = CreationSettings(json: json)
         quotaBytes = try json.optionalUnsigned("quota_bytes")
         quotaFiles = try json.optionalUnsigned("quota_files")
         retention = try RetentionChange(json: json)
@@ -126,6 +133,7 @@ struct SavedFilesystem: Sendable {
         writer.field("durability", durability?.word)
         writer.field("max_lag_s", durability?.lagSeconds)
         writer.field("max_lag_bytes", durability?.lagBytes)
+        settings.writeFields(to: &writer)
         writer.field("quota_bytes", quotaBytes)
         writer.field("quota_files", quotaFiles)
         retention.writeFields(to: &writer)

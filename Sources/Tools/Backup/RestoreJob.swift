@@ -99,7 +99,7 @@ package struct RestoreJob: Sendable {
     }
 
     private func restore(_ items: [Item], of backup: UInt64, _ store: any BackupStore, _ client: APIClient) async throws {
-        let reports = try await client.filesystems()
+        let reports = try await client.filesystems(fresh: true)
         let existing = Dictionary(reports.map { (QualifiedName($0), $0) }) { first, _ in first }
         // A run that was interrupted between its renames has left some names final and the others staged.
         let isResuming = items.contains { existing[$0.staging] != nil }
@@ -210,6 +210,7 @@ package struct RestoreJob: Sendable {
             version: saved.modalVersion)
         new.maximumLag = saved.durability?.lagSeconds
         new.maximumLagBytes = saved.durability?.lagBytes
+        new.settings = saved.settings
         new.retention = saved.retention
         new.quotaBytes = limits.initialQuotaBytes(of: saved)
         return try await client.createFilesystem(new)

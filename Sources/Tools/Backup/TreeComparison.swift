@@ -1,5 +1,7 @@
+import APIClient
 import Console
 import FileAPI
+import NIOCore
 import Primitives
 
 /// A restored file system differs from its backup.
@@ -13,35 +15,77 @@ struct TreeComparison: Sendable {
     let store: any BackupStore
     let progress: ProgressLine
 
-    /// Throws `Mismatch` at the first difference.
-    func compare(_ tree: SavedTree) async throws {
-        var inodes = InodeMap()
-        var names: [UInt64: Int] = [:]
-        for page in tree.pages {
-            let entries = try await store.list(page, of: Entry.self)
-            try await inodes.visit(entries) { try await compare($0, at: $1, linked: $2) }
-            for entry in entries {
-                if entry.isDirectory { names[entry.inode] = 0 }
-                names[entry.parent]? += 1
-            }
-        }
-        // Every saved name exists, so equal counts exclude extra ones.
-        try await names.compactMap { saved, count in inodes[saved].map { (inode: $0, count: count) } }.concurrentMap {
-            guard try await count(in: $0.inode) == $0.count else { throw Mismatch(cause: "a directory has extra entries") }
+    /// The names and attributes in one directory, in any order.
+    private struct Listing: Equatable, Sendable {
+        var count = 0
+        /// The exclusive or of each entry's SHA-256. Names are unique, so no two cancel out.
+        var sum = [UInt8](repeating: 0, count: Digest.byteCount)
+
+        mutating func add(_ name: [UInt8], _ status: Entry.Status) {
+            var writer = XDRWriter()
+            writer.write(opaque: name)
+            status.encode(to: &writer)
+            sum = zip(sum, SHA256.hash(writer.bytes).bytes).map { $0 ^ $1 }
+            count += 1
         }
     }
 
-    private func count(in directory: InodeID) async throws -> Int {
-        var count = 0
+    /// Throws `Mismatch` at the first difference.
+    func compare(_ tree: SavedTree) async throws {
+        var inodes = InodeMap()
+        var listings: [UInt64: Listing] = [:]
+        let usesBatches = try await session.client.acceptsBatches(session.id)
+        for page in tree.pages {
+            let entries = try await store.list(page, of: Entry.self)
+            try await inodes.visit(entries.filter { !usesBatches || !$0.isSmallFile }) { try await compare($0, at: $1, linked: $2) }
+            if usesBatches { try await compare(small: entries.filter(\.isSmallFile), inodes) }
+            for entry in entries {
+                if entry.isDirectory { listings[entry.inode] = Listing() }
+                listings[entry.parent]?.add(entry.name, entry.status)
+            }
+        }
+        // This finds extra names, and covers the attributes of small files.
+        try await listings.compactMap { saved, listing in inodes[saved].map { (inode: $0, listing: listing) } }.concurrentMap {
+            let found = try await listing(of: $0.inode)
+            guard found.count == $0.listing.count else { throw Mismatch(cause: "a directory has extra entries") }
+            guard found == $0.listing else { throw Mismatch(cause: "a file has different attributes") }
+        }
+    }
+
+    private func listing(of directory: InodeID) async throws -> Listing {
+        var listing = Listing()
         var next: UInt64? = 0
         while let cookie = next {
-            let page: (Int, UInt64?) = try await session.query(.list(path: FilePath(directory), cookie: cookie, limit: 1_000)) {
-                if case .entries(let entries, let next) = $0 { (entries.count, next) } else { nil }
-            }
-            count += page.0
-            next = page.1
+            guard
+                case .entries(let entries, let more) = try await session.perform(
+                    .list(path: FilePath(directory), cookie: cookie, limit: 1_000))
+            else { throw Mismatch(cause: "a directory cannot be listed") }
+            for entry in entries { listing.add(entry.name, Entry.Status(entry.attributes)) }
+            next = more
         }
-        return count
+        return listing
+    }
+
+    /// Reads many files in one request. One that does not match, or has extended attributes, is compared by itself.
+    private func compare(small entries: [Entry], _ inodes: InodeMap) async throws {
+        var requests: [[(entry: Entry, path: FilePath)]] = [[]]
+        var budget = BatchBudget()
+        for entry in entries {
+            guard let parent = inodes[entry.parent] else { throw Damage(cause: "an entry refers to an unknown inode") }
+            let path = FilePath(base: parent, components: [entry.name])
+            if budget.startsRequest(path, size: entry.status.size) { requests.append([]) }
+            requests[requests.count - 1].append((entry, path))
+        }
+        for request in requests where !request.isEmpty {
+            let contents = try await session.client.contents(of: request.map(\.path), session: session.id)
+            try await Array(zip(request, contents)).concurrentMap { file, content in
+                if let content, Array(content.readableBytesView) == (try await file.entry.smallContent(in: store)) {
+                    progress.add(content.readableBytes)
+                } else {
+                    _ = try await compare(file.entry, at: file.path, linked: nil)
+                }
+            }
+        }
     }
 
     private func compare(_ entry: Entry, at path: FilePath, linked: InodeID?) async throws -> InodeID {

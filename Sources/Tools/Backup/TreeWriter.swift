@@ -1,3 +1,4 @@
+import APIClient
 import Console
 import FileAPI
 import NIOCore
@@ -19,9 +20,15 @@ struct TreeWriter: Sendable {
         var inodes = InodeMap()
         var uncommitted: [Entry] = []
         var (count, committedBytes) = (0, UInt64(0))
+        let usesBatches = try await session.client.acceptsBatches(session.id)
+        var smallFiles = SmallFileWriter(session: session, store: store, progress: progress)
         for page in tree.pages {
             for batch in Self.batches(try await store.list(page, of: Entry.self)) {
-                try await inodes.visit(batch) { try await create($0, at: $1, linked: $2) }
+                let (small, others) = usesBatches ? smallFiles.divide(batch) : ([], batch)
+                try await inodes.visit(others) { try await create($0, at: $1, linked: $2) }
+                let (absent, present) = isResuming ? try await smallFiles.divide(resuming: small) : (small, [])
+                try await inodes.visit(present) { try await create($0, at: $1, linked: $2) }
+                try await smallFiles.write(absent)
                 guard kind == .volume else { continue }
                 uncommitted += batch.filter(\.isReferenced)
                 count += batch.count
@@ -138,11 +145,6 @@ struct TreeWriter: Sendable {
         for xattr in entry.details.xattrs {
             try await session.perform(.setXattr(path: FilePath(inode), name: xattr.name, value: xattr.value))
         }
-        let status = entry.status
-        var changes = AttributeChanges(
-            mode: status.type == .symlink ? nil : status.mode, owner: status.owner, group: status.group, accessed: entry.accessed,
-            modified: status.modified)
-        changes.followsLinks = false
-        try await session.perform(.setAttributes(path: FilePath(inode), changes: changes))
+        try await session.perform(.setAttributes(path: FilePath(inode), changes: entry.attributeChanges))
     }
 }
