@@ -65,30 +65,73 @@ package struct BackupJob: Sendable {
         let sources = try await sources(client)
         let cluster = try await client.status().cluster
         let store = try await openStore(directory, writing: true, operation)
+        let notice = try await DeletionNotice.beforeBackup(store, operation)
         let id = (try await store.backups().last ?? 0) + 1
         let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e9))
         var manifest = Manifest(id: id, created: now, cluster: cluster, filesystems: [])
-        let added = AddedBytes()
+        var failures: [(name: QualifiedName, failure: CommandFailure)] = []
+        let (added, outages) = (AddedBytes(), OutageWatch(client))
         await deleteClones(of: store, client)
         for source in sources {
             do {
-                let saved = try await save(source, client, store, added)
+                let saved = try await outages.run(on: source) {
+                    try await save(source, client, store, added, cloning: mayClone && !outages.isCatalogUnavailable)
+                }
                 manifest.filesystems.append(saved)
                 if !json { Terminal.line("Saved \(saved.kind.noun) '\(saved.name)': \(saved.summary).") }
             } catch {
                 // In a task of its own, because this one may be cancelled.
                 await Task { try? await Bounded.run(.seconds(10)) { await deleteClones(of: store, client) } }.value
-                try await skip(source, after: error, client)
+                if let failure = try await failure(of: source, error, client) { failures.append((QualifiedName(source), failure)) }
             }
         }
-        guard !manifest.filesystems.isEmpty else { throw nothingToSave }
-        try await store.write(manifest.encoded, to: .manifest(id))
-        let bytes = UInt64(added.count.load(ordering: .relaxed))
-        guard json else { return Terminal.line("Backup \(id) is complete in \(directory); it added \(Show.bytes(bytes)).") }
+        if manifest.filesystems.isEmpty, failures.count <= 1 { throw failures.first?.failure ?? nothingToSave }
+        for (name, failure) in failures {
+            Terminal.error(Terminal.escaped("error: '\(name)' was not saved: \(failure.cause); \(failure.hint)"))
+        }
+        guard !manifest.filesystems.isEmpty else { throw CommandFailure(operation, directory, "no file system could be saved") }
+        try await record(manifest, in: store, notice)
+        show(manifest, added: UInt64(added.count.load(ordering: .relaxed)), failures)
+        guard !failures.isEmpty else { return }
+        throw CommandFailure(
+            operation, directory,
+            "backup \(id) lacks \(failures.prefix(10).map { "'\($0.name)'" }.joined(separator: ", "))"
+                + (failures.count > 10 ? " and \(failures.count - 10) more" : ""), hint: "fix that, then run the same command again")
+    }
+
+    /// Writes the manifest, unless objects may have been deleted since `notice` was read.
+    private func record(_ manifest: Manifest, in store: any BackupStore, _ notice: DeletionNotice?) async throws {
+        let cause = "another machine has deleted old backups meanwhile"
+        guard try await DeletionNotice.read(store) == notice else {
+            throw CommandFailure(operation, directory, cause, hint: "no backup was recorded; run the same command again")
+        }
+        try await store.write(manifest.encoded, to: .manifest(manifest.id))
+        guard try await DeletionNotice.read(store) != notice else { return }
+        // The manifest stays: that run may have deleted older backups because it has seen this one.
+        throw CommandFailure(
+            operation, directory, "\(cause), so backup \(manifest.id) may be damaged",
+            hint: "run the same command again, then `atoll backup \(directory) --verify`")
+    }
+
+    private func show(_ manifest: Manifest, added: UInt64, _ failures: [(name: QualifiedName, failure: CommandFailure)]) {
+        guard json else {
+            let state = failures.isEmpty ? "is complete" : "holds the other file systems"
+            return Terminal.line("Backup \(manifest.id) \(state) in \(directory); it added \(Show.bytes(added)).")
+        }
         Show.json { writer in
-            writer.object {
-                manifest.writeFields(to: &$0, withTrees: false)
-                $0.field("added_bytes", bytes)
+            writer.object { writer in
+                manifest.writeFields(to: &writer, withTrees: false)
+                writer.field("added_bytes", added)
+                writer.key("failed")
+                writer.array { writer in
+                    for (name, failure) in failures {
+                        writer.object {
+                            $0.field("environment", name.environment)
+                            $0.field("name", name.name)
+                            $0.field("cause", failure.cause)
+                        }
+                    }
+                }
             }
         }
     }
@@ -99,7 +142,7 @@ package struct BackupJob: Sendable {
     }
 
     private func sources(_ client: APIClient) async throws -> [FilesystemReport] {
-        let named = try await client.filesystems().filter { $0.name != nil }
+        let named = try await client.filesystems(fresh: true).filter { $0.name != nil }
         let chosen = try selection.apply(to: named, name: { QualifiedName($0) }) {
             CommandFailure(
                 operation, "'\($0)'", "there is no such file system, or the token cannot read it",
@@ -116,22 +159,29 @@ package struct BackupJob: Sendable {
         }
     }
 
-    /// Throws, unless the user did not name the file system and it has been deleted or is an unfinished clone.
-    private func skip(_ source: FilesystemReport, after error: any Error, _ client: APIClient) async throws {
-        guard let failure = error as? FileFailure, !failure.isAboutToken else { throw error }
+    /// Why a file system was not saved. Throws errors that concern the whole run. Nil if the user did not name the file system, and it has
+    /// been deleted or is an unfinished clone.
+    private func failure(of source: FilesystemReport, _ error: any Error, _ client: APIClient) async throws -> CommandFailure? {
+        try Task.checkCancellation()
         let name = QualifiedName(source)
+        if let failure = error as? CommandFailure, failure.object == "'\(name)'" { return failure }
+        guard let failure = error as? FileFailure, !failure.isAboutToken else { throw error }
+        guard let current = try? await client.filesystems() else {
+            throw CommandFailure(
+                operation, "'\(name)'", failure.cause, hint: "no backup was recorded; run the same command again to resume")
+        }
         if selection.names.isEmpty {
-            if failure.code == .busy, failure.object == "'\(source.label)'" {
-                return Terminal.error("warning: skipped '\(name)': \(failure.cause)")
-            }
-            if let current = try? await client.filesystems(), !current.contains(where: { $0.id == source.id }) {
-                return Terminal.error("warning: skipped '\(name)': it was deleted during the backup")
+            let isUnfinished = failure.code == .busy && failure.object == "'\(source.label)'"
+            if isUnfinished || !current.contains(where: { $0.id == source.id }) {
+                Terminal.error("warning: skipped '\(name)': \(isUnfinished ? failure.cause : "it was deleted during the backup")")
+                return nil
             }
         }
-        throw CommandFailure(operation, "'\(name)'", failure.cause, hint: "no backup was recorded; run the same command again to resume")
+        return CommandFailure(operation, "'\(name)'", failure.cause, hint: "see `atoll doctor`, then run the same command again to resume")
     }
 
-    private func save(_ source: FilesystemReport, _ client: APIClient, _ store: any BackupStore, _ added: AddedBytes) async throws
+    private func save(_ source: FilesystemReport, _ client: APIClient, _ store: any BackupStore, _ added: AddedBytes, cloning: Bool)
+        async throws
         -> SavedFilesystem
     {
         var saved = SavedFilesystem(source)
@@ -139,7 +189,11 @@ package struct BackupJob: Sendable {
         func copy(_ session: TreeSession, isLive: Bool) async throws -> SavedTree {
             let progress = ProgressLine(label, total: try await session.statistics().bytes)
             defer { progress.end() }
-            return try await TreeSaver(session: session, store: store, progress: progress, added: added, isLive: isLive).save()
+            let slices = try await SliceIndex(of: QualifiedName(source), in: store)
+            let tree = try await TreeSaver(session: session, store: store, slices: slices, progress: progress, added: added, isLive: isLive)
+                .save()
+            try await slices.save(to: store)
+            return tree
         }
         try await readLimits(of: source.id, into: &saved, client)
         do {
@@ -152,7 +206,7 @@ package struct BackupJob: Sendable {
                 saved.tree = try await copy(session, isLive: false)
             }
             if saved.kind == .volume { return saved }
-            if mayClone, let clone = try await freeze(source, client, store) {
+            if cloning, let clone = try await freeze(source, client, store) {
                 saved.tree = try await TreeSession.with(client, clone, readOnly: true) { try await copy($0, isLive: false) }
                 await deleteClones(of: store, client)
                 return saved
@@ -200,14 +254,16 @@ package struct BackupJob: Sendable {
     }
 
     /// Clones a network file system: the clone is one point in time, and keeps its chunks from being collected.
-    /// Returns nil if the token may not create it, or there is no space.
+    /// Returns nil if the token may not create it, there is no space, or it is too large or takes too long.
     private func freeze(_ source: FilesystemReport, _ client: APIClient, _ store: any BackupStore) async throws -> FilesystemID? {
         let name = Self.clonePrefix + store.id + DirectoryStore.randomName()
         let new = NewFilesystem(kind: .nfs, name: name, environment: source.environment, region: source.region)
         do throws(FileFailure) {
             return try await client.clone(source.id, version: nil, as: new).id
         } catch {
-            guard [.permissionDenied, .noSpace, .quotaExceeded].contains(error.code) else { throw error }
+            guard [.permissionDenied, .noSpace, .quotaExceeded, .tooLarge, .notSupported, .timedOut].contains(error.code) else {
+                throw error
+            }
             return nil
         }
     }

@@ -17,6 +17,10 @@ protocol BackupStore: Sendable {
     func backups() async throws -> [UInt64]
     /// Whether a new backup may refer to the object without writing it.
     func holds(_ digest: Digest, size: UInt64) async throws -> Bool
+    /// The objects and slice indexes. Files with other names are left out.
+    func contents() async throws -> [(key: StoreKey, size: UInt64)]
+    /// A missing key is no error. Deleting a manifest is durable.
+    func delete(_ key: StoreKey) async throws
     /// Excludes other restores of one backup, which would write to the same staging file systems.
     func lockForRestore(_ backup: UInt64) throws
 }
@@ -27,18 +31,29 @@ func openStore(_ location: String, writing: Bool = false, _ operation: String) a
     return try writing ? DirectoryStore.writing(location, operation) : DirectoryStore(reading: location, operation)
 }
 
-enum StoreKey: Sendable {
+enum StoreKey: Hashable, Sendable {
     /// Content, named by its SHA-256.
     case object(Digest)
-    /// A hint that names the object which holds part of a chunk.
+    /// A `SliceIndex`.
     case slice(Digest)
     case manifest(UInt64)
+    /// The `DeletionNotice` of a bucket.
+    case deletionNotice
+
+    /// Parses the path of an object or a slice index.
+    init?(path: String) {
+        guard let digest = path.split(separator: "/").last.flatMap({ Digest(hex: String($0)) }),
+            let key = [StoreKey.object(digest), .slice(digest)].first(where: { $0.path == path })
+        else { return nil }
+        self = key
+    }
 
     var path: String {
         switch self {
         case .object(let digest): "objects/\(digest.hex.prefix(2))/\(digest.hex)"
         case .slice(let digest): "slices/\(digest.hex.prefix(2))/\(digest.hex)"
         case .manifest(let number): "backups/\(number)"
+        case .deletionNotice: "deletion.json"
         }
     }
 }

@@ -4,6 +4,7 @@ import NIOCore
 import NIOPosix
 import Primitives
 import S3Client
+import Synchronization
 
 /// A backup store in an S3 bucket, with the layout of a directory store.
 ///
@@ -20,6 +21,13 @@ struct BucketStore: BackupStore {
     private(set) var id = ""
     private let operation: String
     private var client: BucketClient
+    /// The sizes of the objects that `holds` may rely on. One listing replaces a request for each object.
+    private let inventory = Inventory()
+
+    private final class Inventory: Sendable {
+        let listing = Mutex<Task<Void, any Error>?>(nil)
+        let sizes = Mutex<[Digest: UInt64]>([:])
+    }
 
     /// With `writing`, an empty prefix becomes a new store.
     init(_ url: String, writing: Bool, _ operation: String) async throws {
@@ -49,11 +57,51 @@ struct BucketStore: BackupStore {
 
     /// Checks only the size, or every incremental backup would download all data.
     func holds(_ digest: Digest, size: UInt64) async throws -> Bool {
-        try await call { try size > 0 && $0.get(StoreKey.object(digest).path, range: size - 1..<size + 1)?.readableBytes == 1 }
+        let listing = inventory.listing.withLock { listing in
+            let task =
+                listing
+                ?? Task {
+                    try await list("objects/") { key, size in
+                        if case .object(let digest) = key { inventory.sizes.withLock { $0[digest] = size } }
+                    }
+                }
+            listing = task
+            return task
+        }
+        try await withTaskCancellationHandler {
+            try await listing.value
+        } onCancel: {
+            listing.cancel()
+            inventory.listing.withLock { $0 = nil }
+        }
+        return inventory.sizes.withLock { $0[digest] == size }
     }
 
+    func contents() async throws -> [(key: StoreKey, size: UInt64)] {
+        var found: [(key: StoreKey, size: UInt64)] = []
+        for folder in ["objects/", "slices/"] { try await list(folder) { found.append(($0, $1)) } }
+        return found
+    }
+
+    /// A large folder is listed by its 256 subfolders, to bound the memory of each listing.
+    private func list(_ folder: String, _ body: (StoreKey, UInt64) -> Void) async throws {
+        func visit(_ objects: [(key: String, size: UInt64)]) {
+            for object in objects { if let key = StoreKey(path: object.key) { body(key, object.size) } }
+        }
+        let limit = 100_000
+        let first = try await call { try $0.list(prefix: folder, limit: limit) }
+        guard first.count >= limit else { return visit(first) }
+        for shard in UInt8.min ... .max { visit(try await call { try $0.list(prefix: "\(folder)\(Hex.encode([shard]))/") }) }
+    }
+
+    func delete(_ key: StoreKey) async throws { try await call { try $0.delete(key.path) } }
+
     func write(_ bytes: [UInt8], to key: StoreKey) async throws {
-        guard case .manifest = key else { return try await call { try $0.put(bytes, to: key.path) } }
+        guard case .manifest = key else {
+            try await call { try $0.put(bytes, to: key.path) }
+            if case .object(let digest) = key { inventory.sizes.withLock { $0[digest] = UInt64(bytes.count) } }
+            return
+        }
         guard try await call({ try $0.create(bytes, at: key.path) }) else {
             throw CommandFailure(operation, location, "another backup finished at the same time", hint: "run this one again")
         }

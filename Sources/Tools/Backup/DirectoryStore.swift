@@ -76,6 +76,29 @@ struct DirectoryStore: BackupStore {
         return try LocalFiles.names("\(location)/backups", operation).compactMap { UInt32($0) }.map { UInt64($0) }.sorted()
     }
 
+    func contents() throws -> [(key: StoreKey, size: UInt64)] {
+        var found: [(key: StoreKey, size: UInt64)] = []
+        for top in ["objects", "slices"] where LocalFiles.exists("\(location)/\(top)") {
+            for shard in try LocalFiles.names("\(location)/\(top)", operation)
+            where FileStatus("\(location)/\(top)/\(shard)")?.isDirectory == true {
+                for name in try LocalFiles.names("\(location)/\(top)/\(shard)", operation) {
+                    guard let key = StoreKey(path: "\(top)/\(shard)/\(name)"), let status = FileStatus("\(location)/\(key.path)") else {
+                        continue
+                    }
+                    found.append((key, status.size))
+                }
+            }
+        }
+        return found
+    }
+
+    func delete(_ key: StoreKey) throws {
+        guard unlink("\(location)/\(key.path)") == 0 || errno == ENOENT else {
+            throw LocalFiles.failure("delete", "\(location)/\(key.path)")
+        }
+        if case .manifest = key { try Self.sync("\(location)/backups") }
+    }
+
     /// 16 hexadecimal digits.
     static func randomName() -> String { Hex.encode((0..<8).map { _ in UInt8.random(in: .min ... .max) }) }
 

@@ -17,6 +17,7 @@ final class AddedBytes: Sendable {
 struct TreeSaver: Sendable {
     let session: TreeSession
     let store: any BackupStore
+    let slices: SliceIndex
     let progress: ProgressLine
     let added: AddedBytes
     /// Whether the tree can change meanwhile.
@@ -177,27 +178,21 @@ struct TreeSaver: Sendable {
         return extent
     }
 
-    /// The API serves only the part of a chunk that a file uses. That part becomes an object, and a hint spares the next transfer.
+    /// The API serves only the part of a chunk that a file uses. That part becomes an object, and the index spares the next transfer.
     private func save(slice extent: Extent, of handle: HandleID) async throws -> Extent {
         func referring(to digest: Digest) -> Extent {
             let object = ChunkReference(id: digest, length: UInt32(extent.length))
             return Extent(offset: extent.offset, length: extent.length, chunk: object, chunkOffset: 0)
         }
-        var writer = XDRWriter()
-        writer.write(extent.chunk.id)
-        writer.write(extent.chunkOffset)
-        writer.write(extent.length)
-        let key = SHA256.hash(writer.bytes)
-        func hint(_ digest: Digest) -> [UInt8] { digest.bytes + SHA256.hash(key.bytes + digest.bytes).bytes }
-        if let known = try await store.read(.slice(key)), known.count == 2 * Digest.byteCount {
-            let digest = Digest(known.prefix(Digest.byteCount))
-            if known == hint(digest), try await store.holds(digest, size: extent.length) { return referring(to: digest) }
+        if let known = slices.object(of: extent), try await store.holds(known, size: extent.length) {
+            slices.record(known, of: extent)
+            return referring(to: known)
         }
         let bytes = try await session.read(handle, at: extent.offset, length: extent.length)
         guard UInt64(bytes.count) == extent.length else { throw ConcurrentChange() }
         let digest = try await add(bytes)
         // Bytes from a live tree may belong to a later write than the extent.
-        if !isLive { try await store.write(hint(digest), to: .slice(key)) }
+        if !isLive { slices.record(digest, of: extent) }
         return referring(to: digest)
     }
 

@@ -28,10 +28,11 @@ struct BackupOptions: ParsableArguments {
 
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Back up file systems to a directory or a bucket, or list or verify its backups.",
+        commandName: "backup", abstract: "Back up file systems to a directory or a bucket, or list, verify or delete backups.",
         discussion: """
             Each file system is saved at one point in time while clients keep writing. Only chunks that the directory lacks are \
-            transferred. To resume an interrupted backup, run it again.
+            transferred. To resume an interrupted backup, run it again. If a file system cannot be saved, the others are, and the \
+            exit code is 1.
             """)
 
     @OptionGroup var options: BackupOptions
@@ -48,7 +49,23 @@ struct BackupCommand: AsyncParsableCommand {
     @Flag(help: "Read network file systems in place instead of cloning them. Fails if one keeps changing.")
     var noClone = false
 
+    @Option(
+        help: ArgumentHelp(
+            "Delete all but the newest N backups of each file system, and free their space. Needs no cluster.", valueName: "n"))
+    var keep: Int?
+
+    @Option(help: ArgumentHelp("Delete this backup and free its space; repeatable. Needs no cluster.", valueName: "id"))
+    var forget: [UInt64] = []
+
+    @OptionGroup var confirm: ConfirmOptions
+
+    private var deletes: Bool { keep != nil || !forget.isEmpty }
+
     func validate() throws {
+        guard keep ?? 1 >= 1 else { throw ValidationError("--keep must be at least 1") }
+        guard !deletes || !(list || verify || noClone || !options.names.isEmpty || options.scope.env != nil) else {
+            throw ValidationError("--keep and --forget only delete backups; they take no names, --env, --list, --verify or --no-clone")
+        }
         guard !noClone || !(list || verify) else { throw ValidationError("--no-clone does not apply to --list or --verify") }
         guard !(list && verify) else { throw ValidationError("--list and --verify are mutually exclusive; specify only one") }
         guard options.names.isEmpty || !(list || verify) else { throw ValidationError("--list and --verify take no file system names") }
@@ -56,6 +73,11 @@ struct BackupCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if deletes {
+            return try await ForgetJob(
+                directory: options.directory, keep: keep, named: forget, isConfirmed: confirm.yes, json: options.json
+            ).run()
+        }
         if list { return try await BackupInspection.list(options.directory, json: options.json) }
         if verify { return try await BackupInspection.verify(options.directory, backup: from, json: options.json) }
         try await BackupJob(directory: options.directory, selection: options.selection, mayClone: !noClone, json: options.json)

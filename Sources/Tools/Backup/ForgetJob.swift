@@ -1,0 +1,132 @@
+import APISchema
+import Console
+import FileAPI
+import Primitives
+
+/// `atoll backup --keep` and `--forget`: deletes backups, and then the objects that no remaining backup needs.
+package struct ForgetJob: Sendable {
+    private let operation = "backup"
+    private let directory: String
+    /// A backup stays while it is among this many newest ones of any file system in it.
+    private let keep: Int?
+    private let named: [UInt64]
+    private let isConfirmed: Bool
+    private let json: Bool
+
+    package init(directory: String, keep: Int?, named: [UInt64], isConfirmed: Bool, json: Bool) {
+        (self.directory, self.keep, self.named, self.isConfirmed, self.json) = (directory, keep, named, isConfirmed, json)
+    }
+
+    package func run() async throws {
+        // Opening for writing would create a store in a mistyped place.
+        _ = try await openStore(directory, operation)
+        let store = try await openStore(directory, writing: true, operation)
+        let forgotten = try await choose(in: store)
+        if !forgotten.isEmpty {
+            let question = "Delete \(Self.listed(forgotten)) from \(directory)?"
+            try Terminal.confirm(question, yes: isConfirmed, operation: operation, object: directory)
+        }
+        try await resumable(operation) {
+            let notice = try await DeletionNotice.begin(in: store)
+            let result: Result<UInt64, any Error>
+            do { result = .success(try await delete(forgotten, from: store, notice)) } catch { result = .failure(error) }
+            // Requests of a cancelled run may still be in flight, so its notice stays.
+            if !Task.isCancelled { try await notice?.finish(in: store) }
+            show(forgotten, freed: try result.get())
+        }
+    }
+
+    private func choose(in store: any BackupStore) async throws -> [UInt64] {
+        let all = try await store.backups()
+        if let unknown = named.first(where: { !all.contains($0) }) {
+            throw CommandFailure(operation, directory, "it has no backup \(unknown)", hint: "see `atoll backup \(directory) --list`")
+        }
+        var forgotten = Set(named)
+        if let keep {
+            var newer: [QualifiedName: Int] = [:]
+            for id in all.reversed() where !named.contains(id) {
+                let names = try await reading(id, store) { $0.filesystems.map(\.name) }
+                if names.allSatisfy({ newer[$0, default: 0] >= keep }) { forgotten.insert(id) }
+                for name in names { newer[name, default: 0] += 1 }
+            }
+        }
+        guard forgotten.count < all.count else { throw noneWouldRemain }
+        return forgotten.sorted()
+    }
+
+    private var noneWouldRemain: CommandFailure {
+        CommandFailure(operation, directory, "no backup would remain", hint: "to delete everything, remove the directory")
+    }
+
+    /// Returns the bytes that it has freed. Deletes nothing unless every remaining backup has readable metadata and all its objects.
+    private func delete(_ forgotten: [UInt64], from store: any BackupStore, _ notice: DeletionNotice?) async throws -> UInt64 {
+        // The manifests are listed first, so the contents include the objects of each.
+        let (ids, contents) = (try await store.backups(), try await store.contents())
+        var needed = NeededKeys(store: store, present: Set(contents.map(\.key)))
+        for id in ids where !forgotten.contains(id) {
+            try await reading(id, store) { try await needed.add($0) }
+        }
+        guard ids.contains(where: { !forgotten.contains($0) }) else { throw noneWouldRemain }
+        for id in forgotten { try await store.delete(.manifest(id)) }
+        let unused = contents.filter { !needed.keys.contains($0.key) }
+        for start in stride(from: 0, to: unused.count, by: 256) {
+            try Task.checkCancellation()
+            try await notice?.requireCurrent(in: store, operation)
+            try await unused[start...].prefix(256).map(\.key).concurrentMap { try await store.delete($0) }
+        }
+        return unused.reduce(0) { $0 + $1.size }
+    }
+
+    private func reading<Value>(_ id: UInt64, _ store: any BackupStore, _ body: (Manifest) async throws -> Value) async throws -> Value {
+        do {
+            return try await body(try Manifest(id: id, decoding: try await store.read(.manifest(id)) ?? []))
+        } catch let damage as Damage {
+            throw CommandFailure(
+                operation, directory, "backup \(id) is damaged: \(damage.cause)", hint: "nothing was deleted; add --forget \(id)")
+        }
+    }
+
+    private func show(_ forgotten: [UInt64], freed: UInt64) {
+        guard json else { return Terminal.line("Deleted \(Self.listed(forgotten)), and freed \(Show.bytes(freed)).") }
+        Show.json { writer in
+            writer.object { writer in
+                writer.key("forgotten")
+                writer.array { for id in forgotten { $0.value(id) } }
+                writer.field("freed_bytes", freed)
+            }
+        }
+    }
+
+    private static func listed(_ ids: [UInt64]) -> String {
+        ids.isEmpty ? "no backup" : "backup\(ids.count == 1 ? "" : "s") " + ids.map(String.init).joined(separator: ", ")
+    }
+}
+
+/// The keys that some backups refer to.
+private struct NeededKeys {
+    let store: any BackupStore
+    let present: Set<StoreKey>
+    private(set) var keys: Set<StoreKey> = []
+    /// Kept apart from `keys`: a file's content may equal a page, as in a backup of a backup, and the page must still be read.
+    private var visited: Set<Digest> = []
+
+    init(store: any BackupStore, present: Set<StoreKey>) { (self.store, self.present) = (store, present) }
+
+    mutating func add(_ manifest: Manifest) async throws {
+        for saved in manifest.filesystems {
+            keys.insert(SliceIndex.key(of: saved.name))
+            for page in saved.tree.pages where visited.insert(page).inserted {
+                keys.insert(.object(page))
+                for entry in try await store.list(page, of: Entry.self) {
+                    keys.formUnion(entry.extentPages.map(StoreKey.object))
+                    try await entry.forEachExtentPage(in: store) { extents in
+                        for key in extents.map({ StoreKey.object($0.chunk.id) }) {
+                            guard present.contains(key) else { throw Damage(cause: "\(key.path) is missing") }
+                            keys.insert(key)
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
