@@ -29,6 +29,14 @@ package enum NodeRetirement {
         return report
     }
 
+    /// Two voters tolerate no failure, where three tolerated one.
+    package static func warnOfFewerVoters(draining node: CatalogNodeReport, _ client: APIClient) async throws {
+        guard try await client.nodes().count(where: { $0.region == node.region && $0.state == "active" }) == 2 else { return }
+        Terminal.error(
+            "warning: \(node.region) is left with two active nodes; without a third, its network file systems cannot survive the loss of one"
+        )
+    }
+
     /// Lists on standard error the file systems that can never form a majority again without the node. Returns their number.
     package static func listLosses(withoutNode name: String, _ client: APIClient) async throws -> Int {
         let nodes = try await client.nodes()

@@ -63,6 +63,7 @@ struct NodeDrain: AsyncParsableCommand {
         }
         let report = try await Connection.run(cluster, .any, "node drain") { connection in
             let report = try await connection.client.setDrain(node, !undo)
+            if !undo { try await NodeRetirement.warnOfFewerVoters(draining: report, connection.client) }
             guard let wait, !undo else { return report }
             return try await NodeRetirement.waitUntilDrained(report, named: node, seconds: wait, connection.client)
         }
