@@ -83,4 +83,10 @@ def test_isolated_node_explains_the_outage_and_recovers(visitors, tmp_path):
         cluster.cli("fault", "heal")
         expect(names(page)).to_have_text(["entry"])
         expect(outage).to_be_hidden()
+
+        cluster.cli("fault", "kill", "us-east-1")
+        expect(outage).to_be_visible()
+        cluster.cli("node", "remove", "us-east-1-1", "--force", "--yes")
+        expect(page.get_by_text("This file system is lost with the removed node us-east-1-1.")).to_be_visible()
+        screenshot(page, "filesystem-lost")
         page.close()

@@ -35,15 +35,23 @@ class Node:
     def log(self):
         return (self.directory / "log").read_text()
 
+    @property
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
     def start(self):
         (self.directory / "node.yaml").write_text(json.dumps(self.config))
+        self.launch()
+
+    def launch(self):
+        """Starts the node with the node.yaml that its directory has."""
         command = [os.environ["ATOLL_BINARY"], "node", "--config", self.directory / "node.yaml"]
         with (self.directory / "log").open("a") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def is_ready(self):
         assert self.process.poll() is None, self.log
-        host = self.config["listen"].get("http_host", self.host)
+        host = self.config.get("listen", {}).get("http_host", self.host)
         try:
             return httpx.get(f"http://{host}:{HTTP_PORT}/healthz", **PLAIN_HTTP).is_success
         except httpx.TransportError:
@@ -70,17 +78,19 @@ class Deployment:
         for node in self.nodes:
             issued = atoll("ca", "issue", self.authority, node.directory, "--node", node.id, "--host", node.host, *issue_options)
             self.id = re.search(r"cluster (\w{22})\b", issued.stdout)[1]
-            node.config = {
-                "node": {"id": node.id, "name": node.name, "region": node.region},
-                "cluster": {"id": self.id, "name": "test"},
-                "data_dir": str(node.directory / "data"),
-                "tls_dir": str(node.directory),
-                "gossip_key_file": str(node.directory / "gossip-keys"),
-                "admin_token_file": str(node.directory / "admin-token"),
-                "listen": {"host": node.host, "peer": PEER_PORT, "gossip": PEER_PORT, "http": HTTP_PORT},
-                "bootstrap": founders,
-                "seeds": peers,
-            }
+            node.config = {**self._config(node, self.nodes), "bootstrap": founders}
+
+    def _config(self, node, seeds):
+        return {
+            "node": {"id": node.id, "name": node.name, "region": node.region},
+            "cluster": {"id": self.id, "name": "test"},
+            "data_dir": str(node.directory / "data"),
+            "tls_dir": str(node.directory),
+            "gossip_key_file": str(node.directory / "gossip-keys"),
+            "admin_token_file": str(node.directory / "admin-token"),
+            "listen": {"host": node.host, "peer": PEER_PORT, "gossip": PEER_PORT, "http": HTTP_PORT},
+            "seeds": [f"{seed.host}:{PEER_PORT}" for seed in seeds],
+        }
 
     @property
     def token(self):
@@ -93,14 +103,30 @@ class Deployment:
             wait_for(node.is_ready)
         return self
 
+    def join(self, region, host=None):
+        """Starts a node with a new id, whose seeds are the running nodes."""
+        first, number = self.nodes[0], len(self.nodes) + 1
+        node = Node(self.directory / f"node-{number}", number, host or f"{first.host.rpartition('.')[0]}.{number}")
+        node.region = region
+        atoll("ca", "issue", self.authority, node.directory, "--node", number, "--host", node.host)
+        node.config = self._config(node, [other for other in self.nodes if other.is_running])
+        self.nodes.append(node)
+        node.start()
+        wait_for(node.is_ready)
+        return node
+
     def kill(self):
         for node in self.nodes:
             node.kill()
 
-    def cli(self, *arguments, check=True, variables=None, **options):
-        """Runs a command against the first node, with the admin token."""
-        variables = {"ATOLL_ENDPOINT": self.nodes[0].address, "ATOLL_TOKEN": self.token, **(variables or {})}
+    def cli(self, *arguments, check=True, variables=None, node=None, **options):
+        """Runs a command against `node` or the first one, with the admin token."""
+        variables = {"ATOLL_ENDPOINT": (node or self.nodes[0]).address, "ATOLL_TOKEN": self.token, **(variables or {})}
         return atoll(*arguments, check=check, variables=variables, **options)
 
     def json(self, *arguments, **options):
         return json.loads(self.cli(*arguments, "--json", **options).stdout)
+
+    def get(self, node, path, token=None):
+        headers = {"authorization": f"Bearer {token or self.token}"}
+        return httpx.get(f"http://{node.address}{path}", headers=headers, timeout=60, **PLAIN_HTTP).raise_for_status()
