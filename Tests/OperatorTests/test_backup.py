@@ -10,16 +10,21 @@ import signal
 import struct
 import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
 import pytest
 
+from clusters import wait_for
 from deployments import Deployment, atoll
+from tiers import count
 
 MIB = 1 << 20
 CLIENT = httpx.Client(trust_env=False, timeout=120)
+# Bytes of a file that a restore writes with requests of its own.
+UNBATCHED = 70_000
 KINDS = ["volume", "nfs"]
 ATTRIBUTES = ["type", "permissions", "owner", "group", "links", "mtime_ns", "device", "acl", "default_acl"]
 
@@ -76,12 +81,38 @@ class Session:
         response = api(self.deployment, "POST", self.route, json={"op": op, **fields})
         return response.content if op == "read" else response.json()
 
-    def write(self, path, *parts):
-        handle = self("open", mode="create", permissions=0o640, **encoded(path=path))["handle"]
+    def write(self, path, *parts, **fields):
+        handle = self("open", mode="create", permissions=0o640, **encoded(path=path), **fields)["handle"]
         for offset, content in parts:
             query = {"op": "write", "handle": handle, "offset": offset}
             api(self.deployment, "POST", self.route, params=query, content=content, headers={"content-type": "application/octet-stream"})
         self("close", handle=handle)
+
+    def batch(self, changes):
+        """Applies up to 1,024 changes. That of a file has its bytes in `content`."""
+        payload = b"".join(change.get("content", b"") for change in changes)
+        fields = [{key: value for key, value in change.items() if key != "content"} for change in changes]
+        document = json.dumps({"op": "batch", "id": str(random.getrandbits(63)), "changes": fields}).encode()
+        query, headers = {"op": "batch", "document_bytes": len(document)}, {"content-type": "application/octet-stream"}
+        reply = api(self.deployment, "POST", self.route, params=query, content=document + payload, headers=headers).json()
+        assert reply["applied"] == len(changes), reply
+
+    def flat(self, path):
+        """The attributes and content digests of a directory's entries, by name. Faster than `tree` for many small files."""
+        page = self("list", path=path, limit=10_000)
+        entries, digests = page["entries"], []
+        while page.get("next_cookie"):
+            page = self("list", path=path, limit=10_000, cookie=page["next_cookie"])
+            entries += page["entries"]
+        for start in range(0, len(entries), 60):
+            places = [{"path": "/", "path_at": entry["inode"]} for entry in entries[start : start + 60]]
+            digests += self("read_files", files=places, digests=True)["digests"]
+        found = {}
+        for entry, digest in zip(entries, digests, strict=True):
+            # A link or a sparse file has no digest.
+            content = digest or self.tree(b"", entry)
+            found[decoded(entry, "name")] = [content, *(entry.get(key) for key in [*ATTRIBUTES, "size", "atime_ns"])]
+        return found
 
     def content(self, place, size):
         """The file's runs of data, found by seeking so that holes count."""
@@ -137,6 +168,57 @@ def populate(session):
     session("make_node", path="/device", type="char", permissions=0o666, device=(1 << 32) + 3)
     session("set_xattr", path="/", name="user.root", value="yes")
     session("set_attributes", path="/", owner=3, permissions=0o1777)
+
+
+def new_file(path, content):
+    return {"op": "put", "length": len(content), "content": content, **encoded(path=path)}
+
+
+def populate_many(session, files):
+    """Fills /many with small files and symbolic links."""
+    generator = random.Random(files)
+    for start in range(0, files, 200):
+        changes = []
+        for number in range(start, min(files, start + 200)):
+            path = f"/many/{number}"
+            attributes = {"owner": number, "group": 70_000 + number, "mtime_ns": number * 10**14 - 7, "atime_ns": number}
+            if number % 50 == 49:
+                changes.append({"op": "symlink", "path": path, "target": str(number - 1)})
+            else:
+                changes.append(new_file(path.encode(), generator.randbytes(generator.choice([0, 1, 100, 100, 4_096, 4_097, 9_000]))))
+                attributes["permissions"] = generator.choice([0, 0o400, 0o644, 0o4755, 0o2711, 0o1777])
+            changes.append({"op": "set_attributes", "path": path, "follow_links": False, **attributes})
+        session.batch(changes)
+
+
+def populate_odd(session):
+    """Fills /odd with the cases at the limits of a batch."""
+    names = [b"caf\xe9", "\u00e9".encode(), "e\u0301".encode(), b" ", b"new\nline", b'"\\%2F*', b"-rf", b"...", b"n" * 255]
+    session.batch([new_file(b"/odd/" + name, name) for name in names])
+    session.batch([new_file(b"/odd/\xff directory/file", b"x"), new_file(b"/odd/shared/file", b"x")])
+    session.batch([new_file(b"/odd/size-%d" % size, noise(size, size)) for size in (65_535, 65_536)])
+    session.batch([new_file(b"/odd/zeros", bytes(4_096)), new_file(b"/odd/ends-in-zeros", b"x" + bytes(9_000))])
+    session.write(b"/odd/size-65537", (0, noise(9, 65_537)))
+    session.write(b"/odd/hole-first", (32_768, b"data"))
+    session.write(b"/odd/hole-between", (0, noise(10, 8_192)), (32_768, b"data"))
+    for name, content, size in [("grown", b"data", 4_000), ("only-hole", b"", 60_000), ("hole-last", b"data", 60_000)]:
+        session.batch([new_file(f"/odd/{name}".encode(), content)])
+        session("set_attributes", path=f"/odd/{name}", size=size)
+    session("set_xattr", path="/odd/-rf", name="user.note", value="small")
+    session("link", existing="/odd/...", new="/odd/second-name")
+    session("symlink", path="/odd/to-directory", target="shared")
+    session("symlink", path="/odd/long-target", **encoded(target=b"\xfe/" * 2_000))
+    session("set_xattr", path="/odd/shared", name="system.posix_acl_default", **encoded(value=acl(7)))
+    session("set_attributes", path="/odd/shared", group=6, permissions=0o2500)
+    # The whole path is longer than PATH_MAX.
+    parent = session("stat", path="/odd")["attributes"]["inode"]
+    for depth in range(18):
+        place = {"path": "/" + "d" * 250, "path_at": parent}
+        session("make_directory", **place)
+        parent = session("stat", **place)["attributes"]["inode"]
+        if depth in (10, 11, 17):
+            session.write(b"/" + b"f" * 255, (0, b"deep"), path_at=parent)
+            session("symlink", path="/link", path_at=parent, target="f" * 255)
 
 
 def refused(result, text, code=1):
@@ -354,12 +436,136 @@ def test_an_interrupted_backup_resumes_and_leaves_no_clone(cluster, tmp_path, nu
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("tree", ["many", "odd"])
+@pytest.mark.long(tree="many", kind="nfs")
+@pytest.mark.long(tree="odd", kind="volume")
+def test_small_files_are_restored_exactly_even_after_a_kill(cluster, tmp_path, kind, tree):
+    # A volume's restore commits after 4,096 entries.
+    name, files, requests = f"{tree}-{kind}", count(quick=800, long=5_000), []
+
+    def picture(name):
+        session = Session(cluster, filesystems(cluster)[f"main/{name}"]["id"])
+        return session.flat("/many") if tree == "many" else session.tree()
+
+    session = Session(cluster, create(cluster, kind, name))
+    if tree == "many":
+        populate_many(session, files)
+    else:
+        populate_odd(session)
+    if kind == "volume":
+        session("commit")
+    cluster.cli("backup", tmp_path, name)
+    expected = picture(name)
+
+    result = intercepted(cluster, lambda _, line, body: requests.append(line), "restore", tmp_path, "--as", f"{name}-copy")
+    assert result.returncode == 0, result.stderr
+    assert picture(f"{name}-copy") == expected
+    if tree == "many":
+        assert len(expected) == files
+        # Symbolic links are still compared one at a time.
+        assert len(requests) < files // 5
+
+    # The first run ends at a batch. The second has written everything, and ends in the comparison.
+    batches = sum("op=batch" in line for line in requests)
+    for hook in (at(b"op=batch", kill, batches // 2 + 1), at(b"op=read_files", kill)):
+        assert intercepted(cluster, hook, "restore", tmp_path, "--as", f"{name}-resumed").returncode == -signal.SIGKILL
+        assert f"main/{name}-resumed" not in filesystems(cluster)
+    cluster.cli("restore", tmp_path, "--as", f"{name}-resumed")
+    assert picture(f"{name}-resumed") == expected
+    assert not temporaries(cluster)
+
+
+def test_a_restore_keeps_replica_counts_and_the_background_commit_interval(cluster, tmp_path):
+    wanted = {
+        "tuned-volume": {"replicas_per_region": 1, "voter_regions": 1, "copies_per_region": 1, "background_commit_s": 0},
+        "tuned-slow": {"replicas_per_region": 5, "voter_regions": 3, "copies_per_region": 2, "background_commit_s": 900},
+        "tuned-nfs": {"replicas_per_region": 5, "copies_per_region": 2},
+    }
+    ids = [create(cluster, "nfs" if name == "tuned-nfs" else "volume", name, **settings) for name, settings in wanted.items()]
+    cluster.cli("backup", tmp_path, *wanted)
+    for filesystem in ids:
+        api(cluster, "DELETE", f"/filesystems/{filesystem}")
+    cluster.cli("restore", tmp_path)
+    restored = filesystems(cluster)
+    assert {name: {key: restored[f"main/{name}"].get(key) for key in settings} for name, settings in wanted.items()} == wanted
+
+
+@pytest.mark.parametrize("fault", ["killed", "removed", "paused"])
+@pytest.mark.long(fault=["removed", "paused"])
+def test_an_unavailable_file_system_does_not_cancel_the_others(deploy, tmp_path, fault):
+    deployment = deploy(3).start()
+    node = deployment.nodes[2]
+    # File systems are saved in the order of their names.
+    for kind, name, region in [("volume", "before", "region-1"), ("nfs", "down", node.region), ("nfs", "later", "region-1")]:
+        put(deployment, create(deployment, kind, name, region=region), "data", name.encode())
+    node.process.send_signal(signal.SIGSTOP if fault == "paused" else signal.SIGKILL)
+    if fault == "removed":
+        deployment.cli("node", "remove", node.name, "--force", "--yes")
+        wait_for(lambda: "lost" in [outage["state"] for outage in api(deployment, "GET", "/status").json()["outages"]])
+
+    result = deployment.cli("backup", tmp_path, "--json", check=False)
+    assert result.returncode == 1
+    assert "error: 'main/down' was not saved" in result.stderr
+    report = json.loads(result.stdout)
+    assert [saved["name"] for saved in report["filesystems"]] == ["before", "later"]
+    [failed] = report["failed"]
+    assert (failed["environment"], failed["name"]) == ("main", "down")
+    assert failed["cause"] in result.stderr
+    if fault == "removed":
+        assert f"lost with the removed node {node.name}" in failed["cause"]
+    assert not temporaries(deployment)
+    for name in ("before", "later"):
+        deployment.cli("restore", tmp_path, name, "--as", f"{name}-copy")
+        assert get(deployment, f"main/{name}-copy", "data") == name.encode()
+    if fault == "paused":
+        node.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: deployment.cli("nfs", "get", "down", "/data", "-", check=False).stdout == "down")
+        complete = deployment.json("backup", tmp_path)
+        assert (complete["id"], complete["failed"]) == (2, [])
+
+
+@pytest.mark.long
+@pytest.mark.timeout(3_600)
+def test_more_than_512_mib_of_metadata_is_cloned_and_backed_up(deploy, tmp_path):
+    deployment, directories, files = deploy().start(), 140, 1_000
+
+    def run(*arguments):
+        """Without the time limit of `cli`."""
+        variables = {**os.environ, "ATOLL_ENDPOINT": deployment.nodes[0].address, "ATOLL_TOKEN": deployment.token}
+        return json.loads(subprocess.check_output([os.environ["ATOLL_BINARY"], *map(str, arguments), "--json"], env=variables))
+
+    filesystem = create(deployment, "nfs", "huge")
+    session = Session(deployment, filesystem)
+    # Files of 4,096 bytes are stored inline.
+    for directory in range(directories):
+        session.batch([new_file(b"/%d/%d" % (directory, number), noise(f"{directory}/{number}", 4_096)) for number in range(files)])
+    run("nfs", "clone", "huge", "copy")
+    copy = Session(deployment, filesystems(deployment)["main/copy"]["id"])
+    assert copy("statistics")["files"] == directories * files
+    for path in ("/0", f"/{directories - 1}"):
+        assert copy.flat(path) == Session(deployment, filesystem).flat(path)
+    deployment.cli("nfs", "delete", "copy", "--yes")
+
+    # Without its clone, the backup would read the live tree, and would fail because that keeps changing.
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(run, "backup", tmp_path)
+        while not wait([running], timeout=1).done:
+            with suppress(AssertionError, httpx.TimeoutException):
+                put(deployment, filesystem, "changing", os.urandom(8))
+    [saved] = running.result()["filesystems"]
+    assert saved["files"] - directories * files in (0, 1)
+    assert saved["bytes"] >= directories * files * 4_096
+    assert run("backup", tmp_path, "--verify") == {"verified": [1]}
+    assert not temporaries(deployment)
+
+
+@pytest.mark.parametrize("kind", KINDS)
 def test_a_killed_restore_shows_no_final_name_and_resumes(cluster, tmp_path, kind):
     names = [f"killed-{kind}-{number}" for number in (1, 2)]
     for name in names:
         filesystem = create(cluster, kind, name)
         for path in ("a", "b/c"):
-            put(cluster, filesystem, path, noise(name + path, 10_000))
+            put(cluster, filesystem, path, noise(name + path, UNBATCHED))
     cluster.cli("backup", tmp_path, *names)
     for name in names:
         api(cluster, "DELETE", f"/filesystems/{filesystems(cluster)[f'main/{name}']['id']}")
@@ -370,14 +576,26 @@ def test_a_killed_restore_shows_no_final_name_and_resumes(cluster, tmp_path, kin
     cluster.cli("restore", tmp_path)
     assert not temporaries(cluster)
     for name, path in itertools.product(names, ("a", "b/c")):
-        assert get(cluster, f"main/{name}", path) == noise(name + path, 10_000)
+        assert get(cluster, f"main/{name}", path) == noise(name + path, UNBATCHED)
 
 
-def test_a_restore_that_is_corrupted_in_transit_is_not_published(cluster, tmp_path):
-    put(cluster, create(cluster, "volume", "transit"), "data", noise(7, 10_000))
-    cluster.cli("backup", tmp_path, "transit")
+@pytest.mark.parametrize(
+    ("operation", "right", "wrong"),
+    [("write", b"content", b"garbled"), ("batch", b"content", b"garbled"), ("batch", b'"owner":12345', b'"owner":54321')],
+    ids=["write", "batch", "attributes"],
+)
+def test_a_restore_that_is_corrupted_in_transit_is_not_published(cluster, tmp_path, operation, right, wrong):
+    def corrupt(_process, line, body):
+        return body.replace(right, wrong) if f"op={operation}" in line else None
+
+    name = f"transit-{operation}-{len(right)}"
+    session = Session(cluster, create(cluster, "volume", name))
+    session.write(b"/data", (0, noise(7, UNBATCHED if operation == "write" else 10_000) + b"content"))
+    session("set_attributes", path="/data", owner=12345)
+    session("commit")
+    cluster.cli("backup", tmp_path, name)
     before = set(filesystems(cluster))
-    result = intercepted(cluster, lambda _, line, body: body[::-1] if "op=write" in line else None, "restore", tmp_path, "--as", "garbled")
+    result = intercepted(cluster, corrupt, "restore", tmp_path, "--as", f"{name}-copy")
     refused(result, "failed verification")
     assert set(filesystems(cluster)) == before
 

@@ -47,6 +47,11 @@ def metric(node, name):
     return float(wait_for(find)[1])
 
 
+def doctor_is_satisfied(deployment):
+    [finding] = [each for each in deployment.json("doctor", check=False)["findings"] if each["what"] == "object store of node-1"]
+    return finding["grade"] == "ok"
+
+
 def content_files(node):
     chunks = node.directory / "data/chunks"
     return [*chunks.glob("packs/*.pack"), *chunks.glob("cache/*")]
@@ -112,3 +117,9 @@ class Files:
     def verify(self, **options):
         for path in self.digests:
             self.get(path, **options)
+
+    def restore_and_verify(self, location, *options, variables=None):
+        """Replaces the file system by its backup."""
+        self.cli("delete", "--yes")
+        self.deployment.cli("restore", location, *options, variables=variables)
+        self.verify()

@@ -5,9 +5,11 @@ import uuid
 
 import pytest
 
+from bucket_nodes import Files
 from deployments import Deployment
 from gateways import Gateway
-from servers import AWS_ISOLATION, Garage, MinIO, tool
+from machines import Machine
+from servers import AWS_ISOLATION, Garage, MinIO, Proxy, tool
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -42,6 +44,20 @@ def garage(isolated_environment, tmp_path_factory):
 
 
 @pytest.fixture
+def proxy(minio):
+    with Proxy(minio) as running:
+        yield running
+
+
+@pytest.fixture
+def machine():
+    if os.geteuid() != 0:
+        pytest.skip("a network namespace needs root")
+    with Machine() as running:
+        yield running
+
+
+@pytest.fixture
 def name():
     """A name that no other test uses."""
     return f"test-{uuid.uuid4().hex[:12]}"
@@ -59,6 +75,27 @@ def deploy(tmp_path_factory):
     yield create
     for deployment in created:
         deployment.kill()
+
+
+@pytest.fixture(scope="session")
+def single(isolated_environment, tmp_path_factory):
+    """A shared node without a bucket. Tests use it through `files`."""
+    deployment = Deployment(tmp_path_factory.mktemp("single"), 1)
+    try:
+        yield deployment.start()
+    finally:
+        deployment.kill()
+
+
+@pytest.fixture
+def files(single):
+    """The shared node's only file system, empty. A backup covers every file system, so the test must leave no other."""
+    files = Files(single)
+    yield files
+    left = [(kind, each["name"]) for kind in ("volume", "nfs") for each in single.json(kind, "list")["filesystems"]]
+    for kind, name in left:
+        single.cli(kind, "delete", name, "--yes")
+    assert left == [(files.kind, files.name)]
 
 
 @pytest.fixture(scope="module")

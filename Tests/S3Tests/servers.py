@@ -1,6 +1,7 @@
 """Real S3 servers on the loopback interface."""
 
 import contextlib
+import hashlib
 import http.client
 import http.server
 import os
@@ -12,6 +13,7 @@ import ssl
 import subprocess
 import threading
 from pathlib import Path
+from typing import NamedTuple
 
 import boto3
 import httpx
@@ -103,6 +105,10 @@ class Server:
         pages = self.client.get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix)
         return {entry["Key"]: entry["Size"] for page in pages for entry in page.get("Contents", [])}
 
+    def packs(self, bucket, prefix=""):
+        """As `objects`, without the markers that name the owner of a node's prefix."""
+        return {key: size for key, size in self.objects(bucket, prefix).items() if "/owner/" not in key}
+
     def start(self):
         """Returns once the server accepts S3 requests."""
         raise NotImplementedError
@@ -190,12 +196,26 @@ class Garage(Server):
         """
 
 
+class Request(NamedTuple):
+    method: str
+    path: str
+    headers: http.client.HTTPMessage
+    body_md5: bytes
+
+
+def is_pack_upload(method, path):
+    return method == "PUT" and path.endswith(".pack")
+
+
 class Proxy(http.server.ThreadingHTTPServer):
     """Forwards requests to a server for the length of a `with` block. `tls` is a certificate file and a key file.
 
-    Tests replace two predicates of the method and the path:
+    Tests replace three predicates of the method and the path:
+    - `stall`: do not read the request's body, and close the connection at `release`.
     - `throttle`: respond with 503 SlowDown instead of forwarding.
     - `hold`: forward the request, but delay its response until `release`.
+
+    `answer` maps a `Request` to a status, headers and a body, or to None to forward it. `requests` lists all that were read.
     """
 
     request_queue_size = 256
@@ -205,7 +225,9 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.upstream = upstream
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         self.variables = upstream.variables | {"AWS_ENDPOINT_URL": self.endpoint}
-        self.throttle = self.hold = lambda method, path: False
+        self.stall = self.throttle = self.hold = lambda method, path: False
+        self.answer = lambda request: None
+        self.requests = []
         self.holding, self.released = threading.Event(), threading.Event()
         if tls:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -245,10 +267,17 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
 
     def forward(self):
         proxy, length = self.server, int(self.headers.get("Content-Length", 0))
+        if proxy.stall(self.command, self.path):
+            proxy.released.wait()
+            raise ConnectionResetError
         body = self.rfile.read(length)
         if len(body) < length:
             raise ConnectionResetError
-        if proxy.throttle(self.command, self.path):
+        request = Request(self.command, self.path, self.headers, hashlib.md5(body).digest())
+        proxy.requests.append(request)
+        if answer := proxy.answer(request):
+            status, headers, body = answer
+        elif proxy.throttle(self.command, self.path):
             status, headers, body = 503, [], b"<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>"
         else:
             with contextlib.closing(http.client.HTTPConnection(proxy.upstream.address)) as connection:

@@ -6,34 +6,16 @@ import subprocess
 
 import pytest
 
-from bucket_nodes import MIB, Files
+from bucket_nodes import MIB
 from clusters import wait_for
-from deployments import Deployment
 from servers import Proxy, free_port
-
-
-@pytest.fixture(scope="module")
-def single(tmp_path_factory):
-    deployment = Deployment(tmp_path_factory.mktemp("backup"), 1)
-    try:
-        yield deployment.start()
-    finally:
-        deployment.kill()
+from tiers import count
 
 
 @pytest.fixture
-def files(single):
-    """The node's only file system."""
-    files = Files(single)
+def files(files):
     files.put("/first", 3 * MIB)
-    yield files
-    files.cli("delete", "--yes", check=False)
-
-
-def restore_and_verify(files, url, server):
-    files.cli("delete", "--yes")
-    files.deployment.cli("restore", url, variables=server.variables)
-    files.verify()
+    return files
 
 
 @pytest.mark.parametrize("store", ["minio", "garage"])
@@ -49,7 +31,30 @@ def test_incremental_backup_and_restore(files, request, store):
     files.put("/second", MIB)
     assert MIB <= backup()["added_bytes"] < 2 * MIB
     assert sorted(each["id"] for each in backup("--list")["backups"]) == sorted(backup("--verify")["verified"]) == [1, 2]
-    restore_and_verify(files, url, server)
+    files.restore_and_verify(url, variables=server.variables)
+
+
+def test_requests_of_an_unchanged_backup_do_not_grow_with_the_data(files, minio, proxy, tmp_path):
+    bucket = minio.make_bucket()
+    url = f"s3://{bucket}"
+
+    def unchanged_backup():
+        files.deployment.cli("backup", url, variables=minio.variables)
+        proxy.requests.clear()
+        assert files.deployment.json("backup", url, variables=proxy.variables)["added_bytes"] == 0
+        return len(proxy.requests)
+
+    few = unchanged_backup()
+    # Too large to be inline. One upload packs such files into shared chunks.
+    sizes = [5 << 10, 64 << 10, *(5_000 + 293 * (number * 7 % 200) for number in range(count(quick=40, long=2_500)))]
+    for number, size in enumerate(sizes):
+        (tmp_path / str(number)).write_bytes(os.urandom(size))
+    files.cli("put", tmp_path, "/small")
+    files.put("/large", count(quick=1, long=32) * MIB)
+    many, objects = unchanged_backup(), len(minio.objects(bucket, "objects/"))
+    assert objects > len(sizes)
+    assert many <= few + objects // 1_000
+    files.deployment.cli("backup", url, "--verify", "--from", 4, variables=minio.variables)
 
 
 @pytest.mark.parametrize("damage", ["missing", "truncated"])
@@ -67,7 +72,7 @@ def test_damage_is_found_and_the_next_backup_repairs_it(files, minio, damage):
         assert result.returncode == 1
         assert "backup 1 is damaged" in result.stderr
     files.deployment.cli("backup", url, variables=minio.variables)
-    restore_and_verify(files, url, minio)
+    files.restore_and_verify(url, variables=minio.variables)
 
 
 @pytest.mark.parametrize("interrupt", [signal.SIGTERM, signal.SIGKILL])
@@ -85,7 +90,7 @@ def test_backup_excludes_another_and_resumes(files, minio, interrupt):
     resumed = deployment.json("backup", url, variables=minio.variables)
     assert resumed["id"] == 1
     assert resumed["added_bytes"] < 3 * MIB
-    restore_and_verify(files, url, minio)
+    files.restore_and_verify(url, variables=minio.variables)
 
 
 def test_wrong_input_writes_nothing(files, minio):

@@ -51,7 +51,7 @@ def test_ten_times_the_cache_is_stored_and_read(deploy, server, kind):
     assert peak_disk(node, lambda: files.put("/large", size)) <= CACHE + MIB
     wait_for_uploads(node)
     assert peak_memory(node) - idle < size
-    assert size < metric(node, "stored_bytes") <= sum(server.objects(bucket).values()) < 1.2 * size
+    assert size < metric(node, "stored_bytes") <= sum(server.packs(bucket).values()) < 1.2 * size
     assert metric(node, "uploaded_bytes_total") > size
 
     restart(node)
@@ -103,7 +103,7 @@ def test_credentials_are_replaced_without_a_restart(deploy, minio):
 
     write_credentials(node, minio.access_key_id, minio.secret_access_key)
     wait_for_uploads(node)
-    assert minio.objects(bucket)
+    assert minio.packs(bucket)
     assert "outdated-secret" not in node.log
     assert minio.secret_access_key not in node.log
 

@@ -5,16 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bucket_nodes import CACHE, MIB, Files, attach, disk_bytes, metric, restart, restart_cold, wait_for_uploads
+from bucket_nodes import CACHE, MIB, Files, attach, disk_bytes, doctor_is_satisfied, metric, restart, restart_cold, wait_for_uploads
 from clusters import wait_for
-from servers import MinIO, Proxy
+from servers import MinIO, Proxy, is_pack_upload
 from tiers import LONG, count
-
-
-@pytest.fixture
-def proxy(minio):
-    with Proxy(minio) as running:
-        yield running
 
 
 @pytest.fixture(params=["killed", "paused", "throttling"])
@@ -26,11 +20,6 @@ def faulty(request, tmp_path):
             "paused": (server, server.endpoint, server.pause, server.resume),
             "throttling": (server, proxy.endpoint, proxy.throttle_all, proxy.throttle_none),
         }[request.param]
-
-
-def doctor_is_satisfied(deployment):
-    [finding] = [each for each in deployment.json("doctor", check=False)["findings"] if each["what"] == "object store of node-1"]
-    return finding["grade"] == "ok"
 
 
 def test_outage(deploy, faulty):
@@ -68,6 +57,23 @@ def test_outage(deploy, faulty):
     assert "cache is full" in write.stderr
 
 
+def test_server_that_stops_reading_an_upload_is_reported(deploy, minio, proxy):
+    deployment = deploy()
+    [node] = deployment.nodes
+    # Packs are sealed at 8 MiB, which is more than the socket buffers take.
+    bucket = attach(node, minio, endpoint=proxy.endpoint, cache_bytes=64 * MIB, upload_after_s=600)
+    files = Files(deployment.start())
+    proxy.stall = is_pack_upload
+    files.put("/file", 12 * MIB)
+    wait_for(lambda: metric(node, "failing") == 1)
+    assert not doctor_is_satisfied(deployment)
+    wait_for(lambda: "it has accepted no data of an upload for 20 s" in node.log)
+
+    proxy.stall = lambda method, path: False
+    wait_for(lambda: minio.packs(bucket) and doctor_is_satisfied(deployment))
+    files.verify()
+
+
 def test_node_starts_while_the_store_is_down(deploy, tmp_path):
     deployment = deploy()
     [node] = deployment.nodes
@@ -90,7 +96,7 @@ def test_kill_during_uploads_loses_and_leaks_nothing(deploy, minio, proxy):
     [node] = deployment.nodes
     bucket = attach(node, minio, endpoint=proxy.endpoint)
     files = Files(deployment.start())
-    proxy.hold = lambda method, path: method == "PUT"
+    proxy.hold = is_pack_upload
     files.put("/file", 10 * MIB)
     wait_for(proxy.holding.is_set)
     node.kill()
@@ -191,7 +197,7 @@ def test_replacement_node_serves_from_the_bucket(deploy, minio, proxy, request, 
 
     restart(new)
     deployment.cli("node", "remove", lost.name, "--force", "--yes")
-    wait_for(lambda: not server.objects(bucket, f"packs/{deployment.id}/node-{lost.id}/"))
+    wait_for(lambda: not server.packs(bucket, f"packs/{deployment.id}/node-{lost.id}/"))
     files.verify(via=new)
     assert metric(new, "adopted_packs_total") > 0
     assert metric(new, "downloaded_bytes_total") >= 8 * MIB

@@ -29,7 +29,8 @@ def test_each_region_keeps_its_bucket(local, minio, tmp_path, monkeypatch):
     local.cli("volume", "create", "data")
     local.cli("volume", "put", "data", tmp_path / "file")
     for bucket, node in [(a, "/node-1/"), (b, "/node-2/")]:
-        assert all(node in key for key in wait_for(lambda bucket=bucket: minio.objects(bucket)))
+        wait_for(lambda bucket=bucket: minio.packs(bucket))
+        assert all(node in key for key in minio.objects(bucket))
 
 
 @pytest.mark.parametrize(
