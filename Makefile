@@ -95,7 +95,8 @@ docs-check:
 	./docs/tools/check_length.py
 	./docs/tools/cli_reference.py --check "$(TESTED_ATOLL)"
 	./docs/tools/run_start.py "$(TESTED_ATOLL)"
-	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page README.md --checkout .
+	./deploy/install-packages.sh python3-venv
+	./docs/tools/run_start.py "$(TESTED_ATOLL)" --page README.md --checkout . --unprivileged
 
 # The Python SDK's tests and examples, against real clusters. PYTEST_ARGS chooses among them.
 PYTEST_ARGS ?=

@@ -9,6 +9,7 @@ unmounted and clusters in it are stopped.
 
 import argparse
 import contextlib
+import ctypes
 import os
 import re
 import shlex
@@ -27,6 +28,18 @@ CHECKOUT_FOLDERS = ("deploy", "docs", "Sources/PythonSDK")
 RELEASE_PROGRAM = ".build/release/release/atoll"
 CLEANUP_STEP_SECONDS = 60
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+NOBODY = 65534
+AS_NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups")
+CLONE_NEWNS = 0x20000
+# Gives /dev/fuse the mode that udev would, on a machine without udev. Its argument is an empty directory.
+FUSE_FOR_ALL_USERS = """
+mount --make-rprivate /
+mount -t tmpfs none "$1"
+cp -a /dev/fuse "$1"
+chmod 666 "$1/fuse"
+mount --bind "$1/fuse" /dev/fuse
+umount "$1"
+"""
 
 
 def command_for(block: markdown_text.Block) -> str:
@@ -57,6 +70,17 @@ def script_for(page: Path, finished: Path) -> str:
     return "\n".join([*lines, f": > {shlex.quote(str(finished))}", ""])
 
 
+def hand_to_nobody(folder: Path) -> dict[str, str]:
+    """Gives `folder` to the user, and returns the user's variables. Moves this process to a mount namespace where all may use FUSE."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS) != 0:
+        raise OSError(f"cannot create a mount namespace: {os.strerror(ctypes.get_errno())}")
+    subprocess.run(["sh", "-ec", FUSE_FOR_ALL_USERS, "sh", folder / "tmp"], check=True)
+    for name in ("home", "run"):
+        (folder / name).mkdir(mode=0o700)
+    subprocess.run(["chown", "-hR", f"{NOBODY}:{NOBODY}", folder], check=True)
+    return {"HOME": str(folder / "home"), "XDG_RUNTIME_DIR": str(folder / "run"), "USER": "nobody", "LOGNAME": "nobody"}
+
+
 def mounts_below(folder: Path) -> list[Path]:
     """Returns the mount points below `folder`, innermost first, without touching them: a dead mount would block."""
     fields = (line.split(b" ")[4] for line in Path("/proc/self/mountinfo").read_bytes().splitlines())
@@ -73,10 +97,10 @@ def attempt(command: list[str], environment: dict[str, str]) -> bool:
     return True
 
 
-def clean_up(folder: Path, environment: dict[str, str]) -> bool:
+def clean_up(folder: Path, environment: dict[str, str], as_user: tuple[str, ...]) -> bool:
     """Unmounts, stops clusters and removes `folder`. Keeps it and returns False if something is still running."""
     for point in mounts_below(folder):
-        if not attempt(["atoll", "unmount", str(point)], environment):
+        if not attempt([*as_user, "atoll", "unmount", str(point)], environment):
             attempt(["fusermount3", "-u", "-z", str(point)], environment)
     remaining = mounts_below(folder)
     clean = not remaining
@@ -84,7 +108,7 @@ def clean_up(folder: Path, environment: dict[str, str]) -> bool:
         children[:] = [child for child in children if Path(directory, child) not in remaining]
         if "cluster.json" in names:
             children.clear()
-            clean &= attempt(["atoll", "down", "--data-dir", directory], environment)
+            clean &= attempt([*as_user, "atoll", "down", "--data-dir", directory], environment)
     if clean:
         shutil.rmtree(folder)
     else:
@@ -92,9 +116,9 @@ def clean_up(folder: Path, environment: dict[str, str]) -> bool:
     return clean
 
 
-def run_shell(script: Path, work: Path, environment: dict[str, str], seconds: float) -> str | None:
+def run_shell(command: list[str], work: Path, environment: dict[str, str], seconds: float) -> str | None:
     """Returns why the script failed. Ends the shell's whole process group, background jobs included."""
-    shell = subprocess.Popen(["bash", str(script)], cwd=work, env=environment, stdin=subprocess.DEVNULL, start_new_session=True)
+    shell = subprocess.Popen(command, cwd=work, env=environment, stdin=subprocess.DEVNULL, start_new_session=True)
     try:
         status = shell.wait(seconds)
     except subprocess.TimeoutExpired:
@@ -118,6 +142,7 @@ def main() -> int:
     parser.add_argument("--page", type=Path, default=Path("docs/start.md"))
     parser.add_argument("--checkout", type=Path, help="start in a partial copy of this checkout; the page must put its build on PATH")
     parser.add_argument("--timeout", type=float, default=300, metavar="SECONDS", help="limit for all blocks together (default: 300)")
+    parser.add_argument("--unprivileged", action="store_true", help=f"if started by root, run the page as user {NOBODY}")
     arguments = parser.parse_args()
     if not (arguments.atoll.is_file() and os.access(arguments.atoll, os.X_OK)):
         parser.error(f"{arguments.atoll} is not an executable file")
@@ -129,23 +154,32 @@ def main() -> int:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ATOLL_")}
     # The Python SDK starts its own cluster below XDG_DATA_HOME, where the cleanup must find it.
     environment |= {"TMPDIR": str(folder / "tmp"), "XDG_DATA_HOME": str(folder / "share")}
-    with_atoll = environment | {"PATH": f"{folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}"}
+    with_atoll = {"PATH": f"{folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}"}
+    as_user = AS_NOBODY if arguments.unprivileged and os.geteuid() == 0 else ()
     try:
         for name in ("bin", "tmp", "work"):
             (folder / name).mkdir()
-        (folder / "bin/atoll").symlink_to(arguments.atoll.resolve())
+        program = folder / "bin/atoll"
+        if as_user:
+            # The original may be in root's home.
+            shutil.copy(arguments.atoll, program)
+        else:
+            program.symlink_to(arguments.atoll.resolve())
         if arguments.checkout:
-            copy_checkout(arguments.checkout, folder / "work", arguments.atoll.resolve())
+            copy_checkout(arguments.checkout, folder / "work", program.resolve())
         (folder / "page.sh").write_text(script_for(arguments.page, folder / "finished"), encoding="utf-8")
-        failure = run_shell(folder / "page.sh", folder / "work", environment if arguments.checkout else with_atoll, arguments.timeout)
+        if as_user:
+            environment |= hand_to_nobody(folder)
+        shell = [*as_user, "bash", str(folder / "page.sh")]
+        failure = run_shell(shell, folder / "work", environment if arguments.checkout else environment | with_atoll, arguments.timeout)
         if failure is None and not (folder / "finished").exists():
             failure = "the shell exited before the last block"
-    except (OSError, ValueError) as error:
+    except (OSError, ValueError, subprocess.CalledProcessError) as error:
         failure = str(error)
     finally:
         for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
-        clean = clean_up(folder, with_atoll)
+        clean = clean_up(folder, environment | with_atoll, as_user)
     if failure:
         print(f"{arguments.page}: {failure}", file=sys.stderr)
         return 1

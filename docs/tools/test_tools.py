@@ -1,6 +1,7 @@
 """Shows that each documentation check passes on good input and fails on bad input. Needs no build: `atoll` is a stub."""
 
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -105,6 +106,17 @@ class StartTests(ToolTest):
         self.run_page(0, "all blocks ran", page, "--checkout", ".")
         self.assertEqual(self.calls(), ["up"])
         self.assertTrue((self.root / "docs/file").exists())
+
+    @unittest.skipUnless(os.geteuid() == 0 and Path("/dev/fuse").exists(), "needs root and FUSE")
+    def test_an_unprivileged_run_leaves_the_machine_unchanged(self) -> None:
+        self.stub('echo "$1 as $(id -u)"')
+        page = '```sh\natoll up\ntest -w /dev/fuse\ntest -w "$HOME"\ntest ! -w /\ntouch cluster.json\n```'
+        self.write("docs/start.md", page)
+        before = Path("/dev/fuse").stat()
+        self.expect(0, "up as 65534\ndown as 65534\n", "run_start.py", "atoll", "--unprivileged")
+        after = Path("/dev/fuse").stat()
+        self.assertEqual((after.st_dev, after.st_mode), (before.st_dev, before.st_mode))
+        self.assertEqual((self.root / "atoll").stat().st_uid, 0)
 
     def test_a_cluster_of_the_sdk_is_stopped(self) -> None:
         self.run_page(0, "all blocks ran", '```sh\nmkdir "${XDG_DATA_HOME:?}"\ntouch "$XDG_DATA_HOME/cluster.json"\n```')
