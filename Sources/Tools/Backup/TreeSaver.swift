@@ -129,6 +129,8 @@ struct TreeSaver: Sendable {
         if entry.isLink { return entry }
         if let content = listed.content {
             entry.head = Self.withoutTrailingZeros(content)
+            // An empty head would turn a file of written zeros into a hole.
+            if entry.head.isEmpty, attributes.allocated > 0 { entry.head = content }
             progress.add(entry.head.count)
             return entry
         }
