@@ -18,7 +18,7 @@ package func telling<Result>(
             if remote == nil, let directory { told.hint = "is \(directory.tokenFile) this cluster's token?" }
             if remote?.token.isEmpty == true { told.cause = "no token was given" }
         } else if remote != nil, failure.hint.contains("`atoll up`") {
-            told.object = ""
+            if told.object == "status" { told.object = remote?.address ?? "" }
             told.hint = "check the address and that the node is running, or name another node with \(remote?.source ?? "--endpoint")"
         }
         throw told

@@ -44,9 +44,11 @@ struct CAIssue: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "issue", abstract: "Issue a key and certificate for a node or an NFS client, and write a node's configuration.",
         discussion: """
-            Examples:
-              atoll ca issue authority out/1 --node 1 --founder a,eu,10.0.1.10 --founder b,us,10.0.2.10 --founder c,ap,10.0.3.10
-              atoll ca issue authority out/4 --node 4 --name d --region eu --host 10.0.1.11 --seed 10.0.1.10:7400
+            For a founder's node.yaml, list all founders with --founder. For a node that joins later, give --name, --region, --host and \
+            --seed.
+
+            Example:
+              atoll ca issue authority out --node 1 --founder fra-1,eu,10.0.1.10
             """)
     @Argument(help: "CA directory.") var authority: String
     @Argument(help: "Output directory; for a node, its tls_dir.") var output: String
