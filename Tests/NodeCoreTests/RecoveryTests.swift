@@ -18,7 +18,7 @@ import Testing
         let lost: [Int]
         private var random: SeededGenerator
         private var files = 0
-        /// The files that some survivor had applied, and the numbers that the lost nodes went on to use.
+        /// The files that some survivor had applied, and the numbers that the lost nodes used after the partition.
         private var expected: Set<String> = []
         private var lostVersion = VersionID(0)
         private var lostInode: UInt64 = 0

@@ -42,7 +42,7 @@ package struct CommitUploads: Sendable, Equatable {
     package static let partLimit: UInt32 = 512
     /// Parts of a clone's tree, from `FeatureLevel.largeClones` on: 1 TiB, which is more than a node's memory holds.
     package static let treePartLimit: UInt32 = 1 << 20
-    /// Bytes of all changes under way in one file system. A tree's parts beyond `partLimit` are accepted regardless.
+    /// Bytes of all pending uploads of one file system. A tree's parts beyond `partLimit` are accepted regardless.
     package static let totalBytes = 1 << 30
     /// Changes under way in one file system.
     package static let capacity = 1_024
