@@ -1,6 +1,7 @@
 """Side by side: the probe, its charts, and the fault buttons."""
 
 import re
+import time
 from urllib.parse import urlsplit
 
 import pytest
@@ -15,6 +16,20 @@ VOLUME, NFS = KINDS = ["Volume", "Network file system"]
 HEALTHY = "Reads and writes succeed in all 3 regions"
 # Restarting a node and electing leaders takes long on a busy machine.
 RECOVERY_MS = 120_000
+# Answers the page's probe requests from `window.answers`. Each kind has "hang", "unreachable", or each region's ms (null: failed).
+SCRIPTED_PROBE = """([regions, kinds]) => {
+  const realFetch = window.fetch;
+  window.fetch = async (url, options) => {
+    if (url !== "/v1/probe") return realFetch(url, options);
+    const answer = () => window.answers[kinds[JSON.parse(options.body).filesystem]];
+    while (answer() === "hang") await new Promise((resolve) => setTimeout(resolve, 500));
+    if (answer() === "unreachable") throw new TypeError("Failed to fetch");
+    const results = answer().map((ms) => (ms == null ? { error: "timed out" } : { ms }));
+    const samples = results.map((result, index) => ({ region: regions[index], node: index + 1, read: result, write: result }));
+    // A real Response would deliver its body outside the test's clock.
+    return { ok: true, arrayBuffer: async () => new TextEncoder().encode(JSON.stringify({ samples })).buffer };
+  };
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -108,6 +123,7 @@ def test_killing_the_primary_region_stops_nfs_but_not_the_volume(visitors, world
     button(page, f"Kill {PRIMARY}").click()
     expect(page.get_by_role("img", name="Latency of reads").first).to_contain_text(f"{PRIMARY} killed")
     expect(status(page, NFS)).to_have_text(f"Unavailable in every region: its primary, {PRIMARY}, is down")
+    assert page.locator("#faster").text_content() == ""
     expect(status(page, VOLUME)).to_have_text(re.compile(f"Reads and writes succeed in 2 of 3 regions; leader: ({SECOND}|{THIRD})"))
     assert faults(nodes[SECOND]) == [("kill", [PRIMARY])]
     page.get_by_role("radio", name="Write").check()
@@ -150,6 +166,45 @@ def test_slowing_a_link_and_cutting_off_a_region(visitors, world, nodes):
 
     heal(page, nodes[SECOND])
     expect_healthy(page)
+
+
+def test_a_kind_is_called_faster_only_while_it_is(visitors, cluster, api, manager, name):
+    fast, slow, slower, failed = ([ms] * 3 for ms in [1, 100, 500, None])
+    everywhere = "reads faster in 3 regions, and writes faster in 3 regions."
+    page = visitors.open(cluster, **manager)
+    page.clock.install()
+    page.goto("/compare")
+    probe_app(api, name)
+    page.evaluate("answers => window.answers = answers", {"volume": slow, "nfs": fast})
+    page.evaluate(SCRIPTED_PROBE, [REGIONS, {each["id"]: each["kind"] for each in filesystems(api, name)}])
+    expect(current_value(page, VOLUME, PRIMARY)).to_contain_text("100 ms")
+    expect(current_value(page, NFS, PRIMARY)).to_contain_text("1.0 ms")
+    page.clock.pause_at(time.time() + 60)
+
+    def sentence_after(seconds, *, volume=slow, nfs=fast):
+        page.evaluate("answers => window.answers = answers", {"volume": volume, "nfs": nfs})
+        page.clock.run_for(seconds * 1000)
+        return page.locator("#faster").text_content()
+
+    assert sentence_after(4) == f"NFS {everywhere}"
+    for outage in [{"nfs": failed}, {"volume": failed}, {"nfs": failed, "volume": failed}, {"nfs": "unreachable"}]:
+        assert sentence_after(2, **outage) == "", outage
+        # Successes from before the outage do not count.
+        assert sentence_after(2) == "", outage
+        assert sentence_after(3) == f"NFS {everywhere}", outage
+
+    assert sentence_after(3, nfs="hang") == ""
+    assert "Waiting" in status(page, NFS).text_content()
+    assert HEALTHY in status(page, VOLUME).text_content()
+    assert sentence_after(4) == f"NFS {everywhere}"
+
+    # The latest values contradict the medians at first.
+    assert sentence_after(2, nfs=slower) == ""
+    assert sentence_after(10, nfs=slower) == f"The volume {everywhere}"
+    assert sentence_after(2, nfs=[500, None, None]) == f"The volume reads faster in {PRIMARY}, and writes faster in {PRIMARY}."
+
+    button(page, "Pause").click()
+    assert page.locator("#faster").text_content() == ""
 
 
 def test_the_page_moves_before_its_own_region_is_cut_off(visitors, world, nodes):

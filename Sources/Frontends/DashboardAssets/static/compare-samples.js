@@ -3,6 +3,9 @@ import { ROUND_MS } from "./compare-probe.js";
 
 export const OPERATIONS = ["read", "write"];
 
+/** A comparison needs this many consecutive successes. */
+const LEAST_ROUNDS = 3;
+
 const LIST = new Intl.ListFormat("en-US");
 const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 
@@ -52,6 +55,12 @@ export function isOutage(round, operation) {
   return up.length > 0 && up.every((sample) => sample[operation].error != null);
 }
 
+/** Whether the round after `latest` takes clearly longer than that one did. A hung request reports no failure until its timeout. */
+export function isOverdue(latest, now) {
+  const nextStart = Math.max(latest.end, latest.start + ROUND_MS);
+  return now - nextStart > latest.end - latest.start + ROUND_MS;
+}
+
 /** The tone, headline and detail that describe a round. `leaderId` is the node that leads the volume, if that is known. */
 export function verdict(kind, round, cluster, leaderId) {
   const primary = cluster.regions[0].name;
@@ -73,21 +82,28 @@ export function verdict(kind, round, cluster, leaderId) {
   }
   const tone = failing.length > 0 ? "warn" : "good";
   const role = kind === "nfs" ? `; primary: ${primary}` : leader && !down.includes(leader) ? `; leader: ${leader}` : "";
-  if (reads === writes) return { tone, headline: "Reads and writes succeed", detail: ` in ${where(reads)}${role}` };
-  const [first, second, count, others] = reads > writes ? ["Reads", "writes", reads, writes] : ["Writes", "reads", writes, reads];
+  const both = total - down.length - failing.length;
+  if (reads === both && writes === both) return { tone, headline: "Reads and writes succeed", detail: ` in ${where(reads)}${role}` };
+  const [first, second, count, others] = reads >= writes ? ["Reads", "writes", reads, writes] : ["Writes", "reads", writes, reads];
   return { tone, headline: `${first} succeed`, detail: ` in ${where(count)}, ${second} ${others ? `in ${others}` : "fail"}${role}` };
 }
 
-/** Says where each kind is clearly faster. It compares only simultaneous successes, so that a fault affects both sides. */
+/** The latencies in ms, oldest first, since the last failure or gap. Empty if the last round did not succeed. */
+function recentLatencies(rounds, region, operation) {
+  const result = (round) => outcome(round, region, operation);
+  const last = spans(rounds, result).at(-1);
+  return last?.state === "ok" ? last.rounds.map((round) => result(round).ms) : [];
+}
+
+/** Says where each kind is clearly faster now. It compares an operation only in regions where it succeeds on both kinds. */
 export function comparison(volumeRounds, nfsRounds, regions) {
-  const pairs = nfsRounds
-    .map((nfs) => [volumeRounds.find((volume) => Math.abs(volume.start - nfs.start) <= ROUND_MS), nfs])
-    .filter(([volume]) => volume);
   function winner(region, operation) {
-    const times = pairs.map((pair) => pair.map((round) => outcome(round, region, operation).ms)).filter(([a, b]) => a != null && b != null);
-    if (times.length < 3) return null;
-    const [volume, nfs] = [0, 1].map((side) => median(times.map((pair) => pair[side])));
+    const sides = [volumeRounds, nfsRounds].map((rounds) => recentLatencies(rounds, region, operation));
+    if (sides.some((times) => times.length < LEAST_ROUNDS)) return null;
+    const [volume, nfs] = sides.map(median);
     if (Math.abs(volume - nfs) < Math.max(5, Math.max(volume, nfs) / 3)) return null;
+    // The medians lag behind the latest values, which are printed right below the sentence.
+    if (Math.sign(sides[0].at(-1) - sides[1].at(-1)) !== Math.sign(volume - nfs)) return null;
     return volume < nfs ? "The volume" : "NFS";
   }
   const sentences = ["The volume", "NFS"].map((name) => {

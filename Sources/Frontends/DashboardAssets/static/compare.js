@@ -4,7 +4,7 @@ import { api } from "./api.js";
 import { WINDOW_MS, availabilityChart, latencyChart, latencyValues } from "./compare-charts.js";
 import { leavePrimaryRegion, marks, showFaultControls } from "./compare-faults.js";
 import { KINDS, Probe, ROUND_MS } from "./compare-probe.js";
-import { comparison, verdict } from "./compare-samples.js";
+import { comparison, isOverdue, verdict } from "./compare-samples.js";
 import { byId, el, icon, update } from "./dom.js";
 import { emptyState, errorNotice } from "./feedback.js";
 import { onCluster } from "./live.js";
@@ -24,9 +24,20 @@ function renderStatus(kind) {
   if (pausedAt != null) status = { tone: "", headline: "Paused", detail: ". The probe removes its data when it stops." };
   else if (problem) status = { tone: "warn", headline: "Retrying", detail: `. ${problem}` };
   else if (latest) status = verdict(kind, latest, cluster, leader);
+  // An outage stays on display until a request succeeds.
+  if (latest && status.tone !== "bad" && isOverdue(latest, performance.now())) {
+    status = { tone: "warn", headline: "Waiting", detail: " for a response from at least one region…" };
+  }
   const symbol = icon({ good: "check", warn: "alert", bad: "close" }[status.tone] ?? "history");
   byId(`${kind}-status`).className = `verdict ${status.tone}`;
   update(byId(`${kind}-status`), symbol, el("span", {}, el("strong", {}, status.headline), status.detail));
+}
+
+/** The rounds since the last fault or heal. Empty unless the probe is measuring and its responses arrive on time. */
+function currentRounds(kind) {
+  const { rounds, latest } = results[kind];
+  if (!latest || isOverdue(latest, performance.now())) return [];
+  return rounds.filter((round) => marks.every((mark) => mark.time <= round.start));
 }
 
 function render() {
@@ -42,7 +53,7 @@ function render() {
     update(byId(`${kind}-latency`), latencyChart(view, operation));
     update(byId(`${kind}-availability`), availabilityChart(view));
   }
-  update(byId("faster"), comparison(results.volume.rounds, results.nfs.rounds, regions));
+  update(byId("faster"), comparison(currentRounds("volume"), currentRounds("nfs"), regions));
   update(byId("pause"), pausedAt == null ? "Pause" : "Resume");
 }
 
