@@ -172,6 +172,15 @@ def test_file_left_open_and_killed_rclone_are_errors(minio, bucket, worker, path
     assert call(lambda: os.listdir(path)) == ["closed"]
 
 
+def test_the_control_socket_allows_every_command_but_no_other_user(minio, bucket, worker, path):
+    parent = worker({path: mount(minio, bucket)})(os.getpid)
+    (rclone,) = processes_with("status", f"PPid:\t{parent}\n")
+    assert os.stat(f"/proc/{rclone}/cwd").st_mode & 0o777 == 0o700
+    with httpx.Client(transport=httpx.HTTPTransport(uds=f"/proc/{rclone}/cwd/control"), trust_env=False) as control:
+        # Every version restricts this command as 1.74 and later restrict vfs/forget.
+        assert control.post("http://localhost/rc/noopauth", json={}).status_code == 200
+
+
 def test_failed_flush_does_not_hide_the_exception_of_the_function(minio, bucket, worker, path):
     with pytest.raises(ZeroDivisionError):
         worker({path: mount(minio, bucket)})(lambda: os.write(os.open(path / "open", os.O_CREAT | os.O_WRONLY), b"data") / 0)

@@ -37,6 +37,8 @@ _MOUNT_OPTIONS = (
     "--poll-interval=0",
     "--allow-non-empty",
     "--rc",
+    # From rclone 1.74, vfs/forget and vfs/refresh need this. Only this user can reach the socket, whose directory has mode 0700.
+    "--rc-no-auth",
     # The directory's real path may exceed the 107 bytes of a socket address.
     "--rc-addr=unix:///proc/self/cwd/control",
 )
