@@ -8,10 +8,12 @@ import threading
 
 import pytest
 
-from atoll import NetworkFileSystem, Volume
+from atoll import App, NetworkFileSystem, Volume, _threads
 from atoll._aio import Context, Stream
+from atoll._api import downloads
 from atoll.exception import DeprecationError, NotFoundError
-from storage import paths
+from storage import paths, put
+from tiers import count
 
 pytest_plugins = ["storage"]
 
@@ -81,6 +83,62 @@ def test_network_file_system_calls(tmp_path):
             assert await collect(nfs.read_file.aio("local")) == [b"1"]
 
     asyncio.run(main())
+
+
+def gather(action, number):
+    async def main():
+        return await asyncio.wait_for(asyncio.gather(*(action() for _ in range(number))), count(quick=60, long=900))
+
+    return asyncio.run(main())
+
+
+def test_few_of_many_concurrent_reads_are_in_progress(volume):
+    put(volume, {"file": b"content"})
+    reading, number = set(), count(quick=400, long=10_000)
+
+    async def read():
+        content = b""
+        async for block in volume.read_file.aio("file"):
+            reading.add(asyncio.current_task())
+            assert len(reading) <= 64
+            content += block
+        reading.remove(asyncio.current_task())
+        return content
+
+    assert gather(read, number) == [b"content"] * number
+
+
+def test_suspended_reads_hold_few_connections_and_block_no_other(volume, monkeypatch):
+    monkeypatch.setattr(downloads, "_STREAMING_MAX", 3)
+    monkeypatch.setattr(_threads, "LIMIT", 2)
+    content = os.urandom(300_000)
+    put(volume, {"file": content, "empty": b""})
+
+    async def read_in_step():
+        descriptors = len(os.listdir("/proc/self/fd"))
+        streams = [volume.read_file.aio("file") for _ in range(12)]
+        heads = [await anext(stream) for stream in streams]
+        assert len(os.listdir("/proc/self/fd")) <= descriptors + 4
+        assert await collect(volume.read_file.aio("empty")) == []
+        # The last reads by ranges throughout. The others stream their rest once the first have finished.
+        for index in range(-1, 11):
+            assert heads[index] + b"".join(await collect(streams[index])) == content
+
+    gather(read_in_step, 1)
+
+
+def test_maps_leave_threads_for_their_inputs(volume):
+    function, waiting, all_wait = App().function()(lambda entry: entry), [], asyncio.Event()
+
+    async def inputs():
+        waiting.append(None)
+        if len(waiting) == 64:
+            all_wait.set()
+        await all_wait.wait()
+        async for entry in volume.iterdir.aio("/"):
+            yield entry
+
+    assert gather(lambda: collect(function.map.aio(inputs())), 64) == [[]] * 64
 
 
 class Gate:

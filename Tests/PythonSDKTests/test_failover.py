@@ -13,6 +13,7 @@ import atoll
 from atoll._api.nodes import Node, Nodes
 from atoll._api.transport import Request, Transport
 from atoll.exception import AuthError, ExecutionError, InvalidError, ServiceError
+from atoll.fsspec import AtollFileSystem
 from clusters import running_cluster, wait_for
 from http_api import Proxy, apis
 
@@ -190,6 +191,37 @@ def test_a_creation_or_deletion_whose_response_is_lost_succeeds(proxy, name, met
     atoll.Volume.objects.create(name, client=proxy.client)
     atoll.Volume.objects.delete(name, client=proxy.client)
     assert proxy.lost == 1
+
+
+@pytest.mark.parametrize("kind", [atoll.Volume, atoll.NetworkFileSystem])
+def test_an_append_whose_response_is_lost_is_not_repeated(proxy, cluster, name, kind):
+    handle = new(kind, name, proxy.client)
+    file = AtollFileSystem(proxy.address, cluster.token).open(f"{name}/log", "ab")
+    file.write(b"once")
+    if kind is atoll.Volume:
+        proxy.lose_response('"commit"')
+        file.close()
+    else:
+        proxy.lose_response('"close"')
+        with pytest.raises(OSError, match="outcome is unknown"):
+            file.close()
+    assert (proxy.lost, read(handle, "/log")) == (1, b"once")
+
+
+def test_a_response_for_another_range_or_file_is_refused(proxy, cluster, name, monkeypatch):
+    new(atoll.Volume, name, proxy.client)
+    fs, request, changes = AtollFileSystem(proxy.address, cluster.token), proxy.upstream.request, {}
+    fs.pipe(f"{name}/f", bytes(100_000))
+    file = fs.open(f"{name}/f", cache_type="none")
+    monkeypatch.setattr(proxy.upstream, "request", lambda *line, headers, **rest: request(*line, headers=dict(headers) | changes, **rest))
+    for wrong in ("bytes=20-29", "bytes=10-14", "bytes=10-29", "ignored"):
+        changes = {"range": wrong}
+        with pytest.raises(OSError, match="does not match the request for bytes 10-19"):
+            fs.cat_file(f"{name}/f", 10, 20)
+    fs.pipe(f"{name}/f", b"x" * 100_000)
+    changes = {"if-match": "*"}
+    with pytest.raises(OSError, match="changed while it was being read"):
+        file.read()
 
 
 def test_a_load_balancer_gets_every_request(proxy, name):

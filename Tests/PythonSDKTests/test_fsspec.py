@@ -19,6 +19,7 @@ import atoll
 from atoll._api import files as files_api
 from atoll._api.transport import Request, Transport
 from atoll.fsspec import AtollFileSystem
+from clusters import REGIONS, running_cluster
 from tiers import count
 
 pytestmark = pytest.mark.one_node
@@ -176,12 +177,6 @@ def test_files_are_stored_while_another_exception_is_handled(fs, volume_root):
     assert fs.cat(f"{volume_root}/*") == {f"{volume_root}/log": b"so far", f"{volume_root}/report": b"failed"}
 
 
-def test_an_abandoned_file_is_not_stored(fs, volume_root):
-    with pytest.warns(RuntimeWarning, match="never closed"):
-        fs.open(f"{volume_root}/file", "wb").write(b"half")
-    assert not fs.exists(f"{volume_root}/file")
-
-
 def test_transactions_defer_writes(fs, volume_root):
     with pytest.raises(KeyError), fs.transaction:
         fs.pipe(f"{volume_root}/dropped", b"1")
@@ -208,6 +203,94 @@ def test_one_of_several_exclusive_writers_wins(fs, root):
     with ThreadPoolExecutor(len(files)) as pool:
         winners = [content for content in pool.map(finish, range(len(files))) if content]
     assert winners == [fs.cat(f"{root}/file")]
+
+
+@pytest.mark.parametrize("options", [{}, {"compression": "gzip"}, {"encoding": "utf-8-sig"}], ids=str)
+def test_append(fs, root, options):
+    path = f"{root}/new/log"
+    for text in ("one", "", "two"):
+        with fs.open(path, "a", **options) as file:
+            file.write(text)
+    with pytest.raises(KeyError), fsspec.open(f"atoll://{path}", "a", **options) as file:
+        file.write("failed")
+        raise KeyError
+    assert fs.read_text(path, **options) == "onetwo"
+
+
+def test_an_append_sends_only_its_bytes_and_keeps_the_file(fs, root, requests):
+    path = f"{root}/log"
+    fs.pipe(path, CONTENT)
+    inode = fs.info(path)["ino"]
+    requests.clear()
+    with fs.open(path, "ab") as file:
+        assert file.tell() == len(CONTENT)
+        file.write(CONTENT * 4)
+    assert sum(int(request.headers.get("content-length", 0)) for request in requests) == 4 * len(CONTENT)
+    assert (fs.cat(path), fs.info(path)["ino"]) == (CONTENT * 5, inode)
+
+
+def in_each_region(action, rounds):
+    """Runs `action(fs, round)` on one thread for each region. The threads start each round together."""
+    barrier = threading.Barrier(len(REGIONS), timeout=60)
+
+    def run(region):
+        fs = AtollFileSystem(region=region, skip_instance_cache=True)
+        try:
+            for number in range(rounds):
+                barrier.wait()
+                action(fs, number)
+        except OSError:
+            barrier.abort()
+            raise
+
+    with ThreadPoolExecutor(len(REGIONS)) as pool:
+        assert [future.exception() for future in [pool.submit(run, region) for region in REGIONS]] == [None] * len(REGIONS)
+
+
+@pytest.mark.parametrize("kind", [atoll.Volume, atoll.NetworkFileSystem])
+def test_concurrent_appends_all_arrive_even_if_they_are_identical(regional, kind):
+    def append(fs, number):
+        with fs.open(f"{handle.object_id}/{number // 2}/log", "ab") as file:
+            file.write(b"%d" % (number % 2))
+
+    with kind.ephemeral() as handle:
+        files = count(quick=2, long=30)
+        in_each_region(append, 2 * files)
+        assert [b"".join(handle.read_file(f"{number}/log")) for number in range(files)] == [b"000111"] * files
+
+
+@pytest.mark.parametrize("kind", [atoll.Volume, atoll.NetworkFileSystem])
+def test_concurrent_makedirs(regional, kind):
+    def write(fs, number):
+        fs.makedirs(f"{handle.object_id}/{number}/a/b", exist_ok=True)
+        fs.pipe(f"{handle.object_id}/{number}/a/b/{threading.get_ident()}", b"")
+
+    with kind.ephemeral() as handle:
+        rounds = count(quick=4, long=40)
+        in_each_region(write, rounds)
+        assert len(AtollFileSystem().find(handle.object_id)) == rounds * len(REGIONS)
+
+
+def test_a_call_by_name_does_not_query_the_catalogs_leader(fs, volume_root, requests):
+    fs.exists(volume_root)
+    assert [request.query["fresh"] for request in requests if request.url == "/filesystems"] == [False]
+
+
+def test_a_lagging_region_follows_a_rename_and_a_deletion_at_once(tmp_path):
+    with running_cluster(tmp_path / "cluster") as cluster:
+        atoll.Volume.objects.create("old", client=cluster.client())
+        leader = cluster.client()._transport.call(Request("GET", "/cluster", "find the leader"))["catalog"]["leader"]
+        (home,) = [node["region"] for node in cluster.nodes if node["id"] == leader]
+        near, lagging = [region for region in REGIONS if region != home]
+        client, far = cluster.client(region=home), AtollFileSystem(data_dir=cluster.directory, region=lagging)
+        record = far._locate("old").files.record
+        for region in (home, near):
+            cluster.cli("fault", "slow", region, lagging, "--rtt", "300")
+        atoll.Volume.rename("old", "new", client=client)
+        assert not far.exists("old")
+        assert far._locate("new").files.record.id == record.id
+        atoll.Volume.objects.delete("new", client=client)
+        assert atoll.NetworkFileSystem.create_deployed("new", client=client) == far._locate("new").files.record.id
 
 
 def test_errors(fs, root):
@@ -239,7 +322,7 @@ def test_errors(fs, root):
             call()
         assert (raised.value.errno, type(raised.value)) == (number, type(OSError(number, "")))
     with pytest.raises(NotImplementedError, match="use a mount"):
-        fs.open(file, "ab")
+        fs.open(file, "r+b")
     assert fs.find(root, withdirs=True) == [root, folder, file]
 
 

@@ -5,11 +5,11 @@ from typing import IO
 
 from typing_extensions import Self
 
-from . import _names, _threads
+from . import _fork, _names, _threads
 from ._api import batches, source
 from ._api.session import CommitOptions, Session
 from ._handle import Handle
-from ._output import Progress, ProgressCallback
+from ._output import Progress, ProgressCallback, notice
 from .exception import InvalidError, TimeoutError, VolumeUploadTimeoutError
 from .records import Receipt
 
@@ -30,38 +30,54 @@ class BatchUpload:
         self._options = options
         self._progress_cb = progress_cb
         self._sources: dict[str, source.Source] | None = None
+        self._owner: _fork.Owner | None = None
+        self._lock = _fork.lock()
 
     def put_file(self, local_file: _names.PathLike | IO[bytes], remote_path: _names.PathLike, mode: int | None = None) -> None:
         """Add a local file or a binary file object, which is read from its start when the block ends."""
         path = _names.normal_path(remote_path)
         if _names.path_text(remote_path).endswith(("/", "/.")) or path == "/":
             raise ValueError(f"remote_path ({remote_path}) must refer to a file and cannot end with /; add the file's name")
-        self._pending()[path] = source.Source.of(local_file, mode)
+        self._add({path: source.Source.of(local_file, mode)})
 
     def put_directory(self, local_path: _names.PathLike, remote_path: _names.PathLike, recursive: bool = True) -> None:
         """Add the regular files of a local directory."""
-        self._pending().update(source.directory(local_path, remote_path, recursive=recursive))
+        self._add(source.directory(local_path, remote_path, recursive=recursive))
 
     def __enter__(self) -> Self:
         self._sources = {}
+        self._owner = _fork.Owner("an open batch", "use threads, or one batch in each process")
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        sources, self._sources = self._pending(), None
-        if kind is None:
+        if (sources := self._finish(error)) is not None:
             self._upload(sources)
 
     async def __aenter__(self) -> Self:
         return self.__enter__()
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        sources, self._sources = self._pending(), None
-        if kind is None:
+        if (sources := self._finish(error)) is not None:
             await _threads.in_thread(lambda: self._upload(sources))
 
+    def _add(self, sources: dict[str, source.Source]) -> None:
+        with self._lock.get():
+            self._pending().update(sources)
+
+    def _finish(self, error: BaseException | None) -> dict[str, source.Source] | None:
+        """The files to upload, or None if `error` ends the block."""
+        with self._lock.get():
+            sources = self._pending() if error is None else None
+            # An exit or a closed generator prints no traceback.
+            if isinstance(error, (SystemExit, GeneratorExit)) and self._sources and self._owner and self._owner.is_here:
+                notice(f"cannot upload the batch to {self._volume!r}: it was interrupted by {error!r}")
+            self._sources = self._owner = None
+            return sources
+
     def _pending(self) -> dict[str, source.Source]:
-        if self._sources is None:
+        if self._sources is None or self._owner is None:
             raise InvalidError("add files inside `with volume.batch_upload() as batch:`")
+        self._owner.check()
         return self._sources
 
     def _upload(self, sources: dict[str, source.Source]) -> None:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from . import _fork
 from ._api import catalog, errors
 from .client import Client
 from .exception import InvalidError, NotFoundError
@@ -25,6 +26,7 @@ class Run(Protocol):
 
 # The innermost `app.run()` block is last.
 active_runs: list[Run] = []
+_adopting = _fork.lock()
 
 
 def active_client(client: Client | None) -> Client:
@@ -73,8 +75,11 @@ class Binding:
         record = self._find(chosen, chosen._resolve_environment(self.environment), may_create)
         if record is not None:
             self._check(record)
-            self.adopt(record, chosen)
-        return record
+            # Concurrent first uses must agree, even if the name moves between their lookups.
+            with _adopting.get():
+                if self.record is None:
+                    self.adopt(record, chosen)
+        return self.record
 
     def adopt(self, record: catalog.Record, client: Client) -> None:
         # A handle without a client of its own uses the default of whichever process unpickles it.

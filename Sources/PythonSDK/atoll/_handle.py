@@ -10,7 +10,7 @@ from typing_extensions import Self
 
 from . import _mounts, _names, _unsupported
 from ._aio import Context, Stream, blocking, immediate
-from ._api import catalog
+from ._api import catalog, downloads
 from ._api.files import Files, ReadState
 from ._api.lease import Lease
 from ._binding import Binding, active_client
@@ -88,7 +88,7 @@ class Handle:
         remote = _names.normal_path(path)
 
         def blocks() -> Generator[bytes, None, None]:
-            yield from self._files().read(remote)
+            yield from downloads.blocks(self._files(), remote)
 
         return Stream(blocks())
 

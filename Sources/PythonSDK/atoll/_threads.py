@@ -5,16 +5,22 @@ A thread cannot be interrupted, so transfers and retry loops call `checkpoint` o
 
 import asyncio
 import contextlib
-import functools
-import os
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
+from . import _fork
+
 T = TypeVar("T")
 
+# Threads for work that waits only for the cluster. asyncio's default executor is too small for network waits.
+LIMIT = 64
+
+_limited = _fork.PerProcess(lambda: ThreadPoolExecutor(LIMIT, thread_name_prefix="atoll"))
+_unlimited = _fork.PerProcess(lambda: ThreadPoolExecutor(sys.maxsize, thread_name_prefix="atoll-wait"))
 _local = threading.local()
 
 
@@ -55,16 +61,13 @@ def _run(tokens: tuple[threading.Event, ...], work: Callable[[], T]) -> T:
         _local.tokens = ()
 
 
-@functools.cache
-def _executor(pid: int) -> ThreadPoolExecutor:
-    """One per process, because threads do not survive a fork. asyncio's default executor is too small for network waits."""
-    return ThreadPoolExecutor(64, thread_name_prefix="atoll")
+async def in_thread(work: Callable[[], T], *, undo: Callable[[], object] | None = None, waits_for_user: bool = False) -> T:
+    """Await `work`. If the task is cancelled and `work` succeeds all the same, `undo` runs after it.
 
-
-async def in_thread(work: Callable[[], T], *, undo: Callable[[], object] | None = None) -> T:
-    """Await `work`. If the task is cancelled and `work` succeeds all the same, `undo` runs after it."""
+    Work that `waits_for_user` code gets a thread outside the limit, because that code may itself be waiting for one.
+    """
     token = threading.Event()
-    future = _executor(os.getpid()).submit(_run, (token,), work)
+    future = (_unlimited if waits_for_user else _limited).get().submit(_run, (token,), work)
     try:
         return await asyncio.wrap_future(future)
     except asyncio.CancelledError:
@@ -74,9 +77,9 @@ async def in_thread(work: Callable[[], T], *, undo: Callable[[], object] | None 
         raise
 
 
-async def finish_in_thread(work: Callable[[], T]) -> T:
+async def finish_in_thread(work: Callable[[], T], *, waits_for_user: bool = False) -> T:
     """Await clean-up, which goes on even if the task is cancelled."""
-    return await asyncio.shield(asyncio.wrap_future(_executor(os.getpid()).submit(work)))
+    return await asyncio.shield(asyncio.wrap_future((_unlimited if waits_for_user else _limited).get().submit(work)))
 
 
 def run_parallel(work: Callable[[T], object], items: Iterable[T], threads: int) -> None:

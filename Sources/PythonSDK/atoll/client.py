@@ -4,15 +4,16 @@ import copy
 import dataclasses
 import math
 import os
-import threading
 from pathlib import Path
 from typing import Any, ClassVar
 
-from . import _discovery, _names
+from . import _discovery, _fork, _names
 from ._aio import Blocking
 from ._api.nodes import Nodes
 from ._api.transport import Transport
 from .exception import InvalidError, ServiceError
+
+_default_lock = _fork.lock()
 
 
 class Client:
@@ -51,16 +52,17 @@ class Client:
         self._environment = _names.check_environment(environment)
         self._workspace = None if workspace is None else _names.check_workspace(workspace)
         self._retry_for = retry_for
-        self._lock = threading.Lock()
-        self._connection: tuple[int, Transport] | None = None
+        self._lock = _fork.lock()
+        self._connection: Transport | None = None
 
     @Blocking
     @staticmethod
     def from_env() -> "Client":
         """The client that calls use when they are given none."""
-        if Client._default is None:
-            Client._default = Client()
-        return Client._default
+        with _default_lock.get():
+            if Client._default is None:
+                Client._default = Client()
+            return Client._default
 
     @property
     def regions(self) -> list[str]:
@@ -68,10 +70,10 @@ class Client:
         return list(dict.fromkeys(member.region for member in self._transport.members()))
 
     def __getstate__(self) -> dict[str, Any]:
-        return {**self.__dict__, "_found": self._learned(), "_lock": None, "_connection": None}
+        return {**self.__dict__, "_found": self._learned(), "_connection": None}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        self.__dict__.update(state, _lock=threading.Lock())
+        self.__dict__.update(state)
         # In a worker, requests to the worker's own cluster start from the worker's region.
         default = Client._default
         if self._region is None and default and default._found and self._found and default._found.token == self._found.token:
@@ -81,11 +83,11 @@ class Client:
         """The cluster with every node known by now, so that a copy of this client can fail over from its first request."""
         if self._found is None or self._connection is None:
             return self._found
-        return dataclasses.replace(self._found, nodes=self._connection[1].nodes.known())
+        return dataclasses.replace(self._found, nodes=self._connection.nodes.known())
 
     @property
     def _cluster(self) -> _discovery.Cluster:
-        with self._lock:
+        with self._lock.get():
             if self._found is None:
                 self._found = _discovery.find(self._ca_file) if self._directory is None else _discovery.local(self._directory)
             return self._found
@@ -93,15 +95,10 @@ class Client:
     @property
     def _transport(self) -> Transport:
         cluster = self._cluster
-        with self._lock:
-            # A forked process must not share its parent's connections.
-            if self._connection is None or self._connection[0] != os.getpid():
-                cluster = self._learned() or cluster
-                self._connection = (
-                    os.getpid(),
-                    Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for, cluster.ca_file),
-                )
-            return self._connection[1]
+        with self._lock.get():
+            if self._connection is None:
+                self._connection = Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for, cluster.ca_file)
+            return self._connection
 
     def _resolve_environment(self, name: str | None) -> str:
         """The environment as the API takes it: NAME or WORKSPACE/NAME."""

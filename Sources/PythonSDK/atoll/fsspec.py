@@ -19,9 +19,10 @@ from fsspec.utils import isfilelike, other_paths, stringify_path
 
 from ._api.files import ReadState
 from ._api.source import Source
-from ._fsspec.files import CompressingWriter, Reader, Writer
 from ._fsspec.location import Location, copy_entries, os_error, os_errors
 from ._fsspec.namespace import Namespace, one_lookup
+from ._fsspec.reader import Reader
+from ._fsspec.writer import CompressingWriter, Writer
 
 __all__ = ["AtollFileSystem"]
 
@@ -42,22 +43,24 @@ class AtollFileSystem(Namespace):
     def open(
         self, path: str, mode: str = "rb", block_size: Any = None, cache_options: Any = None, compression: str | None = None, **kwargs: Any
     ) -> Any:
-        if mode in ("wb", "xb") and (codec := get_compression(self._strip_protocol(path), compression)):
+        if mode in ("wb", "xb", "ab") and (codec := get_compression(self._strip_protocol(path), compression)):
             return CompressingWriter(super().open(path, mode, **kwargs), compr[codec])
         return super().open(path, mode, block_size, cache_options, compression, **kwargs)
 
     def _open(
         self, path: str, mode: str = "rb", block_size: Any = None, autocommit: bool = True, cache_options: Any = None, **kwargs: Any
     ) -> Reader | Writer:
-        if mode not in ("rb", "wb", "xb"):
-            raise NotImplementedError(f"cannot open {path} in mode {mode!r}: files are written whole; to append or update, use a mount")
+        if mode not in ("rb", "wb", "xb", "ab"):
+            raise NotImplementedError(
+                f"cannot open {path} in mode {mode!r}: files are written sequentially; to update one in place, use a mount"
+            )
         location = self._locate(path)
         if mode == "rb":
             return Reader(self, location, block_size, kwargs.get("cache_type", "readahead"), cache_options)
         location.check_writable()
         if (found := location.info()) and (mode == "xb" or found["type"] == "directory"):
             raise os_error(errno.EEXIST if mode == "xb" else errno.EISDIR, location.name)
-        return Writer(self, location, mode, autocommit)
+        return Writer(self, location, mode, autocommit, found["size"] if found and mode == "ab" else 0)
 
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **kwargs: Any) -> bytes:
         location, state, start = self._locate(path), ReadState(), start or 0

@@ -9,8 +9,8 @@ import sys
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Generic, ParamSpec, Protocol, TypeVar
 
-from . import _unsupported
-from ._aio import Blocking, Stream, blocking, immediate
+from . import _fork, _unsupported
+from ._aio import Blocking, Stream, blocking, blocking_on_user, immediate
 from ._runtime import importing, mapping, parent_link
 from ._runtime.definition import Definition
 from ._runtime.options import Mounts, Options
@@ -35,9 +35,11 @@ class _App(Protocol):
 
 class _Get(Generic[R]):
     def __init__(self, future: concurrent.futures.Future[Outcome]) -> None:
+        self._owner = _fork.Owner("a FunctionCall", "get its result in the process that spawned it")
         self._future = future
 
     def __call__(self, timeout: float | None = None) -> R:
+        self._owner.check()
         try:
             outcome = self._future.result(timeout)
         except concurrent.futures.TimeoutError:
@@ -48,6 +50,7 @@ class _Get(Generic[R]):
         return result
 
     async def aio(self, timeout: float | None = None) -> R:
+        self._owner.check()
         loop, finished = asyncio.get_running_loop(), asyncio.Event()
 
         def wake(future: object) -> None:
@@ -76,6 +79,7 @@ class FunctionCall(Generic[R]):
     @blocking
     def cancel(self) -> None:
         """Drop the call, and kill its worker if it has begun."""
+        self.get._owner.check()
         self._future.cancel()
 
 
@@ -164,10 +168,11 @@ class Function(Definition, Generic[P, R]):
             return self._submit(tuple(args), kwargs or {})
 
         return Stream(
-            mapping.results(submit, mapping.blocking_iterable(inputs), in_order=order_outputs, return_exceptions=return_exceptions)
+            mapping.results(submit, mapping.blocking_iterable(inputs), in_order=order_outputs, return_exceptions=return_exceptions),
+            waits_for_user=True,
         )
 
-    @blocking
+    @blocking_on_user
     def for_each(self, *inputs: Iterable[Any], kwargs: Mapping[str, Any] | None = None, ignore_exceptions: bool = False) -> None:
         """As `map`, and wait for all calls without returning their results."""
         for _ in self.map(*inputs, kwargs=kwargs, order_outputs=False, return_exceptions=ignore_exceptions):

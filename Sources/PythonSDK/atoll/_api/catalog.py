@@ -45,9 +45,10 @@ def idempotency_key() -> dict[str, str]:
     return {"idempotency-key": uuid.uuid4().hex}
 
 
-def by_name(transport: Transport, kind: Kind | None, name: str, environment: str) -> Record:
+def by_name(transport: Transport, kind: Kind | None, name: str, environment: str, *, fresh: bool = True) -> Record:
+    """Without `fresh`, a node queries the catalog's leader only for an unknown name. Renames and deletions wait for reachable nodes."""
     what = "file system" if kind is None else CLASS_NAMES[kind]
-    request = Request("GET", "/filesystems", f"find {what} {name!r}", query={"name": name, "environment": environment, "fresh": True})
+    request = Request("GET", "/filesystems", f"find {what} {name!r}", query={"name": name, "environment": environment, "fresh": fresh})
     try:
         record = Record.decode(transport.call(request)["filesystems"][0])
     except errors.MissingEnvironmentError:

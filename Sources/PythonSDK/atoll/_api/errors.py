@@ -40,6 +40,10 @@ class NotSentError(exception.ServiceError):
     """No connection was made, so the request had no effect."""
 
 
+class RangeError(exception.InvalidError):
+    """The range starts at or after the end of the file."""
+
+
 class MissingEnvironmentError(exception.NotFoundError):
     """The environment does not exist, so nothing can be found or created in it."""
 
@@ -61,6 +65,8 @@ def from_response(response: httpx.Response, subject: str, path: str | None) -> e
         return kind(f"cannot {subject}: {address} returned HTTP status {response.status_code}, which is not a response of Atoll's API")
     if response.status_code == 401:
         return exception.AuthError(f"cannot {subject}: {address} does not accept the token; check ATOLL_TOKEN or ATOLL_TOKEN_FILE")
+    if response.status_code == 416:
+        return RangeError(f"cannot {subject}: {cause}")
     if cause == "there is no such route":
         return exception.ExecutionError(f"cannot {subject}: the node at {address} is older than this SDK; upgrade it")
     if path is not None and code in _ABOUT_PATH and not _is_about_filesystem(str(error.get("operation")), target, response.url.path):

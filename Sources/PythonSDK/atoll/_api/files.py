@@ -2,13 +2,16 @@
 
 import contextlib
 import os
+import re
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import TypeVar
 from urllib.parse import quote
 
+import httpx
+
 from .. import _threads
-from ..exception import ConflictError, InvalidError
+from ..exception import ConflictError, ExecutionError, InvalidError
 from ..records import Receipt
 from . import catalog, decode, errors
 from .session import CommitOptions, Session, open_session, timeout_for, transact
@@ -28,6 +31,22 @@ class ReadState:
 
     etag: str | None = None
     size: int | None = None
+
+    def accept(self, response: httpx.Response, start: int, end: int | None, subject: str) -> None:
+        """Raises unless the response is exactly the requested range of the same content. The HTTP client enforces Content-Length."""
+        etag, length = response.headers["etag"], int(response.headers.get("content-length", -1))
+        if self.etag not in (None, etag):
+            raise ConflictError
+        content_range = response.headers.get("content-range", "")
+        part = re.fullmatch(r"bytes (\d+)-(\d+)/(\d+)", content_range)
+        first, stop, size = (int(part[1]), int(part[2]) + 1, int(part[3])) if part else (0, length, length)
+        is_consistent = response.status_code == (206 if part else 200) and 0 <= length == stop - first and self.size in (None, size)
+        if not is_consistent or (first, stop) != (start, size if end is None else min(end, size)):
+            raise ExecutionError(
+                f"cannot {subject}: the response (status {response.status_code}, range {content_range!r}, length {length}) does not match "
+                f"the request for bytes {start}-{'' if end is None else end - 1}; check any proxy in front of the cluster"
+            )
+        self.etag, self.size = etag, size
 
 
 @dataclass(frozen=True)
@@ -73,8 +92,7 @@ class Files:
                 with self.transport.stream(node, request) as response:
                     if "etag" not in response.headers:
                         raise errors.about_path("is_a_directory", path)
-                    state.etag = response.headers["etag"]
-                    state.size = int(response.headers.get("content-range", response.headers["content-length"]).rpartition("/")[2])
+                    state.accept(response, start, end, subject)
                     for block in response.iter_raw():
                         retry.reset()
                         start += len(block)
@@ -136,7 +154,7 @@ class Files:
         return self._unlink(source, lambda session: session.perform("rename", source=source, target=target))
 
     def make_directories(self, path: str) -> Receipt | None:
-        return self.change(lambda session: session.perform("make_directory", path=path, parents=True), is_idempotent=True)
+        return self.change(lambda session: session.make_directories(path), is_idempotent=True)
 
     def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False) -> Receipt | None:
         """Run `action` in a session. On a volume it is one commit, made exactly once.
@@ -154,7 +172,7 @@ class Files:
 
         def attempt(node: str) -> T:
             with open_session(self.transport, self.record, node, read_only=read_only) as session:
-                return action(session) if is_safe else _once(lambda: action(session), has_begun=True)
+                return action(session) if is_safe else once(lambda: action(session), has_begun=True)
 
         try:
             return self.transport.retrying(attempt)
@@ -180,7 +198,7 @@ class Files:
 
     def _retrying(self, attempt: Callable[[str], T], *, is_safe: bool) -> T:
         try:
-            return self.transport.retrying(lambda node: attempt(node) if is_safe else _once(lambda: attempt(node), has_begun=False))
+            return self.transport.retrying(lambda node: attempt(node) if is_safe else once(lambda: attempt(node), has_begun=False))
         except _OutcomeUnknown as unknown:
             raise unknown.error from None
 
@@ -208,7 +226,8 @@ class _OutcomeUnknown(Exception):
         self.error = error
 
 
-def _once(action: Callable[[], T], *, has_begun: bool) -> T:
+def once(action: Callable[[], T], *, has_begun: bool) -> T:
+    """Keeps `Files` from retrying an action that may have had an effect."""
     try:
         return action()
     except TRANSIENT as error:

@@ -1,13 +1,12 @@
 """An app in the catalog, which owns ephemeral file systems for as long as this process wants it."""
 
 import contextlib
-import os
 import pickle
 import subprocess
 import threading
 from collections.abc import Callable
 
-from .. import _output, _python
+from .. import _fork, _output, _python
 from .._lifeline import Lifeline
 from ..client import Client
 from ..exception import Error, InvalidError, NotFoundError
@@ -34,7 +33,7 @@ class Lease:
     ) -> None:
         self.client = client
         self.environment = environment
-        self._pid = os.getpid()
+        self._process = _fork.process()
         self._is_closing = False
         keeper_client = pickle.dumps(client._for_child(None, environment))
         body = {"name": name, "description": description, "environment": environment, "lease_s": LEASE_S, "tasks": 0}
@@ -66,7 +65,7 @@ class Lease:
 
     def close(self) -> None:
         """Stop the app and delete what it owns."""
-        if self._pid != os.getpid():
+        if self._process != _fork.process():
             return
         self._is_closing = True
         try:

@@ -1,9 +1,10 @@
 """Chooses the node that gets the next request."""
 
-import threading
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass
+
+from .. import _fork
 
 _PENALTY_S = 60
 
@@ -31,17 +32,17 @@ class Nodes:
     def __init__(self, seeds: Iterable[Node], region: str | None) -> None:
         self._nodes = {node.address: node for node in seeds}
         self._failed_at: dict[str, float] = {}
-        self._lock = threading.Lock()
+        self._lock = _fork.lock()
         self.region = region
         self._home = region or next(iter(self._nodes.values())).region
 
     def known(self) -> tuple[Node, ...]:
-        with self._lock:
+        with self._lock.get():
             return tuple(self._nodes.values())
 
     def best(self) -> str:
         horizon = time.monotonic() - _PENALTY_S
-        with self._lock:
+        with self._lock.get():
             return min(
                 self._nodes.values(),
                 key=lambda node: (max(self._failed_at.get(node.address, horizon), horizon), self._is_remote(node)),
@@ -51,22 +52,22 @@ class Nodes:
         return self._nodes[self.best()].region
 
     def failed(self, address: str) -> None:
-        with self._lock:
+        with self._lock.get():
             self._failed_at[address] = time.monotonic()
 
     def unreachable(self, address: str) -> None:
         """Behind a load balancer, no node's own address may be reachable. The balancer is tried again before the next of them."""
-        with self._lock:
+        with self._lock.get():
             for node in self._nodes.values():
                 if node.region is None and node.address != address:
                     self._failed_at.pop(node.address, None)
 
     def succeeded(self, address: str) -> None:
-        with self._lock:
+        with self._lock.get():
             self._failed_at.pop(address, None)
 
     def learn(self, members: Iterable[Member], answering_region: str | None) -> None:
-        with self._lock:
+        with self._lock.get():
             self._home = self._home or answering_region
             for member in members:
                 self._nodes[member.address] = Node(member.address, member.region)

@@ -17,13 +17,16 @@ _IDLE_LIMIT_MS = 120_000
 _MESSAGE_BYTES = 4_000
 # Completes "cannot … Volume 'name'".
 _VERBS = {
+    "close": "write a file in",
     "commit": "commit to",
     "conflicts": "list the conflicts of",
     "copy": "copy within",
     "diff": "compare versions of",
     "extents": "compare a file in",
     "history": "list the versions of",
+    "lock": "lock a file in",
     "make_directory": "create a directory in",
+    "open": "open a file in",
     "read_files": "compare files in",
     "remove": "remove a path in",
     "rename": "rename a path in",
@@ -84,6 +87,21 @@ class Session:
             timeout=timeout,
         )
         return self.transport.send(self.address, request)
+
+    def write(self, handle: str, offset: int, block: bytes) -> None:
+        query: JSON = {"op": "write", "handle": handle, "offset": offset}
+        headers = {**self.headers, "content-type": "application/octet-stream", "content-length": str(len(block))}
+        subject = f"write a file in {self.record.label}"
+        request = Request("POST", f"/sessions/{self.id}/operations", subject, query=query, headers=headers, timeout=30)
+        self.transport.send(self.address, request, [block])
+
+    def make_directories(self, path: str) -> None:
+        """A network file system reports "exists" if another client creates a component first, which can happen once for each."""
+        for _ in range(path.count("/")):
+            with contextlib.suppress(FileExistsError):
+                self.perform("make_directory", path=path, parents=True)
+                return
+        self.perform("make_directory", path=path, parents=True)
 
     def stat(self, path: str, *, follow_links: bool = True) -> JSON | None:
         try:

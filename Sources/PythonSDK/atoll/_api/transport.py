@@ -8,9 +8,10 @@ from typing import Any, TypeAlias, TypeVar
 
 import httpx
 
-from .. import _threads
+from .. import _fork, _threads
 from ..exception import ExecutionError, InvalidError, ServiceError, TimeoutError
 from . import errors, tls
+from .connections import Connections
 from .nodes import Member, Nodes
 
 T = TypeVar("T")
@@ -38,17 +39,14 @@ class Request:
 
 
 class Transport:
-    """Sends requests to the nodes of one cluster. Safe for concurrent use."""
+    """Sends requests to the nodes of one cluster. Safe for concurrent use, and after a fork."""
 
     def __init__(self, nodes: Nodes, token: str, retry_for: float, ca_file: str | None = None) -> None:
         self.nodes = nodes
         self._retry_for = retry_for
         self._learned_at: float | None = None
-        # Like the command line, the SDK ignores proxy variables: a proxy would see the token.
-        limits = httpx.Limits(max_connections=256, max_keepalive_connections=64, keepalive_expiry=30)
-        self._trust = tls.Trust(ca_file)
         self._needs_tls = nodes.known()[0].address.startswith(tls.SCHEME)
-        self._http = httpx.Client(headers={"authorization": f"Bearer {token}"}, limits=limits, trust_env=False, verify=self._trust.context)
+        self._connections = _fork.PerProcess(lambda: Connections(token, ca_file))
 
     def call(self, request: Request) -> JSON:
         """Send a request that is safe to repeat."""
@@ -78,24 +76,25 @@ class Transport:
     def stream(self, node: str, request: Request, content: Iterable[bytes] | None = None) -> Iterator[httpx.Response]:
         _threads.checkpoint()
         is_secure = node.startswith(tls.SCHEME)
-        if is_secure:
-            self._trust.load()
         try:
-            with self._http.stream(
-                request.method,
-                f"{'' if is_secure else 'http://'}{node}/v1{request.url}",
-                params={name: value for name, value in request.query.items() if value is not None},
-                headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000))},
-                json=request.json,
-                content=content,
-                timeout=httpx.Timeout(request.timeout + _SLACK_S, connect=_CONNECT_TIMEOUT_S),
-            ) as response:
+            with (
+                self._connections.get().take(is_secure) as http,
+                http.stream(
+                    request.method,
+                    f"{'' if is_secure else 'http://'}{node}/v1{request.url}",
+                    params={name: value for name, value in request.query.items() if value is not None},
+                    headers={**request.headers, "atoll-timeout-ms": str(int(request.timeout * 1000))},
+                    json=request.json,
+                    content=content,
+                    timeout=httpx.Timeout(request.timeout + _SLACK_S, connect=_CONNECT_TIMEOUT_S),
+                ) as response,
+            ):
                 if not response.is_success:
                     response.read()
                     raise errors.from_response(response, request.subject, request.path)
                 self.nodes.succeeded(node)
                 yield response
-        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout) as error:
+        except (httpx.ConnectError, httpx.ConnectTimeout) as error:
             if refusal := tls.refusal(error, request.subject, node):
                 raise refusal from None
             raise errors.NotSentError(f"cannot {request.subject}: no connection to {node} ({error}); see `atoll status`") from None

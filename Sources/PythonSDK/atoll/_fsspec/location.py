@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from .. import exception
+from .._api import appends
 from .._api.files import Files, ReadState
 from .._api.session import Session
 from .._api.source import Source
@@ -126,6 +127,10 @@ class Location:
                 raise os_error(errno.EISDIR, self.name)
             self.files.write(self.path, source, force=not exclusive, reach=reach)
 
+    def append(self, source: Source) -> None:
+        with self._changing():
+            appends.append(self.files, self.path, source)
+
     def make_directories(self) -> None:
         found = self.info()
         if found is not None and found["type"] != "directory":
@@ -148,7 +153,7 @@ class Location:
         def copy(session: Session) -> None:
             if session.stat(self.path) is not None:
                 raise os_error(errno.EEXIST, self.name)
-            session.perform("make_directory", path=self.parent.path, parents=True)
+            session.make_directories(self.parent.path)
             session.perform("copy", source=source.path, target=self.path, recursive=True, timeout=120)
 
         with self._changing():
@@ -205,7 +210,7 @@ def copy_entries(pairs: list[tuple[Location, Location]], *, skip_missing: bool) 
                 raise os_error(errno.ENOENT, source.name)
             directory = target.path if found["type"] == "dir" else target.parent.path
             if directory not in made:
-                session.perform("make_directory", path=directory, parents=True)
+                session.make_directories(directory)
                 made.add(directory)
             if found["type"] != "dir":
                 # The node would copy into a directory.

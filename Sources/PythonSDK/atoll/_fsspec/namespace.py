@@ -11,7 +11,7 @@ from typing import Any, TypeVar, cast
 
 from fsspec import AbstractFileSystem
 
-from .. import _names
+from .. import _fork, _names
 from .._api import catalog
 from .._api.files import Files
 from .._binding import active_client
@@ -71,6 +71,15 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
         make, (kind, args, options) = super().__reduce__()
         # The other process may have another working directory.
         return make, (kind, args, {**options, "data_dir": self._directory} if "data_dir" in options else options)
+
+    @property
+    def _intrans(self) -> bool:
+        """fsspec's flag for a transaction in progress. A forked child is outside it, because nothing would commit the child's files."""
+        return self._transaction_process == _fork.process()
+
+    @_intrans.setter
+    def _intrans(self, value: bool) -> None:
+        self._transaction_process = _fork.process() if value else None
 
     @classmethod
     def _strip_protocol(cls, path: Any) -> Any:
@@ -170,4 +179,4 @@ def _look_up(client: Client, root: str) -> catalog.Record:
     if _names.is_id(root):
         return _by_id(client, root)
     name = _names.check_name(root, "file system")
-    return catalog.by_name(client._transport, None, name, client._resolve_environment(None))
+    return catalog.by_name(client._transport, None, name, client._resolve_environment(None), fresh=False)

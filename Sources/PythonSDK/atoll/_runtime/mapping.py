@@ -7,7 +7,7 @@ from collections.abc import AsyncIterable, AsyncIterator, Callable, Generator, I
 from concurrent.futures import Future, wait
 from typing import Any
 
-from .. import _threads
+from .. import _fork, _threads
 from ..exception import InvalidError
 from .protocol import Outcome
 
@@ -22,6 +22,7 @@ def results(
     pending: collections.deque[Future[Outcome]] = collections.deque()
     finished: queue.SimpleQueue[Future[Outcome]] = queue.SimpleQueue()
     ready: set[Future[Outcome]] = set()
+    process = _fork.process()
 
     def has_result() -> bool:
         while not finished.empty():
@@ -54,9 +55,11 @@ def results(
         while pending:
             yield take()
     finally:
-        # The last first, so that no worker moves on to a call that is about to be cancelled.
-        for future in reversed(pending):
-            future.cancel()
+        # A forked child that finalizes its copy of this generator must leave the calls alone.
+        if process == _fork.process():
+            # The last first, so that no worker moves on to a call that is about to be cancelled.
+            for future in reversed(pending):
+                future.cancel()
 
 
 def blocking_iterable(items: Iterable[Any] | AsyncIterable[Any]) -> Iterable[Any]:

@@ -6,6 +6,7 @@ import queue
 import threading
 from concurrent.futures import Future, InvalidStateError
 
+from .. import _fork
 from .definition import Definition
 from .pickling import dumps
 from .protocol import Cancel, Channel, Outcome, Reply, Settings, Setup, Stop, Submit
@@ -13,6 +14,7 @@ from .protocol import Cancel, Channel, Outcome, Reply, Settings, Setup, Stop, Su
 
 class ParentLink:
     def __init__(self, channel: Channel) -> None:
+        self._owner = _fork.Owner("a running app", "use threads, map() or spawn()")
         self.channel = channel
         self.setup: Setup | None = None
         # Holds one message at most: the parent waits for each call's outcome.
@@ -32,6 +34,7 @@ class ParentLink:
                 handle._binding.adopt(record, handle._binding.client or self.setup.client)
 
     def submit(self, function: Definition, arguments: bytes) -> Future[Outcome]:
+        self._owner.check()
         settings = function._settings()
         future: Future[Outcome] = Future()
         with self._lock:

@@ -6,12 +6,12 @@ import threading
 from collections.abc import Sequence
 from concurrent.futures import Future
 
-from .. import _output
+from .. import _fork, _output
 from .._api import catalog
 from .._api.lease import Lease
 from .._binding import Binding
 from ..client import Client
-from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError
+from ..exception import Error, ExecutionError, NotFoundError, ResourceExhaustedError
 from . import mount_points
 from .definition import Definition
 from .pickling import dumps
@@ -29,7 +29,7 @@ class AppRun:
         self.client = client
         self._name = name
         self._functions = functions
-        self._pid = os.getpid()
+        self._owner = _fork.Owner("a running app", "use threads, map() or spawn()")
         self._environment = client._resolve_environment(None)
         self._regions = Regions(client)
         self._mount_points = mount_points.MountPoints()
@@ -53,6 +53,7 @@ class AppRun:
 
     def own(self, binding: Binding) -> catalog.Record:
         """Create an anonymous file system that ends with this run."""
+        self._owner.check()
         with self._lock:
             if binding.record is None:
                 binding.adopt(self.lease.create(binding.kind, binding.fields), self.client)
@@ -61,8 +62,7 @@ class AppRun:
             return binding.record
 
     def submit(self, function: Definition, arguments: bytes) -> Future[Outcome]:
-        if os.getpid() != self._pid:
-            raise InvalidError(f"cannot call {function.name} from a forked process; use threads, map() or spawn()")
+        self._owner.check()
         if not function._is_resolved():
             self._check(function)
         settings = function._settings()
@@ -74,7 +74,7 @@ class AppRun:
 
     def close(self) -> list[str]:
         """Stop the workers and the app. Returns what could not be committed."""
-        if os.getpid() != self._pid:
+        if not self._owner.is_here:
             return []
         try:
             if cancelled := self._end(f"app {self._name} has ended"):
