@@ -32,6 +32,7 @@ struct RequestProgress {
     var hasSteps: Bool { !begun.isEmpty }
     func hasBegun(_ step: Step) -> Bool { begun[step] != nil }
     func hasEnded(_ step: Step) -> Bool { ended[step] != nil }
+    func hasSucceeded(_ step: Step) -> Bool { if case .failed? = ended[step] { false } else { hasEnded(step) } }
     func result(of step: Step) -> StepValue? { ended[step] }
 
     /// The steps that have begun and not ended, in ascending order.

@@ -22,6 +22,17 @@ struct CommitScratch {
     private(set) var earlierConflicts: [ConflictRecord]?
     /// The version that the commit published, or the newest version if nothing was staged.
     private(set) var published: VersionID?
+    /// The regions that were asked to confirm the commit. Their positions number the steps, because the plan may change meanwhile.
+    private var askedRegions: [RegionID] = []
+
+    /// The step that waits for a region to apply the commit. Nil if the region was not asked.
+    func confirmation(by region: RegionID) -> Step? { askedRegions.firstIndex(of: region).map { Step(.applied, $0, in: .region) } }
+
+    mutating func beginConfirmation(by region: RegionID) -> Step {
+        if let step = confirmation(by: region) { return step }
+        askedRegions.append(region)
+        return Step(.applied, askedRegions.count - 1, in: .region)
+    }
 
     mutating func leaveOutOpenFiles() { leavesOutOpenFiles = true }
 

@@ -60,11 +60,12 @@ extension NodeState {
         else { return }
         var applied: [RegionID] = []
         var isWaiting = false
-        for (number, region) in record.plan.regions.enumerated() where asked.contains(region) || region == settings.region {
+        for region in record.plan.regions where asked.contains(region) || region == settings.region {
             guard let replica = region == settings.region ? settings.id : nearestReplica(record, in: region) else { continue }
             do throws(Interrupt) {
                 // All are asked at the same time.
-                _ = try step(Step(.applied, number, in: .region), &progress) { node, token in
+                let place = progress.commit.beginConfirmation(by: region)
+                _ = try step(place, &progress) { node, token in
                     node.call(session.group, .awaitApplied(index: index), fixed: replica, token: token)
                 }
                 applied.append(region)

@@ -208,10 +208,10 @@ extension NodeState {
         guard let record = catalogRecord(session.filesystem) else { return [settings.region] }
         let matched = raft.status(session.group)?.peers ?? []
         var out: [RegionID] = []
-        for (number, region) in record.plan.regions.enumerated() {
+        for region in record.plan.regions {
             let hasMetadata =
                 region == settings.region || groups[session.group]?.leader.flatMap { self.region(of: $0) } == region
-                || progress.hasEnded(Step(.applied, number, in: .region))
+                || progress.commit.confirmation(by: region).map(progress.hasSucceeded) == true
                 || matched.contains { self.region(of: $0.id) == region && $0.match >= index }
             let hasChunks = placed.allSatisfy { id in pusher.placements[id].map { $0.completeRegions(of: [region]) == [region] } ?? true }
             if hasMetadata && hasChunks { out.append(region) }
