@@ -123,7 +123,18 @@ extension NodeState {
             }
             if name.elementsEqual("..".utf8) || name.elementsEqual(".".utf8) {
                 // Only the target of a link holds these.
-                if name.count == 2 { current = trail.popLast() ?? .root }
+                if name.count == 2 {
+                    attributes = nil
+                    // A path that starts at an inode can lead above its start.
+                    let place = Step(.lookup, number, in: scope)
+                    if let known = trail.popLast() {
+                        current = known
+                    } else if current != .root {
+                        let answer = try compoundOrFail(place, [.lookup(directory: current, name: name)], session, operation, &progress)
+                        guard case .attributes(let parent) = answer.results[0] else { throw .failure(unexpected(operation)) }
+                        current = parent.inode
+                    }
+                }
                 position += 1
                 continue
             }
