@@ -53,7 +53,7 @@ extension APIRoutes {
             ) { request in
                 let record = try await record(request, write: true)
                 try Self.require(record.environment, write: true, request)
-                _ = try await change(.deleteFilesystem(.id(record.id), allowMissing: false), request)
+                _ = try await releaseName(.deleteFilesystem(.id(record.id), allowMissing: false), request)
                 return Response(status: .noContent)
             },
         ]
@@ -66,14 +66,16 @@ extension APIRoutes {
         let quota = try QuotaChange(json: json)
         var after = before
         if json["name"] != nil || quota.isEmpty {
-            let outcome = try await change(.renameFilesystem(.id(before.id), to: try json.string("name")), request)
+            let outcome = try await releaseName(.renameFilesystem(.id(before.id), to: try json.string("name")), request)
             if case .filesystem(let renamed, _) = outcome { after = renamed } else { after = try await record(request, write: true) }
         }
         do {
             if !quota.isEmpty { try await setQuota(quota, of: before.id, request) }
         } catch {
             // The name and the quota are in different logs, so the rename is undone by hand.
-            if let name = before.name, after.name != name { _ = try? await change(.renameFilesystem(.id(before.id), to: name), request) }
+            if let name = before.name, after.name != name {
+                _ = try? await releaseName(.renameFilesystem(.id(before.id), to: name), request)
+            }
             throw error
         }
         return .json(FilesystemReport(after))
@@ -89,7 +91,7 @@ extension APIRoutes {
             do {
                 try await setRemainingLimits(json, of: record.id, request)
             } catch {
-                _ = try? await change(.deleteFilesystem(.id(record.id), allowMissing: true), request)
+                _ = try? await releaseName(.deleteFilesystem(.id(record.id), allowMissing: true), request)
                 throw error
             }
         }
@@ -122,7 +124,7 @@ extension APIRoutes {
                 try await session.perform(.clone(into: made.id, version: version))
                 try await setRemainingLimits(json, of: made.id, request)
             } catch {
-                _ = try? await change(.deleteFilesystem(.id(made.id), allowMissing: true), request)
+                _ = try? await releaseName(.deleteFilesystem(.id(made.id), allowMissing: true), request)
                 throw error
             }
             var report = FilesystemReport(made)
