@@ -67,6 +67,11 @@ enum FakeFiles {
             session.staged += 1
             return .done
         case .stat(let path, _): return .attributes(attributes(try file(path, filesystem, state)))
+        case .extents(let path, _, _):
+            guard let found = state.files[filesystem]?.values.map(attributes).first(where: { $0.inode == path.base }) else {
+                throw failure(.stale, operation, "there is no such file")
+            }
+            return .extents(FileExtents(change: found.changeID, size: found.size, extents: [], end: found.size))
         case .list(let path, let cookie, let limit): return try list(path, cookie, limit, filesystem, state)
         case .remove(let path, let recursive):
             guard !session.readOnly else { throw failure(.readOnly, operation, "the session is read-only") }

@@ -35,6 +35,8 @@ struct Preconditions: Sendable {
         ifRange = request.request.headers[.ifRange]
     }
 
+    var namesVersion: Bool { ifMatch ?? "*" != "*" || ifRange != nil }
+
     /// The response if a condition is false, in the order of §13.2.2. Nil if the request may proceed.
     func refusal(of request: APIRequest, _ path: FilePath, _ state: ResourceState) -> Response? {
         if let ifMatch, !Self.matches(ifMatch, state, weak: false) {

@@ -44,7 +44,12 @@ extension APIRoutes {
             await finish(session, file.handle, closing: false)
             return (refusal, true)
         }
-        let size = file.attributes.size
+        // A volume's session reads a snapshot. A file of a network file system may have another size by the time that it is read.
+        var version = try request.filesystemID().kind == .nfs ? VersionGuard(file.attributes, in: session) : nil
+        let takesAnySize =
+            version != nil && !conditions.namesVersion && request.request.method == .get && request.request.headers[.range] == nil
+        var size = file.attributes.size
+        if takesAnySize, size >= configuration.windowBytes { size = try await version?.acceptAppends() ?? size }
         var headers: HTTPFields = [
             .contentType: "application/octet-stream", .acceptRanges: "bytes",
             .atollModified: String(file.attributes.modified.nanoseconds), .atollPermissions: String(file.attributes.mode),
@@ -72,17 +77,28 @@ extension APIRoutes {
             headers[.atollCost] = file.cost.header
             return (Response(status: status, headers: headers), true)
         }
-        guard range.count > configuration.windowBytes else {
-            let (data, cost) = try await whole(session, file.handle, range)
+        guard range.count > configuration.windowBytes - (takesAnySize ? 1 : 0) else {
+            let (data, cost) =
+                takesAnySize && size > 0 ? try await wholeFile(session, file.handle) : try await whole(session, file.handle, range)
+            headers[.contentLength] = String(data.readableBytes)
+            // One read is atomic, but it may be of a later version than the one that the client named.
+            do { if conditions.namesVersion { try await version?.verify() } } catch let failure as FileFailure
+                where failure.code == .conflict
+            {
+                await finish(session, file.handle, closing: false)
+                return (Preconditions.failed(request, path, cause: failure.cause), true)
+            }
             headers[.atollCost] = (file.cost + cost).header
             await finish(session, file.handle, closing: false)
             return (Response(status: status, headers: headers, body: ResponseBody(byteBuffer: data)), true)
         }
         headers[.atollCost] = file.cost.header
         let wanted = range
-        let body = ResponseBody(contentLength: wanted.count) { writer in
+        let body = ResponseBody(contentLength: wanted.count) { [version] writer in
             do {
-                try await stream(session, file.handle, wanted, to: &writer)
+                var version = version
+                if !conditions.namesVersion, !takesAnySize { try await version?.acceptChanges(outside: wanted) }
+                try await stream(session, file.handle, wanted, of: version, to: &writer)
             } catch {
                 // The head is out already: a body that is shorter than announced tells the client.
                 await finish(session, file.handle, closing: closing)
@@ -101,6 +117,13 @@ extension APIRoutes {
         return (data, cost)
     }
 
+    /// For a file that was smaller than a window when it was opened.
+    private func wholeFile(_ session: ServerSession, _ handle: HandleID) async throws -> (ByteBuffer, OperationCost) {
+        let (data, cost) = try await session.read(handle, offset: 0, length: configuration.windowBytes)
+        guard data.readableBytes < configuration.windowBytes else { throw VersionGuard.changed }
+        return (data, cost)
+    }
+
     private static func shrunk(_ handle: HandleID) -> FileFailure {
         FileFailure(.ioError, operation: "read", object: "file", cause: "it was truncated during the read", hint: "read it again")
     }
@@ -114,7 +137,8 @@ extension APIRoutes {
     }
 
     private func stream(
-        _ session: ServerSession, _ handle: HandleID, _ range: Range<UInt64>, to writer: inout any ResponseBodyWriter
+        _ session: ServerSession, _ handle: HandleID, _ range: Range<UInt64>, of version: VersionGuard?,
+        to writer: inout any ResponseBodyWriter
     ) async throws {
         let window = UInt64(configuration.windowBytes)
         let count = (range.count + configuration.windowBytes - 1) / configuration.windowBytes
@@ -138,6 +162,7 @@ extension APIRoutes {
                 }
                 while ready[next] == nil, let (index, data) = try await group.next() { ready[index] = data }
                 guard let data = ready.removeValue(forKey: next) else { throw CancellationError() }
+                if next == count - 1 { try await version?.verify() }
                 try await writer.write(data)
             }
         }
