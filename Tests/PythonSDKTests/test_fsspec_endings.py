@@ -1,6 +1,7 @@
 """However the writing of an fsspec file ends, the file is stored or its loss is reported."""
 
 import asyncio
+import contextlib
 import gc
 import sys
 
@@ -54,7 +55,15 @@ def test_a_clean_exit_stores_the_file(fs, volume, capsys):
                 file.write(b"data" if "b" in mode else "data")
                 raise ending
             assert fs.read_text(path, compression=compression) == "data"
-    assert capsys.readouterr().err == ""
+            notice = capsys.readouterr().err
+            assert "its generator was closed" in notice if isinstance(ending, GeneratorExit) else notice == ""
+
+
+def test_a_close_in_the_handler_of_another_block_is_reported(fs, volume, capsys):
+    log = fs.open(f"{volume.object_id}/log", "wb")
+    with contextlib.suppress(KeyError), contextlib.closing(log):
+        raise KeyError
+    assert "cannot store" in capsys.readouterr().err and contents(volume) == {}
 
 
 def test_an_interruption_without_a_traceback_is_reported(fs, volume, capsys):

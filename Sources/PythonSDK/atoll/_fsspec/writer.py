@@ -84,7 +84,12 @@ class Writer(io.BufferedIOBase):
 
     def close(self) -> None:
         error = sys.exc_info()[1]
-        self._close(error if error is not self._exception_at_open and _is_with_block_unwinding() else None)
+        if error is self._exception_at_open or not _is_with_block_unwinding():
+            error = None
+        if isinstance(error, Exception) and not self.closed:
+            # The block may be another file's, whose handler closes this one on purpose and swallows the exception.
+            self._drop(f"it was closed while a `with` block failed with {error!r}")
+        self._close(error)
 
     def commit(self) -> None:
         with self._lock.get():
@@ -120,7 +125,11 @@ class Writer(io.BufferedIOBase):
             if error is not None and not (_is_clean_exit(error) and self._owner.is_here):
                 self._abort(error)
             elif self.autocommit:
+                is_stored = not self._spool.closed and not sys.is_finalizing()
                 self.commit()
+                if is_stored and isinstance(error, GeneratorExit):
+                    # A generator cannot know whether its consumer has finished or failed.
+                    _output.notice(f"stored atoll://{self.path} with {self._position} bytes when its generator was closed")
 
     def _store(self) -> None:
         if not self._is_complete:
