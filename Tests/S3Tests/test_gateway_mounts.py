@@ -1,8 +1,37 @@
 """An object is the file that a mount sees."""
 
 import os
+import subprocess
 
-from gateways import Upload
+import httpx
+import pytest
+from botocore.exceptions import BotoCoreError
+
+from clusters import PLAIN_HTTP
+from gateways import MIB, Upload, fails
+
+
+class Mount:
+    def __init__(self, cluster, kind, name, path):
+        self.cluster, self.source, self.path = cluster, f"{kind}/{name}", path
+        self.options = []
+
+    def __enter__(self):
+        self.cluster.cli("mount", self.source, self.path, *self.options)
+        return self.path
+
+    def __exit__(self, *error):
+        self.cluster.cli("unmount", self.path)
+
+    def run(self, script):
+        """Runs a script in a new mount, which has no cached attributes."""
+        with self:
+            return subprocess.check_output(["sh", "-ec", script], cwd=self.path, text=True, umask=0o022)
+
+
+@pytest.fixture
+def mount(cluster, bucket, kind, tmp_path):
+    return Mount(cluster, kind, bucket.name, tmp_path)
 
 
 def test_mount_sees_objects_but_no_uploads(cluster, bucket, kind, tmp_path):
@@ -34,3 +63,106 @@ def test_etag_changes_when_a_write_preserves_size_and_mtime(cluster, bucket, kin
         cluster.cli("unmount", tmp_path)
     assert bucket.get("k") == b"new"
     assert bucket.head_object(Key="k")["ETag"] != tag
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="chown needs root")
+def test_objects_get_the_permissions_of_a_write_through_a_mount(bucket, mount):
+    mount.run("""mkdir team plain; chgrp 4321 team; chmod 2775 team; setfacl -dm g::rwx,o::---,u:1234:rwx team
+        chgrp 99 .; chmod g+s .; setfacl -dm u:77:rwx .
+        mkdir team/made; touch team/file plain/file plain/own plain/replaced
+        cd plain; chown 5:6 own replaced; chmod 600 own replaced; setfacl -m u:7:r own replaced""")
+    for directory in ["team", "plain"]:
+        bucket.put(f"{directory}/put")
+        bucket.copy_object(Key=f"{directory}/copy", CopySource=f"{bucket.name}/plain/own")
+        upload = Upload(bucket, f"{directory}/parts")
+        upload.complete(upload.part(1, b"x"))
+    bucket.put("team/new/large", bytes(16 * MIB + 1))
+    bucket.put("plain/replaced")
+    pending = Upload(bucket, "team/pending")
+    pending.part(1, b"secret")
+    pairs = [(f"{directory}/{name}", f"{directory}/file") for directory in ["team", "plain"] for name in ["put", "copy", "parts"]]
+    pairs += [("team/new", "team/made"), ("team/new/large", "team/file"), ("plain/replaced", "plain/own")]
+    with mount as root:
+        for pair in pairs:
+            found, wanted = (subprocess.check_output(["getfacl", "-n", name], cwd=root).splitlines()[1:] for name in pair)
+            assert found == wanted, pair
+    mount.options = ["--sub-path", "/.atoll-s3"]
+    with mount as staging:
+        assert any(path.stat().st_mode & 0o077 == 0 for path in [staging, staging / pending.id["UploadId"] / "1"])
+
+
+def test_listings_reads_and_deletions_agree_about_links(bucket, mount):
+    mount.run("""mkdir -p m/blobs m/snapshots/r1; cd m; printf x > blobs/h; ln -s ../../blobs/h snapshots/r1/config
+        ln -s snapshots/r1 latest; ln -s .. snapshots/up; ln -s missing dangling; ln -s loop loop; ln -s blobs/h latest.txt""")
+    keys = ["m/blobs/h", "m/latest.txt", "m/latest/config", "m/snapshots/r1/config"]
+    assert bucket.listing() == keys
+    assert [page["Contents"][0]["Key"] for page in bucket.pages("list_objects_v2", MaxKeys=1)] == keys
+    assert [bucket.get(key) for key in keys] == [b"x"] * 4
+    assert bucket.list_objects_v2(Prefix="m/latest/")["Contents"][0]["Key"] == "m/latest/config"
+    assert bucket.list_objects_v2(Prefix="m/snapshots/", Delimiter="/")["CommonPrefixes"] == [{"Prefix": "m/snapshots/r1/"}]
+    for key in ["m/snapshots/up/blobs/h", "m/dangling", "m/loop", "m/latest"]:
+        with fails("NoSuchKey"):
+            bucket.get(key)
+        bucket.delete_object(Key=key)
+    with fails("AccessDenied"):
+        bucket.delete_object(Key="m/latest/config")
+    with fails("InvalidArgument"):
+        bucket.put("m/latest")
+    assert bucket.listing() == keys
+    bucket.delete_object(Key="m/latest.txt")
+    assert bucket.get("m/blobs/h") == b"x"
+    for key in ["m/blobs/h", "m/snapshots/r1/config", "m/latest/"]:
+        bucket.delete_object(Key=key)
+    bucket.put("m/blobs/h")
+    assert bucket.listing() == ["m/blobs/h", "m/snapshots/r1/"]
+
+
+def test_deleting_keys_removes_only_directories_that_s3_made(bucket, mount):
+    bucket.put("adopted/k")
+    mount.run("mkdir -m 750 inbox; mkdir plain; touch plain/k; chmod 700 adopted")
+    bucket.put("inbox/deep/k")
+    bucket.delete_objects(Delete={"Objects": [{"Key": key} for key in bucket.listing()]})
+    assert mount.run("stat -c '%n %a' *").splitlines() == ["adopted 700", "inbox 750", "plain 755"]
+    bucket.delete_object(Key="plain/")
+    assert bucket.listing() == ["adopted/", "inbox/"]
+    bucket.delete_bucket()
+
+
+def test_tags_leave_the_etag_of_a_mounts_file(bucket, mount):
+    mount.run("echo old > k")
+    before = bucket.head_object(Key="k")["ETag"]
+    bucket.put_object_tagging(Key="k", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+    assert bucket.get_object(Key="k", IfMatch=before)["TagCount"] == 1
+    mount.run("echo new > k")
+    assert bucket.head_object(Key="k")["ETag"] != before
+
+
+@pytest.mark.parametrize("kind", ["nfs"])
+def test_download_breaks_off_when_the_file_is_rewritten(cluster, bucket, mount):
+    # More than the windows in flight and the socket buffers hold.
+    size = 48 * MIB
+    bucket.put("k", b"a" * size)
+    identifier = next(each["id"] for each in cluster.json("nfs", "list")["filesystems"] if each["name"] == bucket.name)
+    address = cluster.nodes[0]["endpoints"]["http"].removeprefix("http://")
+
+    def through_http(meanwhile):
+        url, headers = f"http://{address}/v1/filesystems/{identifier}/files/k", {"Authorization": f"Bearer {cluster.token}"}
+        with httpx.stream("GET", url, headers=headers, timeout=60, **PLAIN_HTTP) as response:
+            pieces = response.iter_raw()
+            first = next(pieces)
+            mount.run(meanwhile)
+            return first + b"".join(pieces)
+
+    def rewrite(byte):
+        return f"for at in 0 {size - 1}; do printf {byte} | dd of=k bs=1 seek=$at conv=notrunc status=none; done"
+
+    assert through_http("echo appended >> k") == b"a" * size
+    body = bucket.get_object(Key="k")["Body"]
+    mount.run("echo more >> k; chmod 600 k")
+    assert body.read().endswith(b"aappended\n")
+    with pytest.raises(httpx.TransportError):
+        through_http(rewrite("b"))
+    body = bucket.get_object(Key="k")["Body"]
+    mount.run(rewrite("c"))
+    with pytest.raises(BotoCoreError):
+        body.read()

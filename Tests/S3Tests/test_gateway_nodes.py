@@ -2,12 +2,15 @@
 
 import re
 import signal
+import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from botocore.exceptions import ReadTimeoutError
 
-from clusters import wait_for
-from gateways import MIB, PART, Gateway, Upload, concurrently, etag, fails, send
+from clusters import running_cluster, wait_for
+from gateways import MIB, PART, Gateway, Upload, assert_error, concurrently, etag, fails, send
+from servers import s3_client
 
 
 def start(deployment, **settings):
@@ -78,3 +81,80 @@ def test_node_without_a_replica_forwards(deploy, monkeypatch, tls):
             assert node.listing() == ["a +é", "empty"]
             with fails("NoSuchKey"):
                 node.get("k")
+
+
+def test_virtual_hosts(deploy, monkeypatch):
+    deployment = deploy(2)
+    gateway = start(deployment, domains=["s3.test"])
+    # Every name leads to the second node, which forwards to the primary region.
+    bucket = gateway.create("nfs", "data", "--primary", "region-1")
+    resolve, address = socket.getaddrinfo, deployment.nodes[1].host
+    monkeypatch.setattr(socket, "getaddrinfo", lambda host, *rest: resolve(host if host.startswith("127.") else address, *rest))
+
+    def client(domain, style, **config):
+        return s3_client(f"http://{domain}:7490", *gateway.key, s3={"addressing_style": style}, **config)
+
+    for domain in ["localhost", "s3.test"]:
+        client(domain, "virtual").put_object(Bucket="data", Key=domain, Body=b"x")
+        assert client(domain, "path").get_object(Bucket="data", Key=domain)["Body"].read() == b"x"
+    assert client("s3.test", "virtual").list_objects_v2(Bucket="data")["KeyCount"] == 2
+    for version in ["s3", "s3v4"]:
+        signer = client("s3.test", "virtual", signature_version=version)
+        url = signer.generate_presigned_url("get_object", {"Bucket": "data", "Key": "localhost"})
+        assert url.startswith("http://data.s3.test") and send("GET", url).content == b"x"
+    for code, name, key, body in [
+        ("InvalidRequest", "data", "key", b"x"),
+        ("InvalidRequest", "data", "data/key", b"x"),
+        ("MalformedXML", "absent", "key", b"x"),
+        ("InvalidRequest", "absent", "key", b""),
+    ]:
+        with fails(code):
+            client("other.test", "virtual").put_object(Bucket=name, Key=key, Body=body)
+    assert bucket.listing() == ["localhost", "s3.test"]
+    client("s3.test", "virtual").create_bucket(Bucket="new")
+    assert [each["Name"] for each in client("other.test", "path").list_buckets()["Buckets"]] == ["data", "new"]
+
+
+def test_cors(deploy):
+    origins = ["http://localhost:3000", "https://*.app.test"]
+    bucket = start(deploy(), cors_origins=origins).create("volume", "data")
+    url = bucket.client.generate_presigned_url("put_object", {"Bucket": "data", "Key": "k"})
+    asking = {"Access-Control-Request-Method": "PUT", "Access-Control-Request-Headers": "content-type"}
+    for origin in ["http://localhost:3000", "https://a.app.test"]:
+        replies = [
+            send("OPTIONS", url, {"Origin": origin, **asking}),
+            *(send(method, url, {"Origin": origin}) for method in ["PUT", "GET"]),
+        ]
+        assert [(each.status_code, each.headers["Access-Control-Allow-Origin"]) for each in replies] == [(200, origin)] * 2 + [
+            (403, origin)
+        ]
+        assert replies[0].headers["Access-Control-Allow-Headers"] == "content-type"
+        assert "ETag" in replies[1].headers["Access-Control-Expose-Headers"]
+    for origin in ["http://localhost:30001", "https://app.test", "https://a.app.test.other.test", "null"]:
+        assert_error(send("OPTIONS", url, {"Origin": origin, **asking}), 403, "AccessForbidden")
+        assert "Access-Control-Allow-Origin" not in send("PUT", url, {"Origin": origin}).headers
+    assert bucket.get_bucket_cors()["CORSRules"][0]["AllowedOrigins"] == origins
+
+
+def test_small_requests_run_in_the_primary_region(tmp_path):
+    with running_cluster(tmp_path / "cluster", regions=["near", "far"]) as cluster:
+        nodes = sorted(cluster.nodes, key=lambda node: node["region"])
+        gateway = Gateway(cluster, [f"http://{node['endpoints']['s3']}" for node in nodes])
+        bucket = gateway.create("nfs", "data", "--primary", "near")
+        metrics = f"http://{nodes[1]['endpoints']['http'].removeprefix('http://')}/metrics"
+        bucket.put("a/b/k", b"x")
+        wait_for(lambda: re.search(r"^atoll_s3_requests_total\S*200\S* 1\b", send("GET", metrics).text, re.MULTILINE), timeout=10)
+        assert bucket.raw("GET", "a/b/k", {"If-None-Match": etag(b"x")}).status_code == 304
+        bucket.put("large", PART)
+        assert (bucket.get("large"), bucket.get("large", Range="bytes=1-2")) == (PART, PART[1:3])
+        cluster.cli("fault", "isolate", "far")
+        with pytest.raises(ReadTimeoutError):
+            bucket.using(gateway.key, read_timeout=1).head_object(Key="a/b/k")
+
+
+def test_primary_region_without_an_s3_listener(deploy):
+    deployment = deploy(2)
+    deployment.nodes[1].config["s3"] = {"port": 7490}
+    bucket = Gateway(deployment.start(), [f"http://{deployment.nodes[1].host}:7490"]).create("nfs", "data", "--primary", "region-1")
+    bucket.put("k", b"x")
+    assert bucket.get("k") == b"x"

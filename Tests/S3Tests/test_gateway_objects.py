@@ -162,9 +162,9 @@ def test_keys_that_cannot_be_paths(bucket):
 
 @pytest.mark.long(kind="volume")
 def test_other_features_are_not_implemented(bucket):
-    for path in ["?policy", "?lifecycle", "?versioning", "?cors", "k?acl", "k?tagging"]:
+    for path in ["?policy", "?lifecycle", "?versioning", "?cors", "k?acl", "?tagging"]:
         assert_error(bucket.raw("PUT", path, {}), 501, "NotImplemented")
-    for option in [{"ACL": "public-read"}, {"ServerSideEncryption": "AES256"}, {"Tagging": "a=b"}]:
+    for option in [{"ACL": "public-read"}, {"ServerSideEncryption": "AES256"}, {"StorageClass": "GLACIER"}]:
         with fails("NotImplemented"):
             bucket.put("k", **option)
     assert bucket.listing() == []

@@ -7,19 +7,22 @@ package struct S3Error: Error, Hashable, Sendable {
         case invalidRequest, invalidURI, keyTooLongError, malformedXML, maxMessageLengthExceeded, metadataTooLarge, methodNotAllowed
         case missingContentLength, noSuchBucket, noSuchKey, noSuchUpload, notImplemented, preconditionFailed, quotaExceeded
         case requestHeaderSectionTooLarge, requestTimeTooSkewed, serviceUnavailable, signatureDoesNotMatch, slowDown
-        case xAmzContentSHA256Mismatch
+        case xAmzContentSHA256Mismatch, accessForbidden, badRequest, invalidPartNumber, invalidTag
+        case noSuchBucketPolicy, noSuchConfiguration, noSuchCORSConfiguration, noSuchLifecycleConfiguration, noSuchTagSet
+        case noSuchPublicAccessBlockConfiguration, noSuchWebsiteConfiguration, objectLockConfigurationNotFoundError
+        case ownershipControlsNotFoundError, replicationConfigurationNotFoundError, serverSideEncryptionConfigurationNotFoundError
 
         package var name: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
 
         package var status: Int {
             switch self {
-            case .accessDenied, .invalidAccessKeyId, .quotaExceeded, .requestTimeTooSkewed, .signatureDoesNotMatch: 403
-            case .noSuchBucket, .noSuchKey, .noSuchUpload: 404
+            case .accessDenied, .accessForbidden, .invalidAccessKeyId, .quotaExceeded, .requestTimeTooSkewed, .signatureDoesNotMatch: 403
+            case _ where rawValue.hasPrefix("noSuch") || rawValue.hasSuffix("NotFoundError"): 404
             case .methodNotAllowed: 405
             case .bucketNotEmpty, .conditionalRequestConflict: 409
             case .missingContentLength: 411
             case .preconditionFailed: 412
-            case .invalidRange: 416
+            case .invalidRange, .invalidPartNumber: 416
             case .internalError: 500
             case .notImplemented: 501
             case .serviceUnavailable, .slowDown: 503
@@ -31,8 +34,11 @@ package struct S3Error: Error, Hashable, Sendable {
 
     package let code: Code
     package let message: String
+    /// Further elements of the error document.
+    package let details: [XML]
 
-    package init(_ code: Code, _ message: String) {
+    package init(_ code: Code, _ message: String, details: [XML] = []) {
+        self.details = details
         self.code = code
         self.message = message
     }

@@ -1,10 +1,12 @@
 internal import CExpat
 
-/// An element of an S3 document. Attributes are ignored.
+/// An element of an S3 document. The parser ignores attributes.
 package struct XML: Hashable, Sendable {
     package let name: String
     package var text = ""
     package var children: [XML] = []
+    /// Written as it is after the name, so it must be a constant.
+    package var attributes = ""
 
     /// Nil children are omitted.
     package init(_ name: String, _ children: [XML?]) {
@@ -24,12 +26,12 @@ package struct XML: Hashable, Sendable {
     /// As in S3, every document except an error declares the namespace.
     package var document: [UInt8] {
         var out = Array("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".utf8)
-        write(to: &out, attributes: name == "Error" ? "" : " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"")
+        write(to: &out, namespace: name == "Error" ? "" : " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"")
         return out
     }
 
-    private func write(to out: inout [UInt8], attributes: String = "") {
-        out += "<\(name)\(attributes)>".utf8
+    private func write(to out: inout [UInt8], namespace: String = "") {
+        out += "<\(name)\(namespace)\(attributes)>".utf8
         for byte in text.utf8 {
             switch byte {
             case UInt8(ascii: "<"): out += "&lt;".utf8

@@ -10,19 +10,28 @@ import NIOHTTP1
 import NodeAPI
 import Primitives
 import S3Protocol
+import Synchronization
 import Transport
 
-/// Relays requests for a volume that has no replica here. The request is unchanged, so the other node verifies the client's signature.
-struct S3Forwarder: Sendable {
+/// Relays requests for a volume that has no replica here, and small requests for a network file system in another region. The request
+/// is unchanged, so the other node verifies the client's signature.
+final class S3Forwarder: Sendable {
+    /// The bucket of a virtual-hosted request. An older version would misread such a request; it refuses this unsigned header instead.
+    static let virtualHostHeader = "x-amz-atoll-virtual-host"
+    /// The status with which a primary region declines a relayed GET of more than one window.
+    static let declined = 421
     private static let hopHeaders: Set<String> = ["connection", "keep-alive", "transfer-encoding", "host"]
 
     private let service: any NodeService
     private let node: NodeID
     private let scheme: String
     private let client: APIClient
+    private let shaper: LinkShaper
+    /// Whether nodes in a primary region take relayed requests, and until when that answer is used.
+    private let probes = Mutex<[NodeID: (accepts: Bool, until: ContinuousClock.Instant)]>([:])
 
-    init(service: any NodeService, config: NodeConfig) {
-        self.service = service
+    init(service: any NodeService, config: NodeConfig, shaper: LinkShaper) {
+        (self.service, self.shaper) = (service, shaper)
         node = NodeID(config.node.id)
         scheme = config.s3?.tls == true ? "https://" : "http://"
         var options = APIClientOptions(connectTimeout: .seconds(2), retryFor: .zero, connectionLimit: config.http.requestLimit)
@@ -45,43 +54,91 @@ struct S3Forwarder: Sendable {
     }
 
     func forward(_ request: S3Request, to nodes: [NodeID]) async throws -> Reply {
-        let members = request.header(APIHeader.hops) == nil ? await service.status().liveMembers(among: nodes) : []
-        let origins = members.compactMap { $0.endpoints.first { $0.name == "s3" } }.map { scheme + $0.address }
-        let body = SharedBody(request.http.body)
+        let members = request.isForwarded ? [] : await service.status().liveMembers(among: nodes)
+        let length = request.header("content-length").flatMap { Int64($0) }
+        let hasBody = length != nil || request.header("transfer-encoding") != nil
+        let shared = SharedBody(request.http.body)
+        let body: HTTPClientRequest.Body? = hasBody ? .stream(shared, length: length.map { .known($0) } ?? .unknown) : nil
         do {
-            let reply = try await relay(request, body, to: origins)
-            await body.close()
-            return reply
+            for member in members {
+                guard let reply = try await relay(request, body, to: member, within: .seconds(hasBody ? 86_400 : 120)) else { continue }
+                await shared.close()
+                return reply
+            }
+            throw S3Error(.serviceUnavailable, "No node with a replica of the volume is reachable on its S3 port.")
         } catch {
-            await body.close()
+            await shared.close()
             throw error
         }
     }
 
-    private func relay(_ request: S3Request, _ body: SharedBody, to origins: [String]) async throws -> Reply {
-        let length = request.header("content-length").flatMap { Int64($0) }
-        let hasBody = length != nil || request.header("transfer-encoding") != nil
-        for origin in origins {
-            var copy = HTTPClientRequest(url: origin + (request.http.head.path ?? "/"))
-            copy.method = HTTPMethod(rawValue: request.http.method.rawValue)
-            if hasBody { copy.body = .stream(body, length: length.map { .known($0) } ?? .unknown) }
+    /// Runs a request in the primary region of its network file system, where its many steps cost no wide-area round trip. Returns nil
+    /// if this node must run it. Large bodies stay on the links between nodes, which use several flows.
+    func forwardToPrimary(_ request: inout S3Request, of bucket: FilesystemRecord) async throws -> Reply? {
+        let isStreamed = request.header("transfer-encoding") != nil
+        let declared = request.header(isStreamed ? "x-amz-decoded-content-length" : "content-length") ?? (isStreamed ? "" : "0")
+        guard bucket.kind == .nfs, bucket.plan.home != shaper.region, !request.isForwarded, let size = Int(declared),
+            size <= Tree.windowBytes
+        else { return nil }
+        // The framing of a chunked body comes on top of its declared size.
+        guard let bytes = try? await request.http.collectBody(upTo: 2 * Tree.windowBytes) else { throw Payload.incomplete }
+        let body: HTTPClientRequest.Body? = isStreamed ? .stream(request.http.body, length: .unknown) : size > 0 ? .bytes(bytes) : nil
+        for member in await service.status().liveMembers(among: bucket.plan.voters.map(\.node)) where member.status == "alive" {
+            if await acceptsRelays(member), let reply = try await relay(request, body, to: member, within: .seconds(120)) {
+                return reply.status == Self.declined ? nil : reply
+            }
+        }
+        return nil
+    }
+
+    /// False if the node's S3 port is closed or its certificate is refused, and for an older version, which knows no OPTIONS request.
+    private func acceptsRelays(_ member: NodeStatus.Member) async -> Bool {
+        if let known = probes.withLock({ $0[member.id] }), .now < known.until { return known.accepts }
+        let response = try? await send(to: member, path: "/", within: .seconds(3)) { $0.method = .OPTIONS }
+        let body = try? await response?.body.collect(upTo: 4_096)
+        let accepts = body.flatMap { XML(parsing: Array(buffer: $0)) }?["Code"] == S3Error.Code.badRequest.name
+        probes.withLock { $0[member.id] = (accepts, .now + .seconds(30)) }
+        return accepts
+    }
+
+    /// Nil if the request was not sent. In a local cluster, it is subject to the delay and the partitions of the link.
+    private func send(to member: NodeStatus.Member, path: String, within limit: Duration, _ fill: (inout HTTPClientRequest) -> Void)
+        async throws -> HTTPClientResponse?
+    {
+        guard let address = member.endpoints.first(where: { $0.name == "s3" })?.address,
+            let delays = shaper.delays(to: LinkEnd(node: member.id, region: member.region))
+        else { return nil }
+        var request = HTTPClientRequest(url: scheme + address + path)
+        fill(&request)
+        if delays.out > .zero { try await Task.sleep(for: delays.out) }
+        let response = try await client.sharingConnections(address: scheme + address, token: "").relay(request, within: limit)
+        if delays.back > .zero { try await Task.sleep(for: delays.back) }
+        return response
+    }
+
+    private func relay(_ request: S3Request, _ body: HTTPClientRequest.Body?, to member: NodeStatus.Member, within limit: Duration)
+        async throws -> Reply?
+    {
+        let response = try await send(to: member, path: request.http.head.path ?? "/", within: limit) { copy in
+            (copy.method, copy.body) = (HTTPMethod(rawValue: request.http.method.rawValue), body)
             copy.headers = ["host": request.header("host") ?? "", APIHeader.hops: "1"]
             for field in request.http.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.text)
             }
-            let limit = Duration.seconds(hasBody ? 86_400 : 120)
-            guard let response = try await client.sharingConnections(address: origin, token: "").relay(copy, within: limit) else {
-                continue
-            }
-            var reply = Reply(status: Int(response.status.code))
-            for (name, value) in response.headers where !Self.hopHeaders.contains(name.lowercased()) { reply[name] = value }
-            if request.http.method == .get {
-                reply.stream = { emit in for try await piece in response.body { try await emit(piece) } }
-            } else {
-                reply.body = try await response.body.collect(upTo: 16 << 20)
-            }
-            return reply
+            if let bucket = request.virtualHost { copy.headers.replaceOrAdd(name: Self.virtualHostHeader, value: bucket) }
         }
-        throw S3Error(.serviceUnavailable, "No node with a replica of the volume is reachable on its S3 port.")
+        guard let response else { return nil }
+        var reply = Reply(status: Int(response.status.code))
+        // The CORS policy is that of the node that the browser called.
+        for (name, value) in response.headers
+        where !Self.hopHeaders.contains(name.lowercased()) && !name.lowercased().hasPrefix("access-control-") {
+            reply[name] = value
+        }
+        if request.http.method == .get {
+            reply.stream = { emit in for try await piece in response.body { try await emit(piece) } }
+        } else {
+            reply.body = try await response.body.collect(upTo: 16 << 20)
+        }
+        return reply
     }
 }

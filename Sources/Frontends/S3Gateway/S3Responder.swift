@@ -7,6 +7,7 @@ import NIOCore
 import NodeAPI
 import Primitives
 import S3Protocol
+import Transport
 
 /// Authenticates, authorises and routes a request, and writes its response.
 struct S3Responder: Sendable {
@@ -17,13 +18,16 @@ struct S3Responder: Sendable {
     private let service: any NodeService
     private let forwarder: S3Forwarder
     private let directories = SortedDirectories()
+    private let hosts: HostNames
+    private let cors: CORSPolicy
     private let logger: Logger
 
-    init(service: any NodeService, config: NodeConfig, logger: Logger) {
+    init(service: any NodeService, config: NodeConfig, shaper: LinkShaper, logger: Logger) {
         (self.service, self.logger) = (service, logger)
         load = S3Load(limit: config.http.requestLimit)
         writer = BucketWriter(service: service)
-        forwarder = S3Forwarder(service: service, config: config)
+        forwarder = S3Forwarder(service: service, config: config, shaper: shaper)
+        (hosts, cors) = (HostNames(config), CORSPolicy(origins: config.s3?.corsOrigins ?? []))
     }
 
     func shutdown() async { await forwarder.shutdown() }
@@ -34,7 +38,7 @@ struct S3Responder: Sendable {
         var reply: Reply
         do {
             try load.begin()
-            let handler = try await admit(S3Request(http))
+            let handler = try await admit(S3Request(http, hosts: hosts))
             if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
             awaitsContinue = false
             reply = try await handler()
@@ -48,36 +52,48 @@ struct S3Responder: Sendable {
         if awaitsContinue { reply["Connection"] = "close" }
         if reply["x-amz-request-id"] == nil { reply["x-amz-request-id"] = id }
         (reply["Date"], reply["Server"]) = (WallTime.now().httpDate, "Atoll")
+        cors.share(&reply, with: http)
         try await reply.write(to: output, channel, isHead: http.method == .head)
     }
 
     /// Does every check that needs neither the body nor a session.
     private func admit(_ unsigned: S3Request) async throws -> Handler {
         var request = unsigned
+        guard request.http.method != .options else { return { try cors.preflight(request.http) } }
         let token = try await Authenticator(service: service).authenticate(&request)
-        let operation = try S3Operation(request)
         let buckets = Buckets(service: service, token: token)
+        try await buckets.checkAddressing(of: request)
+        let operation = try S3Operation(request)
         switch operation {
-        case .listBuckets: return { await buckets.list(prefix: request.query("prefix") ?? "") }
-        case .createBucket: return { try await buckets.create(request.bucket) }
+        case .listBuckets: return { try await buckets.list(request) }
+        case .createBucket: return { try await buckets.create(request) }
         default: break
         }
         let bucket = try await buckets.find(request.bucket, write: ![.get, .head].contains(request.http.method))
         let source = try await CopySource(request, buckets)
         if request.http.method == .put, source == nil { _ = try request.objectSize() }
+        switch operation {
+        case .headBucket: return { buckets.head() }
+        case .getBucketSetting(let setting): return { Reply(try setting.document(for: request, cors: cors)) }
+        default: break
+        }
         if let nodes = try forwarder.destinations(for: [bucket] + [source?.bucket].compactMap { $0 }) {
             return { try await forwarder.forward(request, to: nodes) }
         }
-        let call = S3Call(request: request, bucket: bucket.id, source: source, service: service, writer: writer)
         return {
-            switch operation {
-            case .listBuckets, .createBucket, .headBucket: Reply()
+            // A copy may move gigabytes.
+            if source == nil, let reply = try await forwarder.forwardToPrimary(&request, of: bucket) { return reply }
+            let call = S3Call(request: request, bucket: bucket.id, source: source, service: service, writer: writer)
+            return switch operation {
+            case .listBuckets, .createBucket, .headBucket, .getBucketSetting: Reply()
             case .deleteBucket: try await buckets.delete(bucket)
-            case .getBucketLocation: Reply(XML("LocationConstraint", []))
-            case .getBucketVersioning: Reply(XML("VersioningConfiguration", []))
             case .listObjects: try await ListObjects(call, directories).run()
             case .getObject: try await ObjectReads(call: call).get()
-            case .getObjectTagging: try await ObjectReads(call: call).tags()
+            case .getObjectTagging: try await ObjectTagging(call: call).get()
+            case .putObjectTagging: try await ObjectTagging(call: call).put()
+            case .deleteObjectTagging: try await ObjectTagging(call: call).delete()
+            case .getObjectACL: try await ObjectReads(call: call).acl()
+            case .getObjectLock: throw S3Error(.invalidRequest, "Bucket is missing Object Lock Configuration")
             case .putObject: try await ObjectWrites(call: call).put()
             case .deleteObject: try await ObjectDeletes(call: call).deleteOne()
             case .deleteObjects: try await ObjectDeletes(call: call).deleteMany()
@@ -99,6 +115,8 @@ struct S3Call: Sendable {
     let source: CopySource?
     let service: any NodeService
     let writer: BucketWriter
+
+    func object() async throws -> S3Object { try await reading { try await $0.existingObject(request.key) } }
 
     func reading<Value>(_ body: (Tree) async throws -> Value) async throws -> Value {
         try await Tree(bucket, service, readOnly: true).closing(after: body)

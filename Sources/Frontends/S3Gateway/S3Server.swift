@@ -27,10 +27,11 @@ package final class S3Server: Sendable {
 
     /// Returns when the port is bound. With a `certificate` it serves HTTPS.
     package static func start(
-        service: any NodeService, config: NodeConfig, settings: S3Settings, certificate: ServerCertificate?, logger: Logger
+        service: any NodeService, config: NodeConfig, settings: S3Settings, certificate: ServerCertificate?, shaper: LinkShaper,
+        logger: Logger
     ) async throws -> S3Server {
         let host = settings.host ?? config.listen.host
-        let responder = S3Responder(service: service, config: config, logger: logger)
+        let responder = S3Responder(service: service, config: config, shaper: shaper, logger: logger)
         var quiet = logger
         quiet.logLevel = max(logger.logLevel, .warning)
         let (ports, announce) = AsyncStream.makeStream(of: Int.self, bufferingPolicy: .bufferingNewest(1))

@@ -9,7 +9,7 @@ import NodeCore
 import Primitives
 package import Storage
 import Synchronization
-import Transport
+package import Transport
 
 /// A node that could not start: what, of what, why.
 package struct NodeStartError: Error, Sendable, CustomStringConvertible {
@@ -31,7 +31,7 @@ package final class LiveNode: Sendable {
     let loop: NodeLoop
     let network: PeerNetwork
     let gossip: GossipSocket
-    let shaper: LinkShaper
+    package let shaper: LinkShaper
     let data: DataPlane
     let log: WriteAheadLog
     let directory: DataDirectory

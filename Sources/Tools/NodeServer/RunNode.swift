@@ -138,7 +138,8 @@ private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) 
 private func startS3(_ node: LiveNode, _ config: NodeConfig, certificate: ServerCertificate?, _ logger: Logger) async throws -> S3Server? {
     guard let settings = config.s3 else { return nil }
     let server = try await S3Server.start(
-        service: node, config: config, settings: settings, certificate: settings.tls ? certificate : nil, logger: logger)
+        service: node, config: config, settings: settings, certificate: settings.tls ? certificate : nil, shaper: node.shaper,
+        logger: logger)
     node.addMetrics { server.metrics }
     node.announce("s3", address: HostPort(host: config.advertisedHost(for: settings.host), port: server.port).description)
     return server

@@ -49,43 +49,55 @@ struct KeyWalk {
     /// Only greater keys and prefixes are returned.
     let marker: [UInt8]
     let limit: Int
+    /// Bounds the walk, because links can multiply the prefixes exponentially.
+    var linkedDirectoriesLeft = 100_000
 
-    func run() async throws -> [Item] {
+    mutating func run() async throws -> [Item] {
         let base = Array(filter.prefix[..<(filter.prefix.lastIndex(of: .slash).map { $0 + 1 } ?? 0)])
         guard let path = base.isEmpty ? .root : try? ObjectKey(String(decoding: base, as: UTF8.self)).path else { return [] }
         var items: [Item] = []
-        try await visit(path, key: base, &items)
+        try await visit(KeyDirectory.at(path, in: tree), key: base, &items)
         return items
     }
 
-    private func visit(_ path: FilePath, key base: [UInt8], _ items: inout [Item]) async throws {
-        guard let directory = try await tree.stat(path, followLinks: false), directory.type == .directory else { return }
+    private mutating func visit(_ directory: KeyDirectory?, key base: [UInt8], _ items: inout [Item]) async throws {
+        guard let directory, let attributes = try await tree.stat(directory.path) else { return }
+        if directory.isBehindLink { linkedDirectoriesLeft -= 1 }
+        guard linkedDirectoriesLeft > 0 else { throw S3Error(.invalidRequest, "The listing follows too many links. Use a longer prefix.") }
         if base.starts(with: filter.prefix), marker.lexicographicallyPrecedes(base),
-            try await tree.object(at: path, isDirectory: true) != nil
+            try await tree.object(at: directory.path, isDirectory: true) != nil
         {
-            items.append(Item(key: base, path: path))
+            items.append(Item(key: base, path: directory.path))
         }
-        let names = try await directories.names(in: directory, tree)
+        let names = try await directories.names(in: attributes, tree)
         for name in names[start(in: names, below: base)...] {
-            let key = base + name
+            let key = base + name.bytes
             guard items.count < limit, key.starts(with: filter.prefix) else { return }
             guard key.count <= ObjectKey.lengthLimit else { continue }
             if let common = filter.commonPrefix(of: key) {
-                if (items.last?.key ?? marker).lexicographicallyPrecedes(common) { items.append(Item(key: common, path: nil)) }
-            } else if name.last == .slash {
-                try await visit(directory.path.appending(name.dropLast()), key: key, &items)
-            } else {
-                items.append(Item(key: key, path: directory.path.appending(name)))
+                guard (items.last?.key ?? marker).lexicographicallyPrecedes(common), try await exists(name, in: directory) else { continue }
+                items.append(Item(key: common, path: nil))
+            } else if key.last == .slash {
+                try await visit(directory.child(name.bytes.dropLast(), in: tree), key: key, &items)
+            } else if try await exists(name, in: directory) {
+                items.append(Item(key: key, path: directory.path.appending(name.bytes)))
             }
         }
     }
 
+    /// Whether a link leads to the kind of object that its name stands for.
+    private func exists(_ name: SortedDirectories.Name, in directory: KeyDirectory) async throws -> Bool {
+        guard name.isLink else { return true }
+        if name.bytes.last == .slash { return try await directory.child(name.bytes.dropLast(), in: tree) != nil }
+        return try await tree.stat(directory.path.appending(name.bytes))?.type == .file
+    }
+
     /// The first name that can have a wanted key, by binary search.
-    private func start(in names: [[UInt8]], below base: [UInt8]) -> Int {
+    private func start(in names: [SortedDirectories.Name], below base: [UInt8]) -> Int {
         var (low, high) = (0, names.count)
         while low < high {
             let middle = (low + high) / 2
-            let key = base + names[middle]
+            let key = base + names[middle].bytes
             let passesMarker = marker.lexicographicallyPrecedes(key) || (key.last == .slash && marker.starts(with: key))
             if passesMarker, !key.lexicographicallyPrecedes(filter.prefix) { high = middle } else { low = middle + 1 }
         }

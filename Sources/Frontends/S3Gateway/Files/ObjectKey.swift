@@ -7,6 +7,8 @@ struct ObjectKey: Sendable {
 
     let path: FilePath
     let isDirectory: Bool
+    /// The last component of the path.
+    var name: [UInt8] { path.name ?? [] }
 
     init(_ key: String) throws {
         var names = key.utf8.split(separator: .slash, omittingEmptySubsequences: false).map { Array($0) }

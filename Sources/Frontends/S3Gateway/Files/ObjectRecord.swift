@@ -20,6 +20,9 @@ struct ObjectRecord: Sendable {
     var size: UInt64
     var modified = WallTime.now()
     var headers: [String: String] = [:]
+    var tags = TagSet()
+    /// Nil if the object is one part.
+    var parts: PartLayout?
     var algorithm: Checksum.Algorithm?
     /// In base64.
     var checksum: String?
@@ -52,6 +55,8 @@ struct ObjectRecord: Sendable {
         algorithm = json["algorithm"]?.text.flatMap { Checksum.Algorithm(rawValue: $0) }
         (checksum, isComposite) = (json["checksum"]?.text, (try? json.bool("composite")) ?? false)
         (upload, key, fingerprint) = (json["upload"]?.text, json["key"]?.text, json["fingerprint"]?.text)
+        tags = (try? TagSet(stored: json.strings("tags"))) ?? TagSet()
+        parts = json["parts"]?.text.flatMap { PartLayout(stored: $0, total: file.size) }
         // Any writer of the file can set the attribute, so it must not choose arbitrary headers.
         for (name, value) in ((try? json.strings("headers")) ?? []).map({ S3Request.cut($0, at: ":") })
         where name.hasPrefix(Self.metadataPrefix) || Self.standardHeaders.contains(name) {
@@ -66,10 +71,11 @@ struct ObjectRecord: Sendable {
                 $0.field("size", size)
                 $0.field("mtime_ns", modified.nanoseconds)
                 if !headers.isEmpty { $0.field("headers", strings: headers.map { "\($0):\($1)" }.sorted()) }
+                if !tags.stored.isEmpty { $0.field("tags", strings: tags.stored) }
                 if isComposite { $0.field("composite", true) }
                 for case (let name, let value?) in [
                     ("algorithm", algorithm?.rawValue), ("checksum", checksum), ("upload", upload), ("key", key),
-                    ("fingerprint", fingerprint),
+                    ("fingerprint", fingerprint), ("parts", parts?.stored),
                 ] {
                     $0.field(name, value)
                 }

@@ -9,32 +9,40 @@ final class SortedDirectories: Sendable {
     /// Bound of the cached names, beyond those of the newest directory.
     private static let nameLimit = 1_000_000
 
+    struct Name: Sendable {
+        /// Ends in a slash for a directory.
+        let bytes: [UInt8]
+        var isLink = false
+    }
+
     private struct Key: Hashable {
         let bucket: FilesystemID
         let inode: InodeID
     }
 
     private struct Cache {
-        var directories = LRUTable<Key, (attributes: FileAttributes, names: [[UInt8]])>()
+        var directories = LRUTable<Key, (attributes: FileAttributes, names: [Name])>()
         var names = 0
     }
 
     private let cache = Mutex(Cache())
 
-    /// The name of a directory ends in a slash. Special files, and names that are not UTF-8, are omitted.
-    func names(in directory: FileAttributes, _ tree: Tree) async throws -> [[UInt8]] {
+    /// A link is returned both as a file and as a directory, because its target can change while the directory does not.
+    /// Special files, and names that are not UTF-8, are omitted.
+    func names(in directory: FileAttributes, _ tree: Tree) async throws -> [Name] {
         let key = Key(bucket: tree.bucket, inode: directory.inode)
         if let known = cache.withLock({ $0.directories.use(key) }), known.attributes == directory { return known.names }
-        let names = try await tree.entries(of: directory.path) { entry -> [UInt8]? in
+        let names = try await tree.entries(of: directory.path) { entry -> [Name]? in
             guard String(validating: entry.name, as: UTF8.self) != nil else { return nil }
             // A leader of an older version lists it.
             if directory.inode == .root, entry.name == FilePath.s3Staging.name { return nil }
             switch entry.attributes.type {
-            case .directory: return entry.name + [.slash]
-            case .file, .symlink: return entry.name
+            case .directory: return [Name(bytes: entry.name + [.slash])]
+            case .file: return [Name(bytes: entry.name)]
+            case .symlink: return [Name(bytes: entry.name, isLink: true), Name(bytes: entry.name + [.slash], isLink: true)]
             default: return nil
             }
-        }.sorted { $0.lexicographicallyPrecedes($1) }
+        }.joined().sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }
         cache.withLock { cache in
             cache.names -= cache.directories.remove(key)?.names.count ?? 0
             guard names.count > Self.cachedFrom else { return }

@@ -1,5 +1,6 @@
 import FileAPI
 import FileService
+import HTTPAPI
 import NIOCore
 import NodeAPI
 import Primitives
@@ -19,7 +20,6 @@ extension FileAttributes {
 /// A session on a bucket's file system, at its latest state.
 struct Tree: Sendable {
     static let windowBytes = 1 << 20
-    private static let windowsInFlight = 4
     private static let timeout = Duration.seconds(30)
 
     let bucket: FilesystemID
@@ -96,7 +96,10 @@ struct Tree: Sendable {
         throw S3Error(.slowDown, "The object keeps being replaced.")
     }
 
-    func object(_ key: ObjectKey) async throws -> S3Object? { try await object(at: key.path, isDirectory: key.isDirectory) }
+    func object(_ key: ObjectKey) async throws -> S3Object? {
+        guard let directory = try await KeyDirectory.at(key.isDirectory ? key.path : key.path.parent, in: self) else { return nil }
+        return try await object(at: key.isDirectory ? directory.path : directory.path.appending(key.name), isDirectory: key.isDirectory)
+    }
 
     func existingObject(_ text: String) async throws -> S3Object {
         guard let key = try? ObjectKey(text), let object = try await object(key) else { throw S3Error.noSuchKey }
@@ -106,6 +109,21 @@ struct Tree: Sendable {
     func isEmpty(_ directory: FilePath) async throws -> Bool {
         guard case .entries(let entries, _)? = try await ifPresent(.list(path: directory, cookie: 0, limit: 1)) else { return false }
         return entries.isEmpty
+    }
+
+    /// Whether nothing is left but directories that are not markers, as after deleting every key that a listing returned.
+    func hasOnlyPlainDirectories() async throws -> Bool {
+        guard let root = try await stat(.root) else { return false }
+        var (pending, seen) = ([root], [FileAttributes]())
+        while let directory = pending.popLast() {
+            seen.append(directory)
+            for entry in try await entries(of: directory.path) {
+                guard entry.attributes.type == .directory, try await storedRecord(of: entry.attributes) == nil else { return false }
+                pending.append(entry.attributes)
+            }
+        }
+        // A file may have been moved to a directory that the walk had passed.
+        return try await seen.concurrently { try await stat($0.path)?.changeID == $0.changeID }.allSatisfy { $0 }
     }
 
     /// In no useful order. Empty if the directory does not exist.
@@ -146,7 +164,8 @@ struct Tree: Sendable {
 
     /// Creates a file, with its parents, from what `produce` emits. Nothing is created if that throws.
     func write(_ path: FilePath, from produce: (Emit) async throws -> ObjectRecord) async throws -> ObjectRecord {
-        let handle = try await session.open(path, .replace(mode: 0o644, refuseExisting: false)).handle
+        let mode = try await Permissions(tree: self).prepareStaging()
+        let handle = try await session.open(path, .replace(mode: mode, refuseExisting: false)).handle
         var offset: UInt64 = 0
         // One write at a time keeps them in order, and overlaps with producing the next window.
         var writing: Task<Void, any Error>?
@@ -179,29 +198,26 @@ struct Tree: Sendable {
             while done < source.file.size {
                 let range = RangeCopy(source: done, target: source.start + done, length: source.file.size - done)
                 let outcome = try await session.perform(.copyRange(from: source.file.path, to: path, range))
-                guard case .copied(let length) = outcome.value, length > 0 else { throw Self.truncated }
+                guard case .copied(let length) = outcome.value, length > 0 else { throw Self.changed }
                 done += length
             }
+            try await verify(source.file)
         }
     }
 
-    func read(_ handle: HandleID, window range: Range<UInt64>) async throws -> ByteBuffer {
-        let data = try await session.read(handle, offset: range.lowerBound, length: range.count).data
-        guard data.readableBytes == range.count else { throw Self.truncated }
-        return data
-    }
+    /// Fails if the file is no longer in this version.
+    func verify(_ file: FileAttributes) async throws { try await verify(VersionGuard(file, in: session)) }
 
-    func read(_ handle: HandleID, _ range: Range<UInt64>, _ emit: Emit) async throws {
-        var reading: [Task<ByteBuffer, any Error>] = []
-        defer { for task in reading { task.cancel() } }
-        for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.windowBytes) {
-            reading.append(Task { try await read(handle, window: start..<min(start + UInt64(Self.windowBytes), range.upperBound)) })
-            if reading.count == Self.windowsInFlight { try await emit(reading.removeFirst().value) }
+    func verify(_ version: VersionGuard) async throws {
+        // A volume's session reads a snapshot.
+        guard bucket.kind == .nfs else { return }
+        do { try await version.verify() } catch let failure as FileFailure {
+            if [.conflict, .stale].contains(failure.code) { throw Self.changed }
+            throw failure
         }
-        while !reading.isEmpty { try await emit(reading.removeFirst().value) }
     }
 
-    private static let truncated = S3Error(.serviceUnavailable, "The file was truncated during the request.")
+    static let changed = S3Error(.serviceUnavailable, "The file changed during the request. Retry it.")
 }
 
 extension Array where Element: Sendable {

@@ -7,7 +7,11 @@ import S3Protocol
 
 /// The file systems that a token sees as buckets.
 struct Buckets: Sendable {
-    static let owner = [XML("ID", text: "atoll"), XML("DisplayName", text: "atoll")]
+    static let ownerID = "atoll"
+    static let owner = [XML("ID", text: ownerID), XML("DisplayName", text: ownerID)]
+    /// The region that S3 clients see. Every node serves every bucket, and accepts signatures for any region.
+    static let region = "us-east-1"
+    static let addressingHint = "Virtual-hosted requests need the endpoint's DNS name in the nodes' setting s3.domains."
 
     let service: any NodeService
     let token: AccessToken
@@ -39,18 +43,75 @@ struct Buckets: Sendable {
         return record
     }
 
-    func list(prefix: String) async -> Reply {
+    /// Refuses a request that could be read both as path style and as virtual-hosted.
+    func checkAddressing(of request: S3Request) async throws {
+        if request.isForwarded {
+            guard request.header(S3Forwarder.virtualHostHeader) != request.virtualHost else { return }
+            throw S3Error(.invalidRequest, "The nodes disagree about the host name. Give all of them the same s3.domains.")
+        }
+        guard case .unknown(let host, let candidates) = request.style else { return }
+        let catalog = await service.catalog()
+        for name in candidates where lookUp(name, in: catalog).map({ token.allows($0, write: false) }) == true {
+            throw S3Error(
+                .invalidRequest,
+                "The host name starts with the bucket '\(name)', so the request is ambiguous. Add \(host.dropFirst(name.count + 1)) "
+                    + "to the nodes' s3.domains for virtual-hosted requests, or \(host) for path-style requests.")
+        }
+    }
+
+    func head() -> Reply {
+        var reply = Reply()
+        reply["x-amz-bucket-region"] = Self.region
+        return reply
+    }
+
+    func list(_ request: S3Request) async throws -> Reply {
+        let (prefix, after) = (request.query("prefix") ?? "", request.query("continuation-token") ?? "")
+        let limit = try request.number("max-buckets", default: .max)
+        guard limit > 0 else { throw S3Error(.invalidArgument, "max-buckets must be at least 1.") }
         let catalog = await service.freshCatalog()
         let readable = Set(environments(catalog)).flatMap { catalog.filesystems(of: nil, in: $0) }.filter { token.allows($0, write: false) }
         let named = readable.filter { $0.name?.hasPrefix(prefix) == true && lookUp($0.label, in: catalog)?.id == $0.id }
-        let buckets = named.sorted { $0.label < $1.label }.map {
-            XML("Bucket", [XML("Name", text: $0.label), XML("CreationDate", text: $0.created.xmlDate)])
+        let wanted = request.query("bucket-region") ?? Self.region == Self.region ? named.filter { $0.label > after } : []
+        let page = wanted.sorted { $0.label < $1.label }.prefix(limit)
+        let buckets = page.map {
+            XML(
+                "Bucket",
+                [XML("Name", text: $0.label), XML("CreationDate", text: $0.created.xmlDate), XML("BucketRegion", text: Self.region)])
         }
-        return Reply(XML("ListAllMyBucketsResult", [XML("Owner", Self.owner), XML("Buckets", buckets)]))
+        let next = wanted.count > limit ? page.last.map { XML("ContinuationToken", text: $0.label) } : nil
+        let fields = [XML("Owner", Self.owner), XML("Buckets", buckets), next, request.query("prefix").map { XML("Prefix", text: $0) }]
+        return Reply(XML("ListAllMyBucketsResult", fields))
+    }
+
+    /// A virtual-hosted PutObject for an unknown domain has the same method and path as CreateBucket.
+    private static func checkCreation(_ request: S3Request) async throws {
+        let message = "The request's path names a bucket, but it has an object's body or headers. " + addressingHint
+        guard request.header("content-length") ?? request.header("transfer-encoding") ?? "0" != "0" else {
+            let ofObjects = ["x-amz-meta-", "x-amz-copy-source", "x-amz-checksum-", "x-amz-tagging"]
+            let isObject =
+                request.query("x-id") == "PutObject" || request.amzHeaders.keys.contains { ofObjects.contains(where: $0.hasPrefix) }
+            if isObject { throw S3Error(.invalidRequest, message) }
+            return
+        }
+        do {
+            let document = try await Payload(request: request).document("CreateBucketConfiguration", computing: nil)
+            // LocationConstraint has no children. Clients send their configured region in it, and a volume is in every region.
+            if let other = document.children.first(where: { !$0.children.isEmpty }) {
+                throw S3Error(.notImplemented, "Atoll does not support \(other.name.prefix(40)) in CreateBucket.")
+            }
+        } catch let error as S3Error where [.malformedXML, .maxMessageLengthExceeded].contains(error.code) {
+            throw S3Error(error.code, message)
+        }
     }
 
     /// Creates a volume. As in AWS's us-east-1, a bucket that the caller already has is no error.
-    func create(_ name: String) async throws -> Reply {
+    func create(_ request: S3Request) async throws -> Reply {
+        try await Self.checkCreation(request)
+        let name = request.bucket
+        if case .unknown(let host, let candidates) = request.style, candidates.contains(name) {
+            throw S3Error(.invalidBucketName, "This bucket would make requests to \(host) ambiguous. First add that name to s3.domains.")
+        }
         let catalog = await service.freshCatalog()
         var reply = Reply()
         reply["Location"] = "/" + name
@@ -78,9 +139,9 @@ struct Buckets: Sendable {
         let isEmpty = try await Tree(bucket.id, service, readOnly: true).closing { tree in
             // A node that cannot reach the volume's leader would see an old version.
             if bucket.kind == .volume { try await tree.ifPresent(.reload(.latest, discard: true)) }
-            return try await tree.isEmpty(.root)
+            return try await tree.hasOnlyPlainDirectories()
         }
-        guard isEmpty else { throw S3Error(.bucketNotEmpty, "The bucket is not empty.") }
+        guard isEmpty else { throw S3Error(.bucketNotEmpty, "The bucket has objects, or links or special files that S3 does not list.") }
         try await change(.deleteFilesystem(.id(bucket.id), allowMissing: true))
         return Reply(status: 204)
     }

@@ -29,10 +29,10 @@ struct CopySource: Sendable {
     }
 
     /// Reads the source, or the range that the header `range` selects, and applies `change` with that content.
-    /// `headers` maps the source's headers to the copy's.
+    /// `describe` sets the copy's headers and tags, given the source's record.
     func transfer(
         _ change: Change, _ call: S3Call, range header: String? = nil, computing algorithm: Checksum.Algorithm?,
-        headers: @escaping @Sendable ([String: String]) -> [String: String]
+        describe: @escaping @Sendable (inout ObjectRecord, ObjectRecord) -> Void
     ) async throws -> ObjectRecord {
         try await Tree(bucket.id, call.service, readOnly: true).closing { tree in
             let source = try await object(in: tree)
@@ -42,13 +42,13 @@ struct CopySource: Sendable {
                 // An object keeps its checksum algorithm, but a part has that of its upload.
                 var digest = ContentDigest(call.request.query("uploadId") == nil ? algorithm ?? source.record.algorithm : algorithm)
                 if !range.isEmpty {
-                    try await tree.read(tree.session.open(source.file.path, .read).handle, range) { window in
+                    try await ObjectReader(source.file, range, in: tree).stream { window in
                         window.withUnsafeReadableBytes { digest.update($0) }
                         try await emit(window)
                     }
                 }
                 var record = digest.finish()
-                record.headers = headers(source.record.headers)
+                describe(&record, source.record)
                 return record
             }
         }

@@ -75,6 +75,7 @@ struct MultipartCompletion: Sendable {
         var record = created
         (record.key, record.upload, record.size) = (nil, upload.id, parts.reduce(0) { $0 + $1.size })
         record.etag = Self.etag(of: parts.map(\.etag))
+        record.parts = PartLayout(parts.map(\.size))
         if let size = request.header("x-amz-mp-object-size"), UInt64(size) != record.size {
             throw S3Error(.invalidRequest, "x-amz-mp-object-size differs from the size of the parts, \(record.size).")
         }
@@ -84,7 +85,8 @@ struct MultipartCompletion: Sendable {
                 record.isComposite
                 ? Base64.encode(algorithm.of(sums.flatMap(\.crc))) + "-\(parts.count)" : algorithm.combining(sums).map(Base64.encode)
         }
-        guard let given = try Payload(request: request).algorithm(), let value = request.header(given.header) else { return record }
+        let payload = Payload(request: request)
+        guard let given = try payload.algorithm(), let value = payload.checksum(given.header) else { return record }
         guard given == record.algorithm else { throw S3Error(.invalidRequest, "The upload was not created with this checksum algorithm.") }
         guard [value, "\(value)-\(parts.count)"].contains(record.checksum) else {
             throw S3Error(.badDigest, "The object does not match \(given.header).")

@@ -12,6 +12,7 @@ struct MultipartWrites: Sendable {
         let upload = Upload(new: request.key)
         var record = ObjectRecord()
         (record.key, record.headers) = (request.key, try ObjectRecord.headers(of: request))
+        record.tags = try TagSet(request)
         if let algorithm = try request.header("x-amz-checksum-algorithm").map(Checksum.Algorithm.init(named:)) {
             let types = (algorithm == .crc64nvme ? [] : ["COMPOSITE"]) + (algorithm.isCRC ? ["FULL_OBJECT"] : [])
             let type = request.header("x-amz-checksum-type") ?? types[0]
@@ -27,8 +28,7 @@ struct MultipartWrites: Sendable {
     }
 
     func uploadPart() async throws -> Reply {
-        let (upload, number) = (try Upload(request), try request.number("partNumber", default: 0))
-        guard Upload.partNumbers.contains(number) else { throw S3Error(.invalidArgument, "partNumber must be 1 to 10,000.") }
+        let (upload, number) = (try Upload(request), try request.partNumber())
         let declared = try await call.reading(upload.record).algorithm
         let change = Change { tree, temporary in
             guard try await tree.ifPresent(.rename(from: temporary, to: upload.path(ofPart: number), noReplace: false)) != nil else {
@@ -37,7 +37,7 @@ struct MultipartWrites: Sendable {
         }
         if let source = call.source {
             let range = request.amzHeaders["x-amz-copy-source-range"]
-            let record = try await source.transfer(change, call, range: range, computing: declared) { _ in [:] }
+            let record = try await source.transfer(change, call, range: range, computing: declared) { _, _ in }
             return Reply(XML("CopyPartResult", [record.timeElement, record.tagElement, record.checksumElement]))
         }
         let payload = Payload(request: request)

@@ -5,7 +5,7 @@ struct ObjectDeletes {
     let call: S3Call
 
     func deleteOne() async throws -> Reply {
-        try await call.writer.apply(Self.change(call.request.key, ifMatch: call.request.header("if-match")), to: call.bucket)
+        try await call.writer.apply(Self.change(call.request.key, if: Conditions(call.request)), to: call.bucket)
         return Reply(status: 204)
     }
 
@@ -19,19 +19,19 @@ struct ObjectDeletes {
         guard objects.allSatisfy({ $0["VersionId"] ?? "null" == "null" && $0["Size"] == nil && $0["LastModifiedTime"] == nil }) else {
             throw S3Error(.notImplemented, "Atoll deletes objects only by Key and ETag.")
         }
-        let outcomes = await call.writer.apply(objects.map { Self.change($0["Key"] ?? "", ifMatch: $0["ETag"]) }, to: call.bucket)
+        let outcomes = await call.writer.apply(
+            objects.map { Self.change($0["Key"] ?? "", if: Conditions(match: $0["ETag"])) }, to: call.bucket)
         let isQuiet = document["Quiet"] == "true"
         let results: [XML?] = zip(objects, outcomes).map { object, outcome in
             let key = XML("Key", text: object["Key"] ?? "")
             if case .failure(let error) = outcome { return XML("Error", [key] + error.fields) }
-            return isQuiet ? nil : XML("Deleted", [key])
+            return isQuiet ? nil : XML("Deleted", [key] + object.all("VersionId"))
         }
         return Reply(XML("DeleteResult", results))
     }
 
-    private static func change(_ text: String, ifMatch: String?) -> Change {
-        let conditions = Conditions(match: ifMatch)
-        return Change { tree, _ in
+    private static func change(_ text: String, if conditions: Conditions) -> Change {
+        Change { tree, _ in
             // No object has a key that is not a path.
             guard let key = try? ObjectKey(text) else { return try conditions.checkWrite(over: nil) }
             try await KeyEditor(tree: tree).delete(key, if: conditions)

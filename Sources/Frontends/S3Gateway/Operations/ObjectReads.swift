@@ -3,9 +3,10 @@ import FileService
 import HTTPAPI
 import HTTPTypes
 import HummingbirdCore
+import Primitives
 import S3Protocol
 
-/// GetObject, HeadObject and GetObjectTagging.
+/// GetObject, HeadObject and GetObjectAcl.
 struct ObjectReads {
     let call: S3Call
     private var request: S3Request { call.request }
@@ -22,34 +23,42 @@ struct ObjectReads {
         }
     }
 
-    /// No object has tags, but the AWS CLI reads them before a multipart copy.
-    func tags() async throws -> Reply {
-        _ = try await call.reading { try await $0.existingObject(request.key) }
-        return Reply(XML("Tagging", [XML("TagSet", [])]))
+    func acl() async throws -> Reply {
+        _ = try await call.object()
+        return Reply(BucketSetting.privateACL)
     }
 
     private func get(from tree: Tree, attempts: Int) async throws -> Reply {
         let object = try await tree.existingObject(request.key)
         var (reply, range) = try head(of: object.record)
         guard request.http.method == .get, !range.isEmpty else { return reply }
-        guard case .opened(let handle, _)? = try await tree.ifPresent(.open(path: object.file.path, mode: .read)) else {
-            guard attempts > 1 else { throw S3Error(.slowDown, "The object keeps being replaced.") }
+        if request.isForwarded, call.bucket.kind == .nfs, range.count > Tree.windowBytes { return Reply(status: S3Forwarder.declined) }
+        do {
+            reply.stream = try await ObjectReader(object.file, range, in: tree).stream
+        } catch let error as S3Error where error == Tree.changed && attempts > 1 {
             return try await get(from: tree, attempts: attempts - 1)
-        }
-        // The first window is read before the status is sent, so that unavailable content is an error and not a short body.
-        let middle = min(range.lowerBound + UInt64(Tree.windowBytes), range.upperBound)
-        let first = try await tree.read(handle, window: range.lowerBound..<middle)
-        reply.stream = { emit in
-            try await emit(first)
-            try await tree.read(handle, middle..<range.upperBound, emit)
         }
         return reply
     }
 
+    /// The bytes that `partNumber` or the Range header selects.
+    private func selection(of record: ObjectRecord) throws -> ByteRange {
+        guard request.query("partNumber") != nil else {
+            let appliesRange = request.header("if-range").map { $0 == record.quotedTag || $0 == record.modified.httpDate } ?? true
+            return ByteRange.parse(appliesRange ? request.header("range") : nil, size: record.size)
+        }
+        let number = try request.partNumber()
+        guard request.header("range") == nil else { throw S3Error(.invalidRequest, "A request cannot have both Range and partNumber.") }
+        guard let range = record.parts?.range(ofPart: number) ?? (number == 1 ? 0..<record.size : nil) else {
+            let details = [XML("PartNumberRequested", text: number), XML("ActualPartCount", text: record.parts?.count ?? 1)]
+            throw S3Error(.invalidPartNumber, "The object has no part \(number).", details: details)
+        }
+        return range.isEmpty ? .whole : .part(range)
+    }
+
     private func head(of record: ObjectRecord) throws -> (Reply, Range<UInt64>) {
         let isModified = try Conditions(request).allowsRead(of: record)
-        let appliesRange = request.header("if-range").map { $0 == record.quotedTag || $0 == record.modified.httpDate } ?? true
-        let wanted = ByteRange.parse(appliesRange ? request.header("range") : nil, size: record.size)
+        let wanted = try selection(of: record)
         var reply = record.reply(withChecksum: isModified && wanted == .whole && request.header("x-amz-checksum-mode") == "ENABLED")
         reply["Last-Modified"] = record.modified.httpDate
         guard isModified else {
@@ -60,11 +69,15 @@ struct ObjectReads {
         var range = 0..<record.size
         switch wanted {
         case .whole: break
-        case .unsatisfiable: throw S3Error(.invalidRange, "The range is not satisfiable: the object has \(record.size) bytes.")
+        case .unsatisfiable:
+            let details = [XML("RangeRequested", text: request.header("range") ?? ""), XML("ActualObjectSize", text: record.size)]
+            throw S3Error(.invalidRange, "The range is not satisfiable: the object has \(record.size) bytes.", details: details)
         case .part(let part):
             (range, reply.status) = (part, 206)
             reply["Content-Range"] = "bytes \(part.lowerBound)-\(part.upperBound - 1)/\(record.size)"
         }
+        if request.query("partNumber") != nil { reply["x-amz-mp-parts-count"] = record.parts.map { "\($0.count)" } }
+        if case let count = record.tags.tags.count, count > 0 { reply["x-amz-tagging-count"] = "\(count)" }
         reply["Content-Type"] = request.key.utf8.last == .slash ? "application/x-directory" : "binary/octet-stream"
         for (name, value) in record.headers { reply[name] = value }
         for name in ObjectRecord.standardHeaders { if let value = request.query("response-" + name) { reply[name] = value } }

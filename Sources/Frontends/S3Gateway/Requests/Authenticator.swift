@@ -90,7 +90,7 @@ struct Authenticator {
         let (token, secret) = try await lookUp(claim.accessKey)
         // An unsigned x-amz-copy-source would turn a presigned PUT into a copy of any object.
         let required = request.http.headers.map(\.name.canonicalName).filter { $0.hasPrefix("x-amz-") && $0 != "x-amz-content-sha256" }
-        if let unsigned = Set(required + ["host"]).subtracting(claim.headers).min() {
+        if let unsigned = Set(required + ["host"]).subtracting(claim.headers + [S3Forwarder.virtualHostHeader]).min() {
             throw S3Error(.accessDenied, "The header \(unsigned) is not signed.")
         }
         let signer = SignatureV4(secret: secret, time: claim.time, region: claim.region)
@@ -115,7 +115,8 @@ struct Authenticator {
         guard now.seconds <= expires else { throw Self.expired }
         let (token, secret) = try await lookUp(accessKey)
         let subresources = S3Operation.subresources(of: request).map { $0.value.isEmpty ? $0.name : "\($0.name)=\($0.value)" }
-        let path = request.key.isEmpty && !request.bucket.isEmpty ? "/\(request.bucket)/" : request.rawPath
+        let full = (request.virtualHost.map { "/" + $0 } ?? "") + request.rawPath
+        let path = request.key.isEmpty && !request.bucket.isEmpty ? "/\(request.bucket)/" : full
         var lines = [request.http.method.rawValue, request.header("content-md5") ?? "", request.header("content-type") ?? "", "\(expires)"]
         lines += request.amzHeaders.sorted { $0.key < $1.key }.map { "\($0):\($1)" }
         lines.append(subresources.isEmpty ? path : "\(path)?\(subresources.joined(separator: "&"))")

@@ -20,7 +20,7 @@ struct Conditions: Sendable {
         unmodifiedSince = header("if-unmodified-since").flatMap { WallTime(httpDate: $0) }
     }
 
-    var guardsWrite: Bool { match != nil || noneMatch != nil }
+    var guardsWrite: Bool { match != nil || noneMatch != nil || unmodifiedSince != nil }
 
     /// Returns false for 304 Not Modified.
     func allowsRead(of object: ObjectRecord) throws -> Bool {
@@ -32,6 +32,8 @@ struct Conditions: Sendable {
         if let match {
             guard let object else { throw S3Error.noSuchKey }
             guard object.matches(match) else { throw Self.failed }
+        } else if let unmodifiedSince, let object, object.modified.seconds > unmodifiedSince.seconds {
+            throw Self.failed
         }
         if let noneMatch, object?.matches(noneMatch) == true { throw Self.failed }
     }

@@ -13,10 +13,17 @@ struct Payload: Sendable {
 
     let request: S3Request
 
+    /// A checksum in a header or a presigned URL. The JavaScript SDK puts that of no bytes into every URL, which says nothing.
+    func checksum(_ name: String) -> String? {
+        if let value = request.header(name) { return value }
+        guard let algorithm = Checksum.Algorithm(rawValue: String(name.dropFirst("x-amz-checksum-".count))) else { return nil }
+        return request.amzHeaders[name].flatMap { $0 == Base64.encode(algorithm.of([])) ? nil : $0 }
+    }
+
     /// The algorithm of the request's checksum header or trailer.
     func algorithm() throws -> Checksum.Algorithm? {
         let names = Set(
-            request.amzHeaders.keys.filter { request.header($0) != nil } + [request.header("x-amz-trailer")?.lowercased() ?? ""])
+            request.amzHeaders.keys.filter { checksum($0) != nil } + [request.header("x-amz-trailer")?.lowercased() ?? ""])
         let prefix = "x-amz-checksum-"
         let words = names.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
             .filter { !["algorithm", "type", "mode"].contains($0) }
@@ -83,7 +90,7 @@ struct Payload: Sendable {
         return document
     }
 
-    private static let incomplete = S3Error(.incompleteBody, "The body does not have the declared length.")
+    static let incomplete = S3Error(.incompleteBody, "The body does not have the declared length.")
 
     private func encoding() throws -> (decoder: ChunkedDecoder?, sha256: [UInt8]?) {
         switch (request.header("x-amz-content-sha256") ?? SignatureV4.unsignedPayload, request.signature) {
@@ -99,7 +106,7 @@ struct Payload: Sendable {
 
     private func verifyChecksum(of record: ObjectRecord, trailers: [String: String]) throws {
         guard let algorithm = record.algorithm, try self.algorithm() == algorithm else { return }
-        guard let given = (request.header(algorithm.header) ?? trailers[algorithm.header]).flatMap(Base64.decode),
+        guard let given = (checksum(algorithm.header) ?? trailers[algorithm.header]).flatMap(Base64.decode),
             given.count == algorithm.byteCount
         else { throw S3Error(.invalidRequest, "The value of \(algorithm.header) is missing or invalid.") }
         guard Base64.encode(given) == record.checksum else { throw S3Error(.badDigest, "The body does not match \(algorithm.header).") }

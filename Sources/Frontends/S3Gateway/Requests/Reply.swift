@@ -32,6 +32,8 @@ struct Reply {
         set { if let name = HTTPField.Name(name) { headers[name] = newValue } }
     }
 
+    var headerNames: [String] { headers.map(\.name.rawName) }
+
     func write(to output: consuming ResponseWriter, _ channel: any Channel, isHead: Bool) async throws {
         defer { if let tree { Task { await tree.close() } } }
         var head = HTTPResponse(status: .init(code: status), headerFields: headers)
@@ -58,7 +60,7 @@ extension S3Error {
     /// XML 1.0 cannot carry control characters, and a message may quote a key.
     var fields: [XML] {
         let printable = String(decoding: message.utf8.map { $0 < 32 ? UInt8(ascii: "?") : $0 }, as: UTF8.self)
-        return [XML("Code", text: code.name), XML("Message", text: printable)]
+        return [XML("Code", text: code.name), XML("Message", text: printable)] + details
     }
 
     init(_ error: any Error) {

@@ -3,12 +3,13 @@ import HTTPTypes
 import HummingbirdCore
 import S3Protocol
 
-/// A path-style request.
+/// A request, with its bucket, key and parameters decoded.
 struct S3Request: Sendable {
     /// The largest object in one PUT, and the largest part.
     static let sizeLimit: UInt64 = 5 << 30
 
-    let http: Request
+    var http: Request
+    let style: HostNames.Style
     let rawPath: String
     let bucket: String
     /// Empty for a request to the bucket itself.
@@ -17,17 +18,30 @@ struct S3Request: Sendable {
     /// Set by authentication, to verify the chunks of the body.
     var signature: (signer: SignatureV4, value: String)?
 
-    init(_ http: Request) throws {
+    init(_ http: Request, hosts: HostNames) throws {
         self.http = http
         let target = Self.cut(http.head.path ?? "", at: "?")
         guard target.head.utf8.first == .slash else { throw S3Error(.invalidURI, "The path must start with a slash.") }
         rawPath = target.head
-        (bucket, key) = try Self.object(at: rawPath)
-        parameters = try target.tail.replacing("+", with: " ").split(separator: "&").map {
+        style = hosts.style(of: http.head.authority ?? "")
+        if case .virtualHosted(let name) = style {
+            (bucket, key) = (name, Self.cut(try Self.decode(rawPath), at: "/").tail)
+        } else {
+            (bucket, key) = try Self.object(at: rawPath)
+        }
+        parameters = try Self.parameters(in: target.tail)
+    }
+
+    static func parameters(in query: String) throws -> [(name: String, value: String)] {
+        try query.replacing("+", with: " ").split(separator: "&").map {
             let (name, value) = Self.cut(String($0), at: "=")
             return (try Self.decode(name), try Self.decode(value))
         }
     }
+
+    /// The bucket, if the Host header names it.
+    var virtualHost: String? { if case .virtualHosted = style { bucket } else { nil } }
+    var isForwarded: Bool { header(APIHeader.hops) != nil }
 
     static func object(at path: String) throws -> (bucket: String, key: String) {
         let bytes = try decode(path).utf8
@@ -62,12 +76,19 @@ struct S3Request: Sendable {
         var found: [String: String] = [:]
         for (name, value) in parameters where name.lowercased().hasPrefix("x-amz-") { found[name.lowercased()] = value }
         for name in Set(http.headers.map(\.name.canonicalName)) where name.hasPrefix("x-amz-") { found[name] = header(name) }
+        found[S3Forwarder.virtualHostHeader] = nil
         return found
     }
 
     func number(_ name: String, default fallback: Int) throws -> Int {
         guard let text = query(name) else { return fallback }
         guard let number = Int(text), number >= 0 else { throw S3Error(.invalidArgument, "\(name) must be a non-negative integer.") }
+        return number
+    }
+
+    func partNumber() throws -> Int {
+        let number = try number("partNumber", default: 0)
+        guard Upload.partNumbers.contains(number) else { throw S3Error(.invalidArgument, "partNumber must be 1 to 10,000.") }
         return number
     }
 

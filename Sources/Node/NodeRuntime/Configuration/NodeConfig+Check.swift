@@ -68,6 +68,7 @@ extension NodeConfig {
         if let s3 {
             try range("s3.port", s3.port, 0...65_535)
             try range("s3.upload_expiry_s", s3.uploadExpirySeconds, 1...31_536_000)
+            if let (key, reason) = s3.invalidName { throw fail(key, reason) }
             let others: [(String, Int?)] = [
                 ("listen.http", listen.http), ("listen.https", listen.https), ("listen.peer", listen.peer), ("nfs.port", nfs?.port),
             ]

@@ -63,6 +63,12 @@ package final class LinkShaper: Sendable {
         for listener in listeners { listener() }
     }
 
+    /// The delays to a node and back, for a small exchange on a connection that is not shaped. Nil if the link is cut.
+    package func delays(to end: LinkEnd) -> (out: Duration, back: Duration)? {
+        let path = path(to: end)
+        return path.forward.isStopped || path.backward.isStopped ? nil : (path.forward.delay, path.backward.delay)
+    }
+
     // MARK: - For the handlers
 
     var me: LinkEnd { LinkEnd(node: node, region: region) }
