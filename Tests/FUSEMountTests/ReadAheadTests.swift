@@ -1,6 +1,6 @@
+import FileAPI
+import Primitives
 import Testing
-
-@testable import FUSEMount
 
 /// How much is on its way ahead of a program, over a link whose times are numbers.
 @Suite struct ReadAheadTests {
@@ -9,8 +9,7 @@ import Testing
     /// Reads a file of 512 MiB in order: requests of 1 MiB pass a link one after the other, and take `roundTrip` besides.
     /// Returns the widest window, and the share of the time in which the link had something to carry.
     private func read(megabytesPerSecond rate: Double, roundTrip: Double) -> (window: UInt64, share: Double) {
-        let began = ContinuousClock.now
-        func at(_ seconds: Double) -> ContinuousClock.Instant { began + .seconds(seconds) }
+        func at(_ seconds: Double) -> Instant { .zero + .seconds(seconds) }
         var ahead = ReadAhead()
         var (now, linkFree, widest) = (0.0, 0.0, UInt64(0))
         var arrivals: [Double] = []

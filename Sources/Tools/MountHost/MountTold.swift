@@ -28,6 +28,14 @@ package enum MountTold {
         }
     }
 
+    /// `root` is the mount point itself, so the mount table need not be read.
+    package static func cost(at root: String) throws -> MountCost {
+        var buffer = [UInt8](repeating: 0, count: 256)
+        let count = getxattr(root, MountReport.cost.rawValue, &buffer, buffer.count)
+        guard count >= 0 else { throw CommandFailure("read the statistics of", root, MountPoint.words) }
+        return try JSONDecoder().decode(MountCost.self, from: Data(buffer.prefix(count)))
+    }
+
     package static func showJSON(_ report: some Encodable) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .prettyPrinted, .withoutEscapingSlashes]

@@ -1,6 +1,7 @@
 import FileAPI
 import FileService
 import NIOCore
+import Primitives
 import Synchronization
 
 // Reading open files: from what is kept, and ahead of the program where it reads in order.
@@ -19,6 +20,9 @@ extension MountedFiles {
         /// The open file whose way is measured by it.
         var measured: (open: UInt64, since: Delivery.Mark)?
     }
+
+    private static let deliveryEpoch = ContinuousClock.now
+    private static var deliveryClock: Instant { .zero + deliveryEpoch.duration(to: .now) }
 
     /// Of a short read, where all that it takes is kept: nobody has to wait, and no task is needed.
     func readKept(_ open: UInt64, offset: UInt64, length: UInt32) -> [ByteBuffer]? {
@@ -95,7 +99,7 @@ extension MountedFiles {
             return Reading(
                 handle: handle, content: ContentCache.Content(node: file.node, state: node.content), chunked: chunkedChange(file, node),
                 ahead: Int(ahead.lowerBound)..<Int(ahead.upperBound), size: Int(clamping: file.size),
-                measured: (open, file.ahead.delivery.mark(.now)))
+                measured: (open, file.ahead.delivery.mark(Self.deliveryClock)))
         }
     }
 
@@ -108,7 +112,7 @@ extension MountedFiles {
         do throws(FileFailure) {
             let bytes = try await content(reading, request.offset, request.length)
             if let (open, mark) = reading.measured {
-                state.withLock { $0.files[open]?.ahead.delivery.came(bytes.readableBytes, since: mark, .now) }
+                state.withLock { $0.files[open]?.ahead.delivery.came(bytes.readableBytes, since: mark, Self.deliveryClock) }
             }
             contents.end(request, bytes)
             return bytes.readableBytes

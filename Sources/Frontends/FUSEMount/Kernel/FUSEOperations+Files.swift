@@ -8,7 +8,8 @@ extension FUSEOperations {
     static func addFiles(_ table: inout fuse_lowlevel_ops) {
         table.open = { request, number, info in
             let flags = info!.pointee.flags
-            let subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
+            var subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
+            subject.appends = flags & O_APPEND != 0
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags, thread: asked.thread), flags: flags)
             }
@@ -16,7 +17,9 @@ extension FUSEOperations {
         table.create = { request, parent, name, mode, info in
             let name = FUSEOperations.bytes(name)
             let flags = info!.pointee.flags
-            FUSESession.of(request!).carryOut(request!, .init(.create, UInt64(parent), name)) { asked throws(FileFailure) in
+            var subject = RequestSubject(.create, UInt64(parent), name)
+            subject.appends = flags & O_APPEND != 0
+            FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 let made = try await asked.session.files.create(UInt64(parent), name, mode: mode, flags: flags, by: asked.caller)
                 await asked.reply(created: made.entry, handle: made.handle, flags: flags)
             }

@@ -10,6 +10,8 @@ import Synchronization
 package enum MountReport: String, CaseIterable, Sendable {
     /// `MountStatistics`
     case statistics = "system.atoll.statistics"
+    /// `MountCost`
+    case cost = "system.atoll.cost"
     /// `MountProfile`
     case profile = "system.atoll.profile"
     /// `PathExplanation`, of the file that is asked
@@ -36,9 +38,24 @@ package struct MountStatistics: Codable, Sendable {
     package var requests: [String: RequestTotals]
     /// Nil where nothing is kept on the disk.
     package var chunks: ChunkStatistics?
+    /// Lock files that were removed or renamed, which releases them. Nil from a mount of an older version.
+    package var lockFiles: UInt64?
+    /// Opens with `O_APPEND`. Nil from a mount of an older version.
+    package var appends: UInt64?
 
     package var all: RequestTotals { requests.values.reduce(into: RequestTotals()) { $0 += $1 } }
     package func of(_ name: RequestName) -> RequestTotals { requests[name.rawValue] ?? RequestTotals() }
+}
+
+/// Cross-region costs since mounting. It is small enough to be read after every system call.
+package struct MountCost: Codable, Sendable {
+    /// Without those of readahead, write-behind and releases, which overlap with the program.
+    package var roundTrips: UInt64 = 0
+    /// Operations that a node refused, such as lookups of missing names. Nodes report no cost for them.
+    package var refusals: UInt64 = 0
+    package var wideAreaBytes: UInt64 = 0
+    /// Requests that are not counted yet. The kernel may have their replies already.
+    package var inFlight = 0
 }
 
 /// What became of the chunks of files that were read through a directory of this machine.
@@ -142,6 +159,11 @@ extension FUSESession {
         var data: Data?
         switch report {
         case .statistics: data = try? encoder.encode(statistics())
+        case .cost:
+            let inFlight = tasks.count
+            var cost = log.cost
+            cost.inFlight = inFlight
+            data = try? encoder.encode(cost)
         case .profile: data = try? encoder.encode(profile())
         case .explanation:
             let found: (number: UInt64?, place: Place?)? =
@@ -158,7 +180,7 @@ extension FUSESession {
         MountStatistics(
             source: options.source, region: options.region, age: Date().timeIntervalSince(log.began), underWay: tasks.count,
             openFiles: files.openCount, requests: Dictionary(uniqueKeysWithValues: log.totals.map { ($0.key.rawValue, $0.value) }),
-            chunks: files.chunks?.statistics)
+            chunks: files.chunks?.statistics, lockFiles: log.lockFiles, appends: log.appends)
     }
 
     private func profile() -> MountProfile {

@@ -33,6 +33,14 @@ struct RequestSubject: Sendable {
     var number: UInt64
     var name: [UInt8]?
     var detail: Detail
+    /// An open with `O_APPEND`.
+    var appends = false
+
+    var releasesLockFile: Bool {
+        guard request == .unlink || request == .rmdir || request == .rename, let name else { return false }
+        let last = name.split { ".-_".utf8.contains($0) }.last.map { String(decoding: $0, as: UTF8.self).lowercased() }
+        return ["lock", "lck", "lockfile", "lockdir"].contains(last)
+    }
 
     init(_ request: RequestName, _ number: UInt64, _ name: [UInt8]? = nil, detail: Detail = .none) {
         self.request = request
@@ -73,6 +81,9 @@ package final class RequestLog: Sendable {
 
     private struct State {
         var totals: [RequestName: RequestTotals] = [:]
+        var cost = MountCost()
+        var lockFiles: UInt64 = 0
+        var appends: UInt64 = 0
         var callers: [CallerKey: CallerCount] = [:]
         var waited = Ring<Entry>(limit: RequestLog.lastLimit)
         var others = Ring<Entry>(limit: RequestLog.lastLimit)
@@ -102,6 +113,13 @@ package final class RequestLog: Sendable {
             subject: subject, process: process, processName: name, began: began, took: took, error: error, trace: trace)
         state.withLock { state in
             state.totals[subject.request, default: RequestTotals()] += cost
+            state.cost.wideAreaBytes += cost.wideAreaBytes
+            if subject.request != .readahead, subject.request != .writebehind, subject.request != .release {
+                state.cost.roundTrips += cost.roundTrips
+                state.cost.refusals += UInt64(trace.steps.count { $0.refusal != nil })
+            }
+            if error == 0, subject.releasesLockFile { state.lockFiles += 1 }
+            if error == 0, subject.appends { state.appends += 1 }
             if state.callers[key] == nil, state.callers.count >= Self.callerLimit,
                 let idlest = state.callers.min(by: { $0.value.totals.microseconds < $1.value.totals.microseconds })
             {
@@ -128,6 +146,9 @@ package final class RequestLog: Sendable {
         return text.trimmingCharacters(in: .newlines)
     }
 
+    var cost: MountCost { state.withLock { $0.cost } }
+    var lockFiles: UInt64 { state.withLock { $0.lockFiles } }
+    var appends: UInt64 { state.withLock { $0.appends } }
     var totals: [RequestName: RequestTotals] { state.withLock { $0.totals } }
     var callers: [(key: CallerKey, count: CallerCount)] { state.withLock { state in state.callers.map { ($0.key, $0.value) } } }
 

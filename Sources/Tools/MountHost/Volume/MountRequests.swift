@@ -4,7 +4,7 @@ import AtollClient
 import CLinux
 import Console
 import FUSEMount
-import FileAPI
+package import FileAPI
 import FileCommands
 import Glibc
 import LocalCluster
@@ -124,6 +124,14 @@ extension MountPoint {
             reply += page[..<count]
             if count < page.count { return try MountReply(reply) }
         }
+    }
+
+    /// Commits or reloads the volume that is mounted here, as the commands do.
+    package func perform(_ operation: FileOperation) throws -> FileValue {
+        guard let reply = try request(operation, for: operation.name) else {
+            throw CommandFailure(operation.name, path, "no volume is mounted")
+        }
+        return try reply.result.get()
     }
 
     private func unresponsive(_ command: String) -> CommandFailure {

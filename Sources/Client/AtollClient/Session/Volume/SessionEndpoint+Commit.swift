@@ -34,7 +34,11 @@ extension SessionEndpoint {
     private func once(_ operation: FileOperation, until end: ContinuousClock.Instant) async throws(FileFailure) -> FileValue {
         while true {
             let link = try await present(until: end, operation)
-            do throws(FileFailure) { return try await call(operation, nil, link, end).outcome.value } catch {
+            do throws(FileFailure) {
+                let outcome = try await call(operation, nil, link, end).outcome
+                delegate.completed(operation, outcome, node: link.node.address)
+                return outcome.value
+            } catch {
                 guard await isReplaced(link, after: error, operation), .now < end else { throw error }
             }
         }

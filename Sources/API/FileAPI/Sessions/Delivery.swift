@@ -1,12 +1,14 @@
+package import Primitives
+
 /// What the way of an open file's content carries while something is on it, estimated as BBR does it: the highest rate of delivery × the
 /// least time that a request took (Cardwell et al., "BBR: Congestion-Based Congestion Control", ACM Queue 14-5, 2016).
 ///
 /// The least time counts for as long as the file is open, so that requests which wait for each other do not pass for a longer way.
-struct Delivery {
+package struct Delivery: Sendable {
     /// Where a request began.
-    struct Mark {
+    package struct Mark: Sendable {
         fileprivate let bytes: UInt64
-        fileprivate let at: ContinuousClock.Instant
+        fileprivate let at: Instant
     }
 
     /// What comes sooner lay near, and tells nothing of a way.
@@ -20,9 +22,9 @@ struct Delivery {
     /// What is on its way at least while none of the way is idle.
     var product: UInt64 { UInt64(min(rate * (least ?? 0), 1e12)) }
 
-    func mark(_ now: ContinuousClock.Instant) -> Mark { Mark(bytes: bytes, at: now) }
+    package func mark(_ now: Instant) -> Mark { Mark(bytes: bytes, at: now) }
 
-    mutating func came(_ length: Int, since mark: Mark, _ now: ContinuousClock.Instant) {
+    package mutating func came(_ length: Int, since mark: Mark, _ now: Instant) {
         bytes += UInt64(length)
         guard now - mark.at >= Self.near, length > 0 else { return }
         let seconds = (now - mark.at) / .seconds(1)
