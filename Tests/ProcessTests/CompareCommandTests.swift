@@ -10,10 +10,13 @@ extension Processes {
             defer { cluster.end() }
             try FileManager.default.createDirectory(at: cluster.folder.appendingPathComponent("in"), withIntermediateDirectories: true)
             _ = try cluster.write("in/seed", "from the input\n")
-            // `mkdir` fails if a run sees an earlier run's files. The last run fails on purpose.
-            let script = "mkdir new && head -c 300000 /dev/urandom > new/data && cat seed - && test $ATOLL_COMPARE_RUN != nfs-east"
-            let result = cluster.run(["compare", "--input", "in", "--report", "out", "--json", "--", "sh", "-c", script])
-            #expect(result.status == 1 && result.errors.contains("failed in 1 of 4 runs"), "\(result.errors)")
+            // `mkdir` fails if a run sees an earlier run's files.
+            let script =
+                "mkdir new && head -c 300000 /dev/urandom > new/data && cat seed - && echo 'a  b' >> seed"
+                + " && flock seed true && mkdir job.lock && rmdir job.lock"
+            let words = ["compare", "--input", "in", "--report", "out", "--runs", "2", "--json", "--", "sh", "-c", script]
+            let result = cluster.run(words)
+            #expect(result.status == 0 && result.errors.split(separator: "\n").count == 3, "\(result.errors)")
             let report = LocalCluster.json(result)
             #expect((report["results"] as? [Any])?.isEmpty == true && report["faults"] as? [String: Any] == nil)
             let runs = try #require((report["program"] as? [String: Any])?["runs"] as? [[String: Any]], "\(result)")
@@ -22,11 +25,22 @@ extension Processes {
                 let name = "\(run["kind"] as? String ?? "")-\(run["region"] as? String ?? "")"
                 let log = try String(contentsOf: cluster.folder.appendingPathComponent("out/command-\(name).log"), encoding: .utf8)
                 #expect(log == "from the input\n")
-                #expect(run["exit_code"] as? Int == (name == "nfs-east" ? 1 : 0))
+                #expect(run["exit_code"] as? Int == 0 && (run["wall_samples_ms"] as? [Double])?.count == 2)
                 #expect((run["wan_bytes"] as? Int ?? 0 >= 300_000) == (name != "nfs-north"), "\(run)")
                 #expect((run["commit_ms"] as? Double ?? 0 > 0) == name.hasPrefix("volume"), "\(run)")
                 if name.hasSuffix("east") { #expect(run["wait_ms"] as? Double ?? 0 > 0, "\(run)") }
             }
+            let page = try String(contentsOf: cluster.folder.appendingPathComponent("out/report.md"), encoding: .utf8)
+            #expect(page.contains("took locks, used lock files and appended to files"), "\(page)")
+            let repeated = LiveMount.shell("printf '%s\\n' \(report["command"] as? String ?? "")", in: "/").output
+            #expect(repeated.split(separator: "\n").map(String.init) == ["atoll"] + words)
+
+            let idle = cluster.run(["compare", "--runs", "1", "--", "true"])
+            #expect(idle.status == 0 && idle.output.contains("barely touched") && !idle.output.contains("faster"), "\(idle)")
+            let failed = cluster.run(["compare", "--json", "--", "sh", "-c", "echo the cause >&2; seq 100; exit 3"])
+            let attempts = (LocalCluster.json(failed)["program"] as? [String: Any])?["runs"] as? [[String: Any]]
+            #expect(failed.status == 1 && failed.errors.contains("the cause\n"), "\(failed.errors)")
+            #expect(attempts?.map { $0["exit_code"] as? Int } == [3])
 
             let missing = cluster.run(["compare", "--", "./absent"])
             #expect(missing.status == 1 && missing.errors.contains("cannot run the command"), "\(missing.errors)")

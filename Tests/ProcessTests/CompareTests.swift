@@ -102,6 +102,15 @@ extension Processes {
                 }
             }
             #expect(has("queue", "nfs", "east", "acquire-lock") != nil && has("queue", "volume", "east", "lock-refused") != nil)
+            #expect(rows.allSatisfy { $0["workload"] as? String != "tiny" || $0["errors"] as? Int == 0 }, "\(result.errors)")
+            let client = LiveMount.obstacle.isEmpty ? "mount" : "modelled-nfs"
+            #expect(report["client"] as? String == client && has("tiny", "nfs", "east", "read-latest")?["client"] as? String == client)
+            for kind in ["nfs", "volume"] {
+                #expect(has("tiny", kind, "east", "read-latest")?["wan_round_trips_median"] as? Double ?? 0 >= 1)
+            }
+            // One MiB: a copy in the primary region, or one in each of the three.
+            let replication = report["replication"] as? [[String: Any]] ?? []
+            #expect(replication.map { row in ["stored_bytes", "wan_bytes"].map { (row[$0] as? Int ?? -1) >> 20 } } == [[1, 0], [3, 2]])
             let notes = (report["notes"] as? [String] ?? []).joined(separator: "\n")
             #expect(notes.contains("volumes do not support locks across hosts"), "\(notes)")
             // The primary region was lost for two seconds: nobody had the network file system, the volume was read on.
@@ -187,8 +196,8 @@ extension Processes {
             defer { cluster.end() }
             let file = try cluster.write("tiny.yaml", Self.workload)
             #expect(cluster.run(["fault", "slow", "a", "b", "--rtt", "5"]).status == 0)
-            let result = cluster.run(["compare", "--live", "-w", file, "--report", "out", "--json"])
-            #expect(result.status == 0, "\(result.errors)")
+            let result = cluster.run(["compare", "--live", "-w", file, "--modelled-client", "--report", "out", "--json"])
+            #expect(result.status == 0 && LocalCluster.json(result)["client"] as? String == "modelled-nfs", "\(result.errors)")
             #expect(result.errors.contains("skipping fault injection: the cluster already has a fault"), "\(result.errors)")
             let faults = LocalCluster.json(result)["faults"] as? [String: Any]
             #expect((faults?["left_out"] as? String)?.contains("already has a fault") == true)
@@ -231,8 +240,8 @@ extension Processes {
             let data = try Data(contentsOf: folder.appendingPathComponent("report/report.json"))
             let report = try #require(try JSONSerialization.jsonObject(with: data) as? [String: Any])
             #expect(report["verdict"] != nil && ((report["faults"] as? [String: Any])?["records"] as? [Any])?.count == 2, "\(said)")
-            let runs = (report["program"] as? [String: Any])?["runs"] as? [Any]
-            #expect(runs?.count == 6 || !LiveMount.obstacle.isEmpty, "\(said)")
+            #expect(said.contains("on real FUSE mounts") || !LiveMount.obstacle.isEmpty, "\(said)")
+            #expect(said.split(separator: "\n").count { $0.hasPrefix("step ") } == 4, "\(said)")
             #expect(!FileManager.default.fileExists(atPath: folder.path + "/cluster"))
             #expect(LocalCluster.processes(mentioning: folder.path + "/cluster").isEmpty)
         }

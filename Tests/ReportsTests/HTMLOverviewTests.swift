@@ -56,7 +56,7 @@ import Testing
         report.program = program()
         try expectOrder(
             report,
-            ["provenance", "answer", "latency", "throughput", "availability", "when-nfs", "program", "matrix", "details", "fairness"])
+            ["provenance", "answer", "latency", "availability", "when-nfs", "program", "matrix", "details", "fairness"])
         #expect(try part(report, "span", "provenance") == ">" + report.provenance)
         let page = HTMLReport(report).text()
         #expect(!page.contains(" open>"))
@@ -85,9 +85,9 @@ import Testing
         let report = ReportFixture.report(
             ["nfs", "volume"].map { .init(operation: "write", kind: $0, medians: [9, 9, 9]) }, mix: [("write", 1)])
         for id in ["latency", "throughput", "availability"] {
-            let figure = try part(report, "figure", id)
-            #expect(figure.contains("No chart: ") && !figure.contains("<svg"), "\(id)")
+            #expect(try part(report, "p", "missing").contains("No \(id) chart: "))
         }
+        #expect(!HTMLReport(report).text().contains("<figure"))
         #expect(try part(report, "section", "operations").contains("volume: staged only"))
         #expect(try part(report, "section", "everything").contains(">volume (staged only)<"))
     }
@@ -126,7 +126,7 @@ import Testing
         var alone = ReportFixture.report([], mix: [])
         alone.workloads = []
         alone.program = program(exitCode: 3)
-        try expectOrder(alone, ["provenance", "program", "latency"])
+        try expectOrder(alone, ["provenance", "program", "details"])
         let section = try part(alone, "section", "program")
         #expect(section.contains("sh -c 'cat &lt;in'") && section.contains("&lt;dir&gt;") && section.contains("failed (exit 3)"))
         var swept = ReportFixture.usual
@@ -134,9 +134,45 @@ import Testing
         try expectOrder(swept, ["provenance", "sweep", "latency"])
     }
 
+    @Test func aCommandsPageHasItsChartAndNoOther() throws {
+        var alone = ReportFixture.report([], mix: [])
+        (alone.workloads, alone.program) = ([], program())
+        #expect(try part(alone, "figure", "program-chart").contains("eu-west-1 · volume 9.0× faster: NFS 9.00 s, volume 1.00 s."))
+        let page = HTMLReport(alone).text()
+        #expect(page.components(separatedBy: "<figure").count == 2 && !page.contains("id=\"missing\"") && !page.contains("superseded"))
+    }
+
+    @Test func theAnswerNamesBarsThatPointTheOtherWay() throws {
+        let report = ReportFixture.report(
+            [
+                .init(operation: "stat", kind: "nfs", medians: [1, 900, 900]),
+                .init(operation: "stat", kind: "volume", medians: [1, 1, 1]),
+                .init(operation: "publish", kind: "nfs", medians: [9, 9, 9]),
+                .init(operation: "publish", kind: "volume", medians: [80, 80, 80]),
+            ], mix: [("stat", 1), ("publish", 1)])
+        let answer = try part(report, "p", "answer")
+        #expect(answer.contains("in 2 of 2 cases; NFS led in “publish a file”.") && !answer.contains("NFS is slow outside"))
+    }
+
+    @Test func theVolumesCostIsOnTheFirstScreen() throws {
+        var report = ReportFixture.usual
+        report.replication = [("nfs", 1.0), ("volume", 3)].map { kind, factor in
+            let readable = ReportFixture.regions.map { ReplicationRow.Arrival(region: $0, ms: 500 * factor) }
+            var row = ReplicationRow(kind: kind, world: "live", fileBytes: 1 << 20, readable: readable)
+            (row.storedBytes, row.wanBytes) = (UInt64(factor) << 20, UInt64(factor - 1) << 20)
+            return row
+        }
+        try expectOrder(report, ["latency", "replication", "when-nfs"])
+        let figure = try part(report, "figure", "replication")
+        #expect(
+            figure.contains("Readable in eu-west-1: NFS 500 ms, volume 1.50 s.") && figure.contains("regions: NFS 0 B, volume 2.00 MiB."))
+        for text in [TerminalReport(report).summary(reportPath: "r"), MarkdownReport(report).text()] { #expect(text.contains("3.00 MiB")) }
+    }
+
     @Test func namesStayText() {
         var report = ReportFixture.usual
         report.workloads[0].name = "latency"
+        for row in report.results.indices { report.results[row].workload = "latency" }
         report.workloads[0].title = "\u{600}<i>\u{301}"
         let page = HTMLReport(report).text()
         #expect(page.components(separatedBy: "id=\"latency\"").count == 2)

@@ -112,15 +112,49 @@ import Testing
                 "Measured on a running cluster, on real FUSE mounts, without an NFS client. Your command ran 12× faster on the volume from ap-northeast-1"
             ))
         #expect(text.contains("2.0× faster on NFS in the primary region") && text.contains("Command (input src): sh -c 'make all'"))
-        #expect(text.contains("volume 500 ms 250 ms 2.00 KiB $0.500 12× faster") && !text.contains(report.verdict.headline))
-        #expect(MarkdownReport(report).text().contains("| volume | 500 ms | 250 ms | 2.00 KiB | $0.500 | 12× faster |"))
+        #expect(text.contains("volume 500 ms one run 250 ms 2.00 KiB $0.500 12× faster") && !text.contains(report.verdict.headline))
+        #expect(MarkdownReport(report).text().contains("| volume | 500 ms | one run | 250 ms | 2.00 KiB | $0.500 | 12× faster |"))
+    }
+
+    private func verdict(nfs: [Double], volume: [Double], _ use: ProgramRuns.Use = .init(requests: 9, mountMs: 90)) -> String {
+        var runs = nfs.map { run("nfs", "eu-west-1", $0) } + volume.map { run("volume", "eu-west-1", $0) }
+        for index in runs.indices { runs[index].use = use }
+        var report = ReportFixture.report([], mix: [])
+        (report.workloads, report.program) = ([], ProgramRuns(command: ["job"], input: nil, repeatedRuns: runs))
+        return words(summary(report))
+    }
+
+    @Test func aDifferenceMustExceedTheSpread() {
+        let clear = verdict(nfs: [310, 290, 300], volume: [100, 90, 110])
+        #expect(clear.contains("ran 3.0× faster on the volume") && clear.contains("300 ms 290 ms–310 ms"))
+        for nfs in [[310.0, 105, 300], [100, 160, 900]] {
+            let text = verdict(nfs: nfs, volume: [100, 90, 110])
+            #expect(text.contains("showed no difference") && !text.contains("faster"))
+        }
+    }
+
+    @Test func deduplicatedRunsDoNotCount() {
+        var runs = [10_000.0, 900, 1_000].map { run("volume", "eu-west-1", $0) }
+        runs[0].wanBytes = 1 << 30
+        #expect(ProgramRuns(command: [], input: nil, repeatedRuns: runs).runs.map(\.wallMs) == [10_000])
+    }
+
+    @Test func whatACommandDidComesBeforeItsSpeed() throws {
+        for use in [ProgramRuns.Use(requests: 0, mountMs: 90), .init(requests: 3, mountMs: 1)] {
+            let text = verdict(nfs: [300], volume: [100], use)
+            #expect(text.contains("barely touched the mount") && !text.contains("faster"))
+        }
+        let text = verdict(nfs: [300], volume: [100], .init(requests: 9, mountMs: 90, locks: 1))
+        #expect(try #require(text.firstRange(of: "took locks")).lowerBound < #require(text.firstRange(of: "3.0×")).lowerBound)
     }
 
     @Test func aFailedRunIsNeverFaster() {
         var report = ReportFixture.report([], mix: [])
         report.program = program(farExitCode: 3)
         for text in [summary(report), MarkdownReport(report).text()] {
-            #expect(text.contains("FAILED (exit code 3)") && words(text).contains("failed in 1 of 4 runs") && !text.contains("12×"))
+            #expect(
+                text.contains("FAILED (exit code 3)") && words(text).contains("failed on the volume in ap-northeast-1")
+                    && !text.contains("12×"))
         }
     }
 

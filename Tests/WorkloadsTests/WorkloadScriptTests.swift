@@ -91,7 +91,7 @@ struct Bench {
         case .tree(let index, let offset, let length): "tree \(index) [\(offset), \(length)]"
         case .large(let index, let salt, let offset, let length): "large \(index)\(salt == 0 ? "" : " salted") [\(offset), \(length)]"
         case .revised(let index, _, let offset, let length): "revised \(index) [\(offset), \(length)]"
-        case .record(_, let length): "record [\(length)]"
+        case .record(_, let length), .incompressible(_, let length): "record [\(length)]"
         }
     }
 

@@ -9,8 +9,8 @@ seed: 105
 repetitions: 3
 inputs:
   large_files: 3
-  large_file_size: 4MiB
-  checkpoint_size: 4MiB
+  large_file_size: 32MiB
+  checkpoint_size: 32MiB
 limits: {prepare_seconds: 12, cold_seconds: 2.0, warm_seconds: 0.8}
 mix:
   save-checkpoint: {cold: 1, warm: 0}

@@ -7,9 +7,9 @@ imitates: >
 seed: 101
 repetitions: 3
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
-limits: {prepare_seconds: 25, cold_seconds: 1.8, warm_seconds: 0.6}
+  large_files: 3
+  large_file_size: 128MiB
+limits: {prepare_seconds: 25, cold_seconds: 8, warm_seconds: 0.6}
 mix:
-  read-1MiB-sequential: {cold: 6, warm: 4}
+  read-1MiB-sequential: {cold: 128, warm: 4}
   read-4KiB-random: {cold: 16, warm: 8}

@@ -9,10 +9,10 @@ seed: 104
 repetitions: 3
 inputs:
   large_files: 3
-  large_file_size: 4MiB
+  large_file_size: 32MiB
   write_size: 8KiB
-limits: {prepare_seconds: 12, cold_seconds: 1.7, warm_seconds: 0.6}
+limits: {prepare_seconds: 12, cold_seconds: 4, warm_seconds: 0.6}
 mix:
   poll: {cold: 4, warm: 4}
-  read-1MiB-sequential: {cold: 3, warm: 3}
+  read-1MiB-sequential: {cold: 32, warm: 3}
   publish: {cold: 4, warm: 0}

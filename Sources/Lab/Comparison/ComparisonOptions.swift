@@ -1,4 +1,5 @@
 package import Primitives
+package import Reports
 package import Workloads
 
 /// What to compare, and within which bounds.
@@ -33,6 +34,11 @@ package struct ComparisonOptions: Sendable {
     package var keep = false
     /// An interrupted run gives a report of what it has, with a note, instead of an error.
     package var tellsPartly = false
+    /// The mounts that a live run's workloads use; nil for the modelled NFS client.
+    package var mounts: (any MountSource)? { didSet { client = mounts == nil ? .modelledNFS : .mount } }
+    package internal(set) var client = ClientKind.modelledNFS
+    /// Whether to measure the time and the bytes that a new file costs each kind.
+    package var measuresReplication = false
     package var world = "live"
     package var command = "atoll compare"
     package var created = ""

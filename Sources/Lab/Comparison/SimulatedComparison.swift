@@ -14,6 +14,8 @@ package struct SimulatedComparison: Sendable {
         self.options.map = world.map
         self.options.regions = world.map.regions.map(\.id)
         self.options.world = "simulated"
+        self.options.mounts = nil
+        self.options.client = world.modelsMounts ? .modelledMount : .modelledNFS
         self.options.tellsPartly = true
         self.options.nonce = world.seed
         self.options.method = Self.method(world)
@@ -36,9 +38,9 @@ package struct SimulatedComparison: Sendable {
             "Simulated: the nodes run production code under virtual time; network, disks and clocks are models "
                 + "(docs/internals/simulation.md). All times are virtual, including the run’s duration.",
             "Local time: each call takes the time in the cost table (\(world.costs.origin)). Clients do not share a processor.",
-            "Cold: a new session reads paths that its region has not read before; each repetition has its own slice of the inputs. "
+            "Cold: a new client reads paths that its region has not read before; each repetition has its own slice of the inputs. "
                 + "If the primary region has several nodes, one stores the inputs and another reads them. "
-                + "Warm: the same session reads the same paths again.",
+                + "Warm: the same client reads the same paths again.",
             "Inputs are names and sizes only. Chunk boundaries are pseudorandom, 256 KiB apart on average, so that "
                 + "revisions share chunks with the original.",
             "Traffic per link counts the approximate size of all messages that nodes sent during a phase, except gossip. "

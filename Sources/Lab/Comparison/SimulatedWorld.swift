@@ -23,6 +23,8 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
         package var slowStart = true
         /// What compression leaves of the content of a workload, in percent, by its name; 100 where unknown.
         package var wirePercent: [String: Int] = [:]
+        /// Whether workloads run on modelled mounts, instead of the model of Linux's NFS client.
+        package var modelsMounts = false
         package init(map: RegionMap, nodesPerRegion: [RegionID: Int] = [:], seed: UInt64, costs: WorkloadCosts, version: String) {
             self.map = map
             self.nodesPerRegion = nodesPerRegion
@@ -44,6 +46,7 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
             machines: options.map.regions.map { .init(region: $0.id, count: max(1, options.nodesPerRegion[$0.id] ?? 1)) })
         world.weather.slowStart = options.slowStart
         run = WorkloadRun(.init(world: world, seed: options.seed, costs: options.costs))
+        run.modelsMounts = options.modelsMounts
     }
 
     // MARK: Time
@@ -145,6 +148,8 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
     package func linkBytes() async throws -> [LinkBytes] {
         run.linkBytes.map { LinkBytes(from: $0.from, to: $0.to, bytes: $0.bytes) }
     }
+
+    package func storedBytes() async throws -> UInt64? { run.storedBytes }
 
     // MARK: Single calls
 

@@ -22,9 +22,13 @@ package protocol WorkloadClient: Sendable {
 
     /// Bytes sent so far over each direction between regions, by all nodes together.
     func linkBytes() async throws -> [LinkBytes]
+
+    /// Bytes of content that all nodes together have stored so far; nil if unknown.
+    func storedBytes() async throws -> UInt64?
 }
 
 extension WorkloadClient {
+    package func storedBytes() async throws -> UInt64? { nil }
     package var holdsBytes: Bool { true }
     package var preparing: any WorkloadClient { self }
 }

@@ -22,11 +22,11 @@ imitates: >
 seed: 101
 repetitions: 3
 inputs:
-  large_files: 6
-  large_file_size: 8MiB
-limits: {prepare_seconds: 25, cold_seconds: 1.8, warm_seconds: 0.6}
+  large_files: 3
+  large_file_size: 128MiB
+limits: {prepare_seconds: 25, cold_seconds: 8, warm_seconds: 0.6}
 mix:
-  read-1MiB-sequential: {cold: 6, warm: 4}
+  read-1MiB-sequential: {cold: 128, warm: 4}
   read-4KiB-random: {cold: 16, warm: 8}
 
 """#),
@@ -97,12 +97,12 @@ seed: 104
 repetitions: 3
 inputs:
   large_files: 3
-  large_file_size: 4MiB
+  large_file_size: 32MiB
   write_size: 8KiB
-limits: {prepare_seconds: 12, cold_seconds: 1.7, warm_seconds: 0.6}
+limits: {prepare_seconds: 12, cold_seconds: 4, warm_seconds: 0.6}
 mix:
   poll: {cold: 4, warm: 4}
-  read-1MiB-sequential: {cold: 3, warm: 3}
+  read-1MiB-sequential: {cold: 32, warm: 3}
   publish: {cold: 4, warm: 0}
 
 """#),
@@ -120,8 +120,8 @@ seed: 105
 repetitions: 3
 inputs:
   large_files: 3
-  large_file_size: 4MiB
-  checkpoint_size: 4MiB
+  large_file_size: 32MiB
+  checkpoint_size: 32MiB
 limits: {prepare_seconds: 12, cold_seconds: 2.0, warm_seconds: 0.8}
 mix:
   save-checkpoint: {cold: 1, warm: 0}

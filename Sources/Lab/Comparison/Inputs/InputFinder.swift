@@ -8,7 +8,8 @@ package import Workloads
 /// the first 16 of each directory are preferred, so that there are directories to list.
 /// Search order for large files: `/usr/lib`, `/opt`, `/usr/local`, `/usr/bin`. Regular files of
 /// 1 MiB and more, the largest first; one that is longer than the limit counts as several, part by
-/// part, and first parts come before second ones. Links are not followed; at most 200,000 entries
+/// part, and first parts come before second ones. A shorter file of the machine is repeated up to the limit.
+/// Links are not followed; at most 200,000 entries
 /// are looked at and no more than 2,000,000 KiB are named.
 package struct InputFinder: Sendable {
     static let treeRoots = ["/usr/include", "/usr/lib/python3", "/usr/share/doc", "/usr/share"]
@@ -42,7 +43,11 @@ package struct InputFinder: Sendable {
             set.tree = files.map { InputSet.Part(path: $0.path, name: $0.name, offset: 0, size: $0.size) }
         }
         if workload.inputs.largeFiles > 0 {
-            set.large = parts(of: large(), size: workload.inputs.largeFileSize, limit: workload.inputs.largeFiles)
+            let size = workload.inputs.largeFileSize
+            set.large = parts(of: folder == nil ? Self.largeOfMachine : large(), size: size, limit: workload.inputs.largeFiles)
+            for index in set.large.indices where folder == nil && set.large[index].size < size {
+                (set.large[index].period, set.large[index].size) = (set.large[index].size, size)
+            }
         }
         guard workload.inputs.treeFiles == 0 || !set.tree.isEmpty, workload.inputs.largeFiles == 0 || !set.large.isEmpty else {
             let what = set.tree.isEmpty && workload.inputs.treeFiles > 0 ? "small files" : "files of 1 MiB or more"
@@ -80,6 +85,9 @@ package struct InputFinder: Sendable {
         return Array((preferred + rest).prefix(limit))
     }
 
+    /// Several workloads need them.
+    private static let largeOfMachine = InputFinder().large()
+
     private func large() -> [Found] {
         var found: [Found] = []
         for root in folder.map({ [$0] }) ?? Self.largeRoots {
@@ -108,22 +116,21 @@ package struct InputFinder: Sendable {
 
     /// Regular files under `root` in order of path.
     private func walk(_ root: String, sizes: ClosedRange<UInt64>, limit: Int) -> [Found] {
-        let base = URL(fileURLWithPath: root)
-        let keys: [URLResourceKey] = [.isRegularFileKey, .fileSizeKey, .isSymbolicLinkKey]
-        guard let walker = FileManager.default.enumerator(at: base, includingPropertiesForKeys: keys, errorHandler: { _, _ in true })
-        else { return [] }
-        let prefix = folder == nil ? "/" : base.standardizedFileURL.path + "/"
+        let base = URL(fileURLWithPath: root).standardizedFileURL.path
+        let prefix = folder == nil || base == "/" ? "/" : base + "/"
         var found: [Found] = []
-        var seen = 0
-        for case let url as URL in walker {
-            seen += 1
-            guard seen <= limit else { break }
-            guard let values = try? url.resourceValues(forKeys: Set(keys)), values.isRegularFile == true, values.isSymbolicLink != true,
-                let size = values.fileSize, sizes.contains(UInt64(size))
-            else { continue }
-            let path = url.path
-            guard FileManager.default.isReadableFile(atPath: path), path.hasPrefix(prefix), path.utf8.count < 1_000 else { continue }
-            found.append(Found(path: path, name: String(path.dropFirst(prefix.count)), size: UInt64(size)))
+        var (pending, seen) = ([base == "/" ? "" : base], 0)
+        // `lstat` is several times faster than Foundation's resource values.
+        while seen < limit, let directory = pending.popLast() {
+            for name in ((try? FileManager.default.contentsOfDirectory(atPath: directory + "/")) ?? []).prefix(limit - seen) {
+                let path = directory + "/" + name
+                var status = stat()
+                seen += 1
+                guard path.utf8.count < 1_000, lstat(path, &status) == 0 else { continue }
+                if status.st_mode & S_IFMT == S_IFDIR { pending.append(path) }
+                guard status.st_mode & S_IFMT == S_IFREG, sizes.contains(UInt64(status.st_size)), access(path, R_OK) == 0 else { continue }
+                found.append(Found(path: path, name: String(path.dropFirst(prefix.count)), size: UInt64(status.st_size)))
+            }
         }
         return found.sorted { $0.path < $1.path }
     }

@@ -10,6 +10,8 @@ package struct InputSet: Sendable {
         package var name: String
         package var offset: UInt64
         package var size: UInt64
+        /// Set if the file has only this many bytes, which are repeated. Stamps keep the repetitions from being deduplicated.
+        var period: UInt64?
         package init(path: String, name: String, offset: UInt64, size: UInt64) {
             self.path = path
             self.name = name
@@ -34,6 +36,8 @@ package struct InputSet: Sendable {
         switch payload {
         case .record(let seed, let length):
             return RecordText.bytes(seed: seed, length: Int(length))
+        case .incompressible(let seed, let length):
+            return Revision.freshBytes(seed: seed, length: UInt64(length))
         case .tree(let index, let offset, let length):
             return try stamped(tree[index], offset, UInt64(length), stamp, file: UInt64(index))
         case .large(let index, let salt, let offset, let length):
@@ -54,7 +58,12 @@ package struct InputSet: Sendable {
     private func stamped(_ part: Part, _ offset: UInt64, _ length: UInt64, _ stamp: ContentStamp, file: UInt64) throws(FileFailure)
         -> [UInt8]
     {
-        var bytes = try Self.read(part, offset, length)
+        let period = part.period ?? .max
+        var bytes: [UInt8] = []
+        while case let done = UInt64(bytes.count), done < length {
+            let start = (offset + done) % period
+            bytes += try Self.read(part, start, min(length - done, period - start))
+        }
         stamp.apply(to: &bytes, offset: offset, file: file)
         return bytes
     }

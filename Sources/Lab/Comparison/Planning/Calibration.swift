@@ -14,8 +14,10 @@ package struct Calibration: Sendable {
     let primary: RegionID
     /// Tells its names and content from other runs'.
     let nonce: UInt64
+    let mounts: (any MountSource)?
 
-    package init(client: any WorkloadClient, clock: any RunClock, primary: RegionID, nonce: UInt64) {
+    package init(client: any WorkloadClient, clock: any RunClock, primary: RegionID, nonce: UInt64, mounts: (any MountSource)? = nil) {
+        self.mounts = mounts
         self.client = client
         self.clock = clock
         self.primary = primary
@@ -63,11 +65,13 @@ package struct Calibration: Sendable {
         for kind in kinds {
             let name = "calibrate-\(kind.word)-\(nonce)"
             let filesystem = try await client.createFilesystem(named: name, kind: kind, primary: primary)
+            var caller = Caller(self, kind)
             do {
-                var caller = try await Caller(self, kind, filesystem)
+                try await caller.connect(to: filesystem)
                 try await measure(&caller, into: &times)
-                await caller.session.close()
+                await caller.close()
             } catch {
+                await caller.close()
                 try? await client.deleteFilesystem(filesystem)
                 throw error
             }
@@ -94,17 +98,19 @@ package struct Calibration: Sendable {
     /// A file is put, published, looked at, read, changed by name and removed.
     private func exercise(_ caller: inout Caller, _ file: FilePath, _ size: Int) async throws {
         try await caller.put(file, size)
+        if caller.kind == .volume { try await caller.call(.commit(CommitOptions(message: "calibration"))) }
+        // The mount that wrote the file would read it from the page cache.
+        caller.sessions.reverse()
         if caller.kind == .volume {
-            try await caller.call(.commit(CommitOptions(message: "calibration")))
             try await caller.call(.reload(.latest, discard: false))
             try await caller.call(.reload(.local, discard: false))
         }
         try await caller.call(.stat(path: file, followLinks: true))
         let handle = try await caller.open(file, .read)
-        for _ in 0..<2 { try await caller.call(.read(handle: handle, offset: 0, length: UInt32(size))) }
         if size == Self.large {
             for _ in 0..<2 { try await caller.call(.read(handle: handle, offset: 600_000, length: 4_096)) }
         }
+        for _ in 0..<2 { try await caller.call(.read(handle: handle, offset: 0, length: UInt32(size))) }
         try await caller.call(.close(handle: handle, abandon: false))
         if caller.kind == .nfs {
             let handle = try await caller.open(file, .write)
@@ -149,24 +155,36 @@ extension Calibration {
         return WorkloadCosts(entries: entries, origin: origin)
     }
 
-    /// One session, and the times of its calls.
+    /// A client, and the times of its calls.
     private struct Caller {
         let calibration: Calibration
         let kind: FilesystemKind
-        let session: ServerSession
+        /// One session or two mounts. Calls go to the first.
+        var sessions: [any TimedSession] = []
         var meter = CallMeter()
         var counts = false
         var serial: UInt64 = 0
         var samples: [(Times.Key, Duration)] = []
 
-        init(_ calibration: Calibration, _ kind: FilesystemKind, _ filesystem: FilesystemID) async throws {
+        init(_ calibration: Calibration, _ kind: FilesystemKind) {
             self.calibration = calibration
             self.kind = kind
+        }
+
+        func close() async { for session in sessions { await session.close() } }
+
+        mutating func connect(to filesystem: FilesystemID) async throws {
+            if let mounts = calibration.mounts {
+                let task = WorkloadTask(kind: kind, region: calibration.primary, part: .prepare)
+                for _ in 0..<2 { sessions.append(try await mounts.mount(filesystem, for: task)) }
+                return
+            }
             // A new file system may take a moment to elect its leader.
             var last: FileFailure?
             for _ in 0..<CellDriver.openTries {
                 do throws(FileFailure) {
-                    session = try await calibration.client.server(in: calibration.primary).session(on: filesystem, options: .measured)
+                    let session = try await calibration.client.server(in: calibration.primary).session(on: filesystem, options: .measured)
+                    sessions = [NodeSession(session: session, clock: calibration.clock)]
                     return
                 } catch {
                     last = error
@@ -186,9 +204,8 @@ extension Calibration {
                     ? ByteBuffer(bytes: Revision.freshBytes(seed: calibration.nonce &+ serial, length: UInt64(payload)))
                     : ByteBuffer(repeating: 0, count: payload)
             }
-            let started = calibration.clock.now()
-            let (outcome, _) = try await session.perform(operation, payload: bytes)
-            let took = calibration.clock.now() - started
+            let (reply, took) = await sessions[0].perform(operation, payload: bytes)
+            let outcome = try reply.get().outcome
             let (call, units) = meter.note(operation, payload: UInt64(payload ?? 0), outcome.value)
             if counts { samples.append((Times.Key(kind: kind, call: call, units: units), took)) }
             return outcome.value

@@ -13,6 +13,8 @@ struct CellDriver: Sendable {
     let inputs: InputSet
     let stamp: ContentStamp
     var recorder: TraceRecorder?
+    /// Takes the place of the cursor's session. The caller closes it.
+    var mount: (any TimedSession)?
 
     /// A new file system may take some seconds to elect its leader.
     static let openTries = 100
@@ -23,7 +25,7 @@ struct CellDriver: Sendable {
         var cursor = start
         let region = cursor.task.region
         let client = cursor.isPreparation ? client.preparing : client
-        var session: ServerSession?
+        var session: (any TimedSession)?
         var samples: [Sample] = []
         var noted = clock.now()
         while !Task.isCancelled {
@@ -31,9 +33,11 @@ struct CellDriver: Sendable {
             switch step {
             case .finished:
                 return CellResult(samples: samples, cursor: cursor)
+            case .openSession where mount != nil:
+                cursor.complete(.sessionOpened, took: .zero, now: clock.now())
             case .openSession(let options):
                 let (result, opened) = await open(region, options, cursor.callLimit, by: client)
-                session = opened
+                session = opened.map { NodeSession(session: $0, clock: clock) }
                 cursor.complete(result, took: .zero, now: clock.now())
             case .closeSession:
                 await session?.close()
@@ -43,7 +47,7 @@ struct CellDriver: Sendable {
                 await clock.sleep(span)
                 cursor.complete(.paused, took: .zero, now: clock.now())
             case .perform(let operation, let payload):
-                guard let session else { preconditionFailure("an operation without a session") }
+                guard let session = mount ?? session else { preconditionFailure("an operation without a session") }
                 let began = clock.now()
                 let (result, took) = await perform(operation, payload, in: session)
                 if let recorder, cursor is WorkloadCursor, case .done(let outcome) = result {
@@ -81,20 +85,20 @@ struct CellDriver: Sendable {
         return (.failed(last), nil)
     }
 
-    private func perform(_ operation: FileOperation, _ payload: Payload?, in session: ServerSession) async -> (StepResult, Duration) {
-        var started = clock.now()
+    private func perform(_ operation: FileOperation, _ payload: Payload?, in session: any TimedSession) async -> (StepResult, Duration) {
+        var took = Duration.zero
         do throws(FileFailure) {
             var bytes: ByteBuffer?
             if let payload { bytes = ByteBuffer(bytes: try inputs.bytes(payload, stamp: stamp)) }
             var written = bytes
             if case .read = operation { written = nil }
-            started = clock.now()
-            let (outcome, data) = try await session.perform(operation, payload: written)
-            let took = clock.now() - started
+            let result = await session.perform(operation, payload: written)
+            took = result.took
+            let (outcome, data) = try result.reply.get()
             try check(operation, outcome, data, bytes)
             return (.done(outcome), took)
         } catch {
-            return (.failed(error), clock.now() - started)
+            return (.failed(error), took)
         }
     }
 

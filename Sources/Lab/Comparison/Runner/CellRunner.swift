@@ -31,6 +31,8 @@ package struct CellResult: Sendable {
     package var cursor: any ClientCursor
     /// Why it ended early, if it did.
     package var gaveUp: FileFailure?
+    /// The time from its first step to its last, if that differs from the time that `CellRunner.run` took.
+    var took: Duration?
     package init(samples: [Sample], cursor: any ClientCursor, stopped: FileFailure? = nil) {
         self.samples = samples
         self.cursor = cursor
@@ -58,22 +60,41 @@ struct LiveCells: CellRunner {
     let client: any WorkloadClient
     let clock: any RunClock
     var recorder: TraceRecorder?
+    var mounts: (any MountSource)?
 
+    /// All mounts are made before the first cell starts, and removed after the last has ended, so neither disturbs a measurement.
     func run(_ cells: [Cell], note: @escaping @Sendable (WorkloadCursor.PutCounts) -> Void) async -> [CellResult] {
-        func driver(_ place: CellPlace) -> CellDriver {
-            CellDriver(
-                client: client, clock: clock, filesystem: place.filesystem, inputs: place.inputs, stamp: place.stamp,
-                recorder: recorder)
-        }
-        if cells.count == 1, let only = cells.first { return [await driver(only.place).run(only.cursor, note: note)] }
-        return await withTaskGroup(of: (Int, CellResult).self) { group in
-            for (index, cell) in cells.enumerated() {
-                let driver = driver(cell.place)
-                group.addTask { (index, await driver.run(cell.cursor)) }
+        let mounted = await Self.concurrently(cells) { cell -> Result<(any TimedSession)?, FileFailure> in
+            guard cell.cursor.suitsMount else { return .success(nil) }
+            do { return .success(try await mounts?.mount(cell.place.filesystem, for: cell.cursor.task)) } catch {
+                return .failure(FileFailure(.ioError, operation: "mount", object: cell.cursor.title, cause: "\(error)"))
             }
-            var results: [(Int, CellResult)] = []
-            for await result in group { results.append(result) }
-            return results.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+        let results = await Self.concurrently(Array(zip(cells, mounted))) { cell, mount -> CellResult in
+            do throws(FileFailure) {
+                let driver = CellDriver(
+                    client: client, clock: clock, filesystem: cell.place.filesystem, inputs: cell.place.inputs, stamp: cell.place.stamp,
+                    recorder: recorder, mount: try mount.get())
+                let began = clock.now()
+                var result = await driver.run(cell.cursor, note: note)
+                result.took = clock.now() - began
+                return result
+            } catch {
+                return CellResult(samples: [], cursor: cell.cursor, stopped: error)
+            }
+        }
+        _ = await Self.concurrently(mounted.compactMap { try? $0.get() }) { await $0.close() }
+        return results
+    }
+
+    private static func concurrently<Item: Sendable, Value: Sendable>(_ items: [Item], _ body: @escaping @Sendable (Item) async -> Value)
+        async -> [Value]
+    {
+        await withTaskGroup(of: (Int, Value).self) { group in
+            for (index, item) in items.enumerated() { group.addTask { (index, await body(item)) } }
+            var values: [(Int, Value)] = []
+            for await value in group { values.append(value) }
+            return values.sorted { $0.0 < $1.0 }.map(\.1)
         }
     }
 }

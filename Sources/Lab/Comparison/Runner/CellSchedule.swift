@@ -40,9 +40,15 @@ struct CellSchedule {
                 batches.append(Batch(title: "\(title), remote regions", tasks: tasks(remote, repetition), portion: portion))
             }
         }
-        if overlaps, portion == .bulk, has(.small) {
-            let all = (0..<workload.repetitions).flatMap { tasks(remote, $0) }
-            batches.append(Batch(title: "small operations, remote regions", tasks: all, portion: .small))
+        guard overlaps, portion == .bulk, has(.small) else { return }
+        // All regions update the same records. They must not wait for each other's locks, because a volume's clients run alone.
+        for together in workload.count(.updateRecord, .cold) > 0 ? remote.map({ [$0] }) : [remote] {
+            let all = (0..<workload.repetitions).flatMap { tasks(together, $0) }
+            // Each mount is a process.
+            let width = options.mounts == nil ? all.count : 32
+            for start in stride(from: 0, to: all.count, by: width) {
+                batches.append(Batch(title: "small operations, remote regions", tasks: Array(all[start...].prefix(width)), portion: .small))
+            }
         }
     }
 }

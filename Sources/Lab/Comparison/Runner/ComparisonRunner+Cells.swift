@@ -26,7 +26,12 @@ extension ComparisonRunner {
                 cursor.limitsApplyFrom = gathered.overrun
                 return cursor
             }
-            finished += await run(cursors, of: workload, kind, place, into: &gathered).compactMap { $0.cursor as? WorkloadCursor }
+            let results = await run(cursors, of: workload, kind, place, into: &gathered)
+            try Task.checkCancellation()
+            if let failure = results.compactMap(\.gaveUp).first(where: { $0.operation == "mount" }) {
+                throw ComparisonError("\(failure.cause); --modelled-client needs no mounts")
+            }
+            finished += results.compactMap { $0.cursor as? WorkloadCursor }
         }
         gathered.notes += SampleNotes.skipped(in: finished, budget: options.budget)
         gathered.traffic += traffic(workload, kind, "measure", from: before, to: try await client.linkBytes())
@@ -36,6 +41,7 @@ extension ComparisonRunner {
         _ workload: Workload, _ kind: FilesystemKind, _ place: CellPlace, into gathered: inout Gathered
     ) async throws -> WorkloadCursor.PutCounts {
         let inventory = place.inputs.inventory
+        progress("\(workload.name) on the \(kind.noun)")
         progress("\(workload.name) \(kind.word): preparing \(preparationText(workload, inventory))")
         let before = try await client.linkBytes()
         let started = clock.now()
@@ -85,7 +91,9 @@ extension ComparisonRunner {
         let before = countsLinks ? try? await client.linkBytes() : nil
         let started = clock.now()
         let results = await cells.run(cursors, at: place) { _ in }
-        let took = clock.now() - started
+        // An interruption ends the mounts, so their errors mean nothing.
+        guard !Task.isCancelled else { return results }
+        let took = results.compactMap(\.took).max() ?? clock.now() - started
         for (cursor, result) in zip(cursors, results) { take(result, cursor, into: &gathered) }
         if workload.clients > 1 { gathered.contention.add(workload.name, kind, clients: cursors.count, results, took: took) }
         guard let before, let after = try? await client.linkBytes() else { return results }

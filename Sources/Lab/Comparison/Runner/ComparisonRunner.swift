@@ -23,7 +23,7 @@ package struct ComparisonRunner: Sendable {
     ) {
         self.client = client
         self.clock = clock
-        self.cells = cells ?? LiveCells(client: client, clock: clock, recorder: options.recorder)
+        self.cells = cells ?? LiveCells(client: client, clock: clock, recorder: options.recorder, mounts: options.mounts)
         self.stage = stage
         self.options = options
         self.progress = progress
@@ -35,7 +35,7 @@ package struct ComparisonRunner: Sendable {
         progress: @escaping @Sendable (String) -> Void
     ) {
         let clock = MachineClock()
-        let cells = LiveCells(client: client, clock: clock, recorder: options.recorder)
+        let cells = LiveCells(client: client, clock: clock, recorder: options.recorder, mounts: options.mounts)
         self.init(
             client: client, clock: clock, cells: cells, stage: LiveFaultStage(cells: cells, clock: clock, injector: injector),
             options: options, progress: progress)
@@ -45,6 +45,7 @@ package struct ComparisonRunner: Sendable {
     struct Gathered: Sendable {
         var table = MeasurementTable()
         var traffic: [TrafficRow] = []
+        var replication: [ReplicationRow] = []
         var dedup: [DedupRow] = []
         var inputs: [String: [ComparisonReport.InputSummary]] = [:]  // by workload; looked up only
         var notes: [String] = []
@@ -72,13 +73,14 @@ package struct ComparisonRunner: Sendable {
                     continue
                 }
                 let name = "compare-\(kind.word)-\(Hex.encode(withUnsafeBytes(of: options.nonce.bigEndian, Array.init)))"
-                progress("creating \(kind.noun) \(name) in \(options.primary)")
+                progress("preparing: creating \(kind.noun) \(name) in \(options.primary)")
                 filesystems.append(try await client.createFilesystem(named: name, kind: kind, primary: options.primary))
             }
+            if probeSteps > 0 { try await step(1).measureReplication(filesystems, regions, into: &gathered) }
             for (index, workload) in options.workloads.enumerated() {
                 for (offset, (kind, filesystem)) in zip(options.kinds, filesystems).enumerated() {
                     try Task.checkCancellation()
-                    try await step(index * options.kinds.count + offset + 1)
+                    try await step(probeSteps + index * options.kinds.count + offset + 1)
                         .measure(workload, kind: kind, on: filesystem, from: regions, inputs: sets[index], into: &gathered)
                 }
             }
@@ -95,8 +97,23 @@ package struct ComparisonRunner: Sendable {
         return report(gathered, cluster: after, regions: regions, duration: clock.now() - started)
     }
 
-    /// One step per workload and kind, and one for the faults.
-    private var stepCount: Int { options.workloads.count * options.kinds.count + (stage != nil && options.faults != nil ? 1 : 0) }
+    private func measureReplication(_ filesystems: [FilesystemID], _ regions: [RegionID], into gathered: inout Gathered) async throws {
+        progress("timing a new file until it is readable in every region")
+        let probe = ReplicationProbe(runner: self, regions: regions)
+        do {
+            for filesystem in filesystems { gathered.replication.append(try await probe.measure(filesystem)) }
+        } catch {
+            try Task.checkCancellation()
+            gathered.notes.append("The measurement of a new file's replication ended early: \(error)")
+        }
+    }
+
+    private var probeSteps: Int { options.measuresReplication && !options.workloads.isEmpty ? 1 : 0 }
+
+    /// One step for replication, one per workload and kind, and one for the faults.
+    private var stepCount: Int {
+        probeSteps + options.workloads.count * options.kinds.count + (stage != nil && options.faults != nil ? 1 : 0)
+    }
 
     /// A runner that prefixes its progress messages, except warnings, with the step's number.
     private func step(_ number: Int) -> ComparisonRunner {
@@ -142,7 +159,7 @@ package struct ComparisonRunner: Sendable {
     private func findInputs() throws -> [InputSet] {
         guard !options.workloads.isEmpty else { return [] }
         if let inputs = options.inputs { return inputs }
-        progress("looking for input files in \(options.inputFolder ?? "system directories")")
+        progress("preparing: looking for input files in \(options.inputFolder ?? "system directories")")
         let finder = InputFinder(folder: options.inputFolder)
         return try options.workloads.map { try finder.inputs(for: $0) }
     }

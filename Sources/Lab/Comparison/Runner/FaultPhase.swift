@@ -57,7 +57,7 @@ struct FaultPhase: Sendable {
             return outcome
         }
         do {
-            progress("faults: writing test files")
+            progress("isolating a region, then stopping the primary region")
             try await prepare()
             var written: [[FaultProof.File]] = filesystems.map { _ in [] }
             for plan in plans {

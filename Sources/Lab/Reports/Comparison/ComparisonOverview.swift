@@ -6,7 +6,7 @@ struct ComparisonOverview {
     let report: ComparisonReport
 
     static let matrixCaption = "Faster file system by client region: one pass with a cold cache, including the volume's commits"
-    static let programCaption = "Wall time includes the volume's commit. Waiting, bytes and cost are between regions."
+    static let programCaption = "Wall time is the median run's, with the volume's commit. Waiting, bytes and cost are between regions."
     static let stagedLegend = "†: staged only; the volume's time excludes the commit that makes the change durable and visible."
 
     /// A report of only the user's command has no verdict on workloads.
@@ -53,7 +53,8 @@ struct ComparisonOverview {
 
     func programTable(_ regions: [ComparisonReport.MapSummary.Region]) -> TextTable {
         var table = TextTable([
-            ("client region", .left), ("mount", .left), ("wall time", .right), ("waiting", .right), ("bytes", .right), ("cost", .right),
+            ("client region", .left), ("mount", .left), ("wall time", .right), ("spread", .right), ("waiting", .right), ("bytes", .right),
+            ("cost", .right),
             ("result", .left),
         ])
         for region in regions {
@@ -61,13 +62,29 @@ struct ComparisonOverview {
             for kind in ["nfs", "volume"] {
                 guard let run = report.program?.run(kind, region.id) else { continue }
                 var result = run.exitCode == 0 ? "" : "FAILED (exit code \(run.exitCode))"
-                if let pass, pass.faster == .even { result = "even" }
+                if let pass, pass.faster == .even { result = "no difference" }
                 if let pass, pass.faster.rawValue == kind { result = "\(Figure.factor(pass.factor))× faster" }
                 table.add([
-                    label(region), kind == "nfs" ? "NFS" : "volume", Figure.duration(run.wallMs), Figure.duration(run.waitMs),
+                    label(region), kind == "nfs" ? "NFS" : "volume", Figure.duration(run.wallMs), run.spreadText,
+                    Figure.duration(run.waitMs),
                     Figure.bytes(run.wanBytes), Figure.dollars(run.costUsd), result,
                 ])
             }
+        }
+        return table
+    }
+
+    var replicationCaption: String {
+        "Cost of a new \(Figure.bytes(report.mainReplication?.nfs.fileBytes ?? 0)) file in \(report.map.primary): bytes stored, "
+            + "bytes sent between regions, and time until it is readable"
+    }
+
+    func replicationTable(_ regions: [ComparisonReport.MapSummary.Region]) -> TextTable? {
+        guard let (nfs, volume) = report.mainReplication else { return nil }
+        var table = TextTable([("kind", .left), ("stored", .right), ("sent", .right)] + regions.map { ("in \($0.id)", .right) })
+        for row in [nfs, volume] {
+            let bytes = [row.storedBytes, row.wanBytes].map { $0.map(Figure.bytes) ?? "unknown" }
+            table.add([HTMLReport.name(row.kind)] + bytes + regions.map { Figure.duration(row.readableMs(in: $0.id)) })
         }
         return table
     }

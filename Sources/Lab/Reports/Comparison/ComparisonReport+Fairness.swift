@@ -14,6 +14,7 @@ extension ComparisonReport {
             ),
             ("Seeds", seeds.map { "\($0.workload) \($0.seed)" }.joined(separator: ", ")),
         ]
+        if workloads.isEmpty { out.removeAll { ["Repetitions", "Percentiles", "Seeds"].contains($0.0) } }
         for workload in workloads {
             for input in workload.inputs.prefix(1) {
                 let tree = input.treeFiles > 0 ? "\(input.treeFiles) small files" : ""

@@ -11,6 +11,10 @@ extension ComparisonReport {
         let isMeasured = results.isEmpty ? !map.shaping.hasPrefix("simulated") : results.contains { $0.world == "live" }
         let world =
             prediction != nil ? "Measured and simulated" : isMeasured || program != nil ? "Measured on a running cluster" : "Simulated"
+        if client ?? .modelledNFS != .modelledNFS, !results.isEmpty {
+            let trace = workloads.contains { $0.replayed == true } ? "; the trace with a modelled NFS client" : ""
+            return "\(world), on \(client == .mount ? "real" : "modelled") FUSE mounts\(trace)."
+        }
         guard program != nil else { return "\(world), with a modelled NFS client." }
         return results.isEmpty
             ? "\(world), on real FUSE mounts, without an NFS client."

@@ -37,6 +37,10 @@ package struct ComparisonReport: Codable, Sendable, Equatable {
     package var advice: Advice?
     /// The user's own command on real mounts; null if none was given.
     package var program: ProgramRuns?
+    /// The client of the workloads, or of the command if there are none.
+    package var client: ClientKind?
+    /// What a new file costs each kind; null if that was not measured.
+    package var replication: [ReplicationRow]?
 
     package struct Software: Codable, Sendable, Equatable {
         package var name: String

@@ -1,5 +1,15 @@
 internal import Workloads
 
+/// How operations reach a file system.
+package enum ClientKind: String, Codable, Sendable {
+    /// System calls on a FUSE mount.
+    case mount
+    /// The simulator's model of that mount.
+    case modelledMount = "modelled-mount"
+    /// A session on a node, which models Linux's NFS client on a network file system.
+    case modelledNFS = "modelled-nfs"
+}
+
 /// One line of the comparison: an operation of a workload on a kind, from a region, cold or warm.
 package struct ResultRow: Codable, Sendable, Equatable {
     package var workload: String
@@ -12,6 +22,7 @@ package struct ResultRow: Codable, Sendable, Equatable {
     package var cache: String
     /// `live` or `simulated`.
     package var world: String
+    package var client: ClientKind?
     /// Operations that went well; percentiles are over these, exact, linearly interpolated.
     package var samples: Int
     /// Null where no sample went well.
@@ -102,6 +113,7 @@ package struct ResultRow: Codable, Sendable, Equatable {
         try row.encode(operation, forKey: .operation)
         try row.encode(cache, forKey: .cache)
         try row.encode(world, forKey: .world)
+        try row.encode(client, forKey: .client)
         try row.encode(samples, forKey: .samples)
         try row.encode(p50Ms, forKey: .p50Ms)
         try row.encode(p90Ms, forKey: .p90Ms)

@@ -49,7 +49,7 @@ extension MarkdownReport {
         let out = heading("Predicted and measured") + list(prediction.sentences)
         var table = TextTable([
             ("workload", .left), ("operation", .left), ("kind", .left), ("region", .left), ("cache", .left), ("trips", .right),
-            ("predicted ms", .right), ("measured ms", .right), ("error", .right), ("cause", .left),
+            ("predicted ms", .right), ("measured ms", .right), ("error", .right), ("MiB/s, predicted : measured", .right), ("cause", .left),
         ])
         for row in prediction.rows { table.add(row.cells(in: report)) }
         return out + "\n" + table.markdown() + paragraph(ComparisonOverview.stagedLegend)
@@ -68,7 +68,7 @@ extension HTMLReport {
         guard let prediction = report.prediction else { return "" }
         let columns = [
             ("workload", true), ("operation", true), ("kind", true), ("client region", true), ("cache", true), ("trips", false),
-            ("predicted ms", false), ("measured ms", false), ("error", false), ("cause", true),
+            ("predicted ms", false), ("measured ms", false), ("error", false), ("MiB/s, predicted : measured", false), ("cause", true),
         ]
         return """
             <section id="prediction"><h2>Predicted and measured</h2>
@@ -99,7 +99,8 @@ extension Prediction.Row {
         return [
             workload, operation, report.markedKind(kind, operation), region, cache, trips, Figure.milliseconds(predictedMs),
             Figure.milliseconds(measuredMs),
-            Figure.percent(error), cause?.rawValue ?? "",
+            Figure.percent(error), measuredMibPerS.map { "\(Figure.milliseconds(predictedMibPerS)) : \(Figure.milliseconds($0))" } ?? "",
+            cause?.rawValue ?? "",
         ]
     }
 }

@@ -30,11 +30,17 @@ package struct Prediction: Codable, Sendable, Equatable {
         package var measuredTrips: Double
         /// Null where the prediction is within a tenth.
         package var cause: Cause?
+        /// Rates of an operation on many bytes, in MiB/s.
+        package var predictedMibPerS: Double?
+        package var measuredMibPerS: Double?
+        /// Set if the operation waits for another region: the relative error of its rate, or without a rate, of its median.
+        package var wideAreaError: Double?
 
         package var isWithin: Bool { abs(error) <= Prediction.tolerance }
     }
 
     package static let tolerance = 0.1
+    package static let wideAreaTolerance = 0.15
 
     package var rows: [Row]
     /// Rows within a tenth of the measured median, and of those that cross regions.
@@ -58,6 +64,14 @@ package struct Prediction: Codable, Sendable, Equatable {
                 workload: measured.workload, kind: measured.kind, region: measured.region, operation: measured.operation,
                 cache: measured.cache, predictedMs: guess, measuredMs: p50, error: Figure.rounded((guess - p50) / p50, 4),
                 predictedTrips: predicted.wanRoundTripsMedian, measuredTrips: measured.wanRoundTripsMedian)
+            var error = row.error
+            if measured.isBulk, let rate = measured.mibPerS, rate > 0, let expected = predicted.mibPerS {
+                (row.measuredMibPerS, row.predictedMibPerS, error) = (rate, expected, Figure.rounded(expected / rate - 1, 4))
+            }
+            // Most reads of a large file wait for readahead, whose round trips are not theirs.
+            if [measured, predicted].contains(where: { $0.isBulk ? $0.wanRoundTrips > 0 : $0.wanRoundTripsMedian >= 1 }) {
+                row.wideAreaError = error
+            }
             if !row.isWithin { row.cause = Self.cause(measured, predicted, live) }
             return row
         }
@@ -94,6 +108,18 @@ package struct Prediction: Codable, Sendable, Equatable {
 
 // The words.
 extension Prediction {
+    var headline: String? { wideAreaSentence ?? sentences.first }
+
+    private var wideAreaSentence: String? {
+        let errors = rows.compactMap(\.wideAreaError).map(abs)
+        guard let middle = Measurement.percentile(0.5, of: errors), let most = errors.max(),
+            let worst = rows.first(where: { $0.wideAreaError.map(abs) == most })
+        else { return nil }
+        return "\(errors.count { $0 <= Self.wideAreaTolerance }) of \(errors.count) wide-area medians and rates are predicted within 15 %. "
+            + "Their median error is \(Figure.percent(middle)), and the largest is \(Figure.percent(most)) (\(worst.operation), "
+            + "\(worst.cache), on \(worst.kind == "nfs" ? "NFS" : "the volume") from \(worst.region))."
+    }
+
     private func words() -> [String] {
         guard !rows.isEmpty else { return ["Nothing was both simulated and measured."] }
         var out = [
@@ -102,6 +128,7 @@ extension Prediction {
                 + (distantRows > 0 ? " (\(Figure.percent(Double(distantWithin) / Double(distantRows))))." : ".")
         ]
         if let medianError { out.append("The median error is \(Figure.percent(medianError)).") }
+        if let wideAreaSentence { out.append(wideAreaSentence) }
         for cause in Row.Cause.allCases {
             let missed = rows.filter { $0.cause == cause }
             guard let worst = missed.max(by: { abs($0.error) < abs($1.error) }) else { continue }
@@ -134,6 +161,7 @@ extension ComparisonReport {
         copy.results += simulated.results
         copy.faults?.records += simulated.faults?.records ?? []
         copy.faults?.proofs += simulated.faults?.proofs ?? []
+        copy.replication? += simulated.replication ?? []
         copy.costs = simulated.costs
         copy.notes += simulated.notes.map { "Simulated: \($0)" }
         return copy

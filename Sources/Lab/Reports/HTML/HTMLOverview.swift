@@ -1,19 +1,34 @@
 internal import Workloads
 
-/// The first screen of `report.html`: a short answer, and the three pictures that support it.
+/// The first screen of `report.html`: a short answer, and the pictures that support it.
 struct HTMLOverview {
     static let question = "Why was single-region NFS superseded?"
 
     let report: ComparisonReport
     init(_ report: ComparisonReport) { self.report = report }
 
+    private enum Picture {
+        case figure(String)
+        /// A sentence that says why there is none.
+        case missing(String)
+    }
+
     func html() -> String {
+        var (figures, reasons) = ("", [String]())
+        for picture in [bars(.latency), bars(.throughput), replication(), availability()] {
+            if case .figure(let html)? = picture { figures += html }
+            if case .missing(let reason)? = picture { reasons.append(reason) }
+        }
+        let pictures = figures.isEmpty ? "" : "\(key)<div class=\"pictures\">\n\(figures)</div>\n"
+        let note = reasons.isEmpty ? "" : "<p class=\"note\" id=\"missing\">\(escape(reasons.joined(separator: " ")))</p>\n"
+        return "<p class=\"answer\" id=\"answer\"><b>\(escape(thesis))</b> \(escape(evidence.joined(separator: " ")))</p>\n"
+            + lostWrites() + pictures + note
+    }
+
+    var key: String {
         """
-        <p class="answer" id="answer"><b>\(escape(thesis))</b> \(escape(evidence.joined(separator: " ")))</p>
-        \(lostWrites())<p class="key"><span><i class="swatch nfs"></i><b>NFS</b>: stored in \(escape(report.map.primary)) only</span>
+        <p class="key"><span><i class="swatch nfs"></i><b>NFS</b>: stored in \(escape(report.map.primary)) only</span>
         <span><i class="swatch volume"></i><b>Volume</b>: replicated across regions</span></p>
-        <div class="pictures">
-        \(bars(.latency))\(bars(.throughput))\(availability())</div>
 
         """
     }
@@ -24,14 +39,32 @@ struct HTMLOverview {
         report.verdict.passes.filter { $0.cache == "cold" && ($0.region == report.map.primary) == inPrimary }
     }
 
+    /// The charted operations in which a kind is faster, in the primary region or in some other region.
+    private func chartedWins(of kind: Verdict.Pass.Faster, inPrimary: Bool) -> [String] {
+        var titles: [String] = []
+        for chart in [RegionChart(report, .latency), RegionChart(report, .throughput)].compactMap({ $0 }) {
+            for column in chart.columns where !titles.contains(column.title) {
+                let wins = column.pairs.filter { ($0.region == report.map.primary) == inPrimary }.contains { pair in
+                    let (low, high) = (kind == .nfs) == (chart.measure == .latency) ? (pair.nfs, pair.volume) : (pair.volume, pair.nfs)
+                    return low * Verdict.evenFactor <= high
+                }
+                if wins { titles.append(column.title) }
+            }
+        }
+        return titles.map { $0.prefix(1).lowercased() + $0.dropFirst() }
+    }
+
     /// Gives a reason only if this run shows it.
     private var thesis: String {
         let remote = passes(inPrimary: false)
         let isSlower = remote.count { $0.faster == .volume } * 2 > remote.count
         let isLessAvailable = AvailabilityChart(report).map { $0.downtimeMs("nfs") > max($0.faultMs / 2, 2 * $0.downtimeMs("volume")) }
+        let slow =
+            chartedWins(of: .nfs, inPrimary: false).isEmpty
+            ? "NFS is slow outside its region" : "NFS is slower at most work outside its region"
         return switch (isSlower, isLessAvailable ?? false) {
-        case (true, true): "NFS is slow outside its region, and it goes down with that region."
-        case (true, false): "NFS is slow outside its region."
+        case (true, true): "\(slow), and it goes down with that region."
+        case (true, false): "\(slow)."
         case (false, true): "NFS goes down with its region."
         case (false, false):
             remote.isEmpty ? "This run has no workload results from other regions." : "This run shows no overall advantage for the volume."
@@ -41,17 +74,29 @@ struct HTMLOverview {
     private var evidence: [String] {
         let primary = report.map.primary
         var out = [("Outside", false), ("In", true)].compactMap { place, inPrimary in
-            score(passes(inPrimary: inPrimary)).map { "\(place) \(primary), \($0)." }
+            score(passes(inPrimary: inPrimary)).map { "\(place) \(primary), \($0)\(exceptions(inPrimary: inPrimary))." }
         }
         if let chart = AvailabilityChart(report) {
             let parts = [("nfs", "NFS"), ("volume", "the volume")].map { kind, name in
                 let outcome = chart.outcome(kind)
-                if chart.downtimeMs(kind) == 0 { return "\(name) kept serving" }
+                if outcome == "no failed requests" { return "\(name) kept serving" }
                 return outcome.hasPrefix("down") ? "\(name) was \(outcome)" : "\(name) \(outcome)"
             }
             out.append("When \(primary) failed, \(parts[0]) and \(parts[1]) (for clients in other regions).")
         }
         return out
+    }
+
+    /// Passes are whole workloads, and the charts show single operations. This names the bars that point the other way.
+    private func exceptions(inPrimary: Bool) -> String {
+        let passes = passes(inPrimary: inPrimary)
+        return [(Verdict.Pass.Faster.nfs, Verdict.Pass.Faster.volume), (.volume, .nfs)].map { kind, other in
+            let wins = chartedWins(of: kind, inPrimary: inPrimary)
+            guard !wins.isEmpty, passes.count(where: { $0.faster == kind }) <= passes.count(where: { $0.faster == other }) else {
+                return ""
+            }
+            return "; \(Verdict.name(kind)) led in \(Figure.joined(wins.map { "“\($0)”" }))"
+        }.joined()
     }
 
     /// The kind that won more passes, with the range of its wins.
@@ -78,12 +123,12 @@ struct HTMLOverview {
 
 // The pictures.
 extension HTMLOverview {
-    private func bars(_ measure: RegionChart.Measure) -> String {
+    private func bars(_ measure: RegionChart.Measure) -> Picture {
         let (id, title) = measure == .latency ? ("latency", "Latency by region") : ("throughput", "Throughput by region")
         guard let chart = RegionChart(report, measure), let first = chart.columns.first, let far = first.pairs.last else {
             let operation = measure == .latency ? "read or committed write" : "large read or large committed write"
             let reason = report.workloads.isEmpty ? "this run has no workloads" : "no \(operation) has results on both NFS and the volume"
-            return missing(id, title, reason)
+            return .missing("No \(id) chart: \(reason).")
         }
         let isMean = chart.columns.contains(where: \.operation.isBulk)
         var note = measure == .latency ? "Cold \(isMean ? "time" : "median"); lower is better." : "Cold, in MiB/s; higher is better."
@@ -98,36 +143,56 @@ extension HTMLOverview {
             svg: chart.svg(), note: note)
     }
 
-    private func availability() -> String {
-        let title = "Availability during a region failure"
+    private func replication() -> Picture? {
+        guard let (nfs, volume) = report.mainReplication else { return nil }
+        let (nfsMs, volumeMs) = (nfs.readable.map(\.ms).max() ?? 0, volume.readable.map(\.ms).max() ?? 0)
+        func time(_ ms: Double?) -> BarPairs.Bar { .init(length: (ms ?? 0) / max(nfsMs, volumeMs, 1e-9), text: Figure.duration(ms)) }
+        var bars = BarPairs()
+        for region in report.regionsByDistance.map(\.id) {
+            bars.rows.append(("Readable in \(region)", time(nfs.readableMs(in: region)), time(volume.readableMs(in: region))))
+        }
+        let most = [nfs.storedBytes, nfs.wanBytes, volume.storedBytes, volume.wanBytes].reduce(UInt64(1)) { max($0, $1 ?? 0) }
+        func size(_ bytes: UInt64) -> BarPairs.Bar { .init(length: Double(bytes) / Double(most), text: Figure.bytes(bytes)) }
+        for case (let label, let first?, let second?) in [
+            ("Stored on all nodes", nfs.storedBytes, volume.storedBytes), ("Sent between regions", nfs.wanBytes, volume.wanBytes),
+        ] {
+            bars.rows.append((label, size(first), size(second)))
+        }
+        return figure(
+            "replication", "Cost of new data", nfs: Figure.duration(nfsMs), volume: Figure.duration(volumeMs),
+            subject: "Until all regions can read it",
+            svg: bars.svg(pitch: min(72, max(48, 314 / Double(bars.rows.count)))),
+            note: "One incompressible file of \(Figure.bytes(nfs.fileBytes)), written in \(report.map.primary). "
+                + "NFS sends it later, to each remote client that reads it.")
+    }
+
+    private func availability() -> Picture {
+        let title = "Availability"
         guard let chart = AvailabilityChart(report) else {
             let hasFault = report.faults?.mainRecords.contains { $0.fault == "primary-lost" } == true
             let reason =
                 hasFault
                 ? "the two kinds did not both have clients outside the primary region"
                 : report.faults?.leftOut ?? "this run did not stop the primary region"
-            return missing("availability", title, reason)
+            return .missing("No availability chart: \(reason).")
         }
         func downtime(_ kind: String) -> String { chart.downtimeMs(kind) > 0 ? Figure.duration(chart.downtimeMs(kind)) : "0 s" }
         return figure(
             "availability", title, nfs: downtime("nfs"), volume: downtime("volume"),
-            subject: "Downtime in a \(Figure.duration(chart.faultMs)) loss of \(chart.record.region)", svg: chart.svg(),
+            subject: "Downtime in a \(Figure.duration(chart.faultMs)) region failure", svg: chart.svg(),
             note: "Height is the share of clients outside \(chart.record.region) being served. Downtime is the worst client’s. "
                 + "A slow request that succeeds is not downtime.")
     }
 
-    private func figure(_ id: String, _ title: String, nfs: String, volume: String, subject: String, svg: String, note: String) -> String {
-        """
-        <figure id="\(id)"><figcaption><b>\(title)</b>
-        <span class="versus"><span class="nfs">\(nfs)</span> <span class="vs">vs</span> <span class="volume">\(volume)</span></span>
-        <small>\(escape(subject))</small></figcaption>
-        \(svg)
-        <p class="note">\(escape(note))</p></figure>
+    private func figure(_ id: String, _ title: String, nfs: String, volume: String, subject: String, svg: String, note: String) -> Picture {
+        .figure(
+            """
+            <figure id="\(id)"><figcaption><b>\(title)</b>
+            <span class="versus"><span class="nfs">\(nfs)</span> <span class="vs">vs</span> <span class="volume">\(volume)</span></span>
+            <small>\(escape(subject))</small></figcaption>
+            \(svg)
+            <p class="note">\(escape(note))</p></figure>
 
-        """
-    }
-
-    private func missing(_ id: String, _ title: String, _ reason: String) -> String {
-        "<figure id=\"\(id)\"><figcaption><b>\(title)</b></figcaption>\n<p class=\"missing\">No chart: \(escape(reason)).</p></figure>\n"
+            """)
     }
 }

@@ -83,8 +83,9 @@ extension HTMLReport {
         .alert { max-width: none; padding: 8px 14px; border: 2px solid var(--nfs-fill); border-radius: 8px; font-weight: 600; }
         .swatch { display: inline-block; width: 12px; height: 12px; margin-right: 7px; border-radius: 3px; vertical-align: -1px; }
         .swatch.nfs { background: var(--nfs-fill); } .swatch.volume { background: var(--volume-fill); }
-        .pictures { display: grid; grid-template-columns: repeat(3, minmax(0, 1fr)); gap: 16px; margin-top: 12px; }
-        .pictures figure { margin: 0; padding: 16px 18px 14px; border: 1px solid var(--line); border-radius: 12px; background: var(--card);
+        .pictures { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 12px; }
+        .pictures figure { flex: 1 1 250px; min-width: 0; } .pictures #latency, .pictures #throughput { flex-basis: 330px; }
+        .pictures figure { margin: 0; padding: 16px 14px 14px; border: 1px solid var(--line); border-radius: 12px; background: var(--card);
           overflow: hidden; }
         .pictures figcaption { margin-bottom: 12px; font-size: 15px; line-height: 1.35; }
         .versus { display: block; margin-top: 4px; font-size: 22px; font-weight: 700; letter-spacing: -0.02em; }
@@ -92,7 +93,7 @@ extension HTMLReport {
         .fluid { display: block; font-size: 12px; overflow: visible; } .fluid .strong { font-weight: 600; }
         .fluid .ink-nfs { fill: var(--nfs); } .fluid .ink-volume { fill: var(--volume); }
         .note { margin: 8px 0 0; max-width: none; color: var(--soft); font-size: 12px; line-height: 1.4; }
-        .missing { color: var(--soft); font-size: 14px; margin: 0; }
+        footer code, #program .formula code { white-space: pre-wrap; }
         .pictures + section { margin-top: 72px; } .note code { font-size: inherit; }
         .reasons { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(300px, 100%), 1fr)); gap: 12px 16px; padding: 0;
           list-style: none; font-size: 15px; }
@@ -101,7 +102,7 @@ extension HTMLReport {
         .fold { border-top: 1px solid var(--line); } .fold > summary { margin: 0; padding: 13px 0; }
         .fold > summary span { margin-left: 8px; color: var(--soft); font-weight: 400; font-size: 14px; }
         .fold > section { margin: 14px 0 40px; } .fold h2 { font-size: 20px; } #details + footer { margin-top: 0; }
-        @media (max-width: 1000px) { .pictures { grid-template-columns: minmax(0, 1fr); } }
+        @media (max-width: 1275px) { .pictures figure, .pictures #latency, .pictures #throughput { flex-basis: max(330px, 45%); } }
         @media (max-width: 900px) {
           .figure-box.wide-only { display: none; } .figure-box.narrow-only, .scroll.narrow-only { display: block; }
           .figure-box.narrow-only { max-width: 480px; }

@@ -23,15 +23,19 @@ package struct HTMLReport: Sendable {
         let charts = report.workloads.map(chart).joined()
         let operations = charts.isEmpty ? "" : "<section id=\"operations\"><h2>Latency by operation</h2>\n\(legend())\(charts)</section>\n"
         out += "<section id=\"details\"><h2>Method and full results</h2>\n"
-        out += fold("Findings", "the full verdict, and when to use a volume", verdict())
+        out += fold("Findings", "the full verdict, and when to use a volume", isCommandOnly ? "" : verdict())
         out += fold(
             "Method", "durability, inputs, region map and model checks", fairness() + mapSection() + checks() + prediction() + costs())
         out += fold("Operations", "latency of each operation, and break-even points", operations + crossover())
-        out += fold("Faults", "downtime of each client", faults())
-        out += fold("Traffic", "bytes between regions, and their cost", traffic())
-        out += fold("Tables", "percentiles, samples and errors", everything())
+        if !isCommandOnly {
+            out += fold("Faults", "downtime of each client", faults())
+            out += fold("Traffic", "bytes between regions, and their cost", traffic())
+            out += fold("Tables", "percentiles, samples and errors", everything())
+        }
         return out + "</section>\n" + footer() + "</main>\n</body>\n</html>\n"
     }
+
+    private var isCommandOnly: Bool { report.program != nil && report.workloads.isEmpty }
 
     private func fold(_ title: String, _ contents: String, _ html: String) -> String {
         html.isEmpty ? "" : "<details class=\"fold\"><summary>\(title) <span>\(contents)</span></summary>\n\(html)</details>\n"
@@ -70,6 +74,7 @@ extension HTMLReport {
 
             """
         guard !requested.isEmpty else { return header + overview }
+        guard !isCommandOnly else { return header + requested }
         return header + requested + "<section id=\"overview\"><h2>\(HTMLOverview.question)</h2>\n\(overview)</section>\n"
     }
 
@@ -84,32 +89,6 @@ extension HTMLReport {
         \(items(report.verdict.chooseNfs))</ul></section>
 
         """
-    }
-
-    private func program() -> String {
-        guard let program = report.program else { return "" }
-        let rows = report.regionsByDistance.flatMap { region in
-            ["nfs", "volume"].compactMap { program.run($0, region.id) }.map { run in
-                [
-                    run.region, Self.name(run.kind), Figure.duration(run.wallMs), run.kind == "nfs" ? "–" : Figure.duration(run.commitMs),
-                    Figure.duration(run.waitMs), Figure.bytes(run.wanBytes), Figure.dollars(run.costUsd),
-                    run.exitCode == 0 ? "ok" : "failed (exit \(run.exitCode))",
-                ]
-            }
-        }
-        let columns = [
-            ("client region", true), ("kind", true), ("wall time", false), ("of which commit", false), ("cross-region wait", false),
-            ("cross-region bytes", false), ("cost", false), ("status", false),
-        ]
-        let input = program.input.map { "Each mount started with a copy of <code>\(escape($0))</code>." } ?? "Each mount started empty."
-        return """
-            <section id="program"><h2>Your command on real mounts</h2>
-            <p class="formula"><code>\(escape(program.commandLine))</code></p>
-            <p class="answer">\(escape(report.programAnswer ?? ""))</p>
-            \(table(columns, rows))<p class="note">\(input) Wall time includes the volume’s commit. Concurrent waits are summed, so \
-            the wait can exceed the wall time.</p></section>
-
-            """
     }
 
     private func verdict() -> String {

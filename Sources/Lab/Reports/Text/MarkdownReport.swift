@@ -9,14 +9,17 @@ package struct MarkdownReport: Sendable {
         let overview = ComparisonOverview(report: report)
         var out = PlainText.markdownBlock(report.provenance) + "\n\n# NFS or a volume?\n" + advice() + sweep()
         if let answer = report.programAnswer, let command = overview.programCommand {
-            out += heading("Your command") + paragraph(answer) + paragraph(command)
+            out += heading("Your command") + (report.program?.dependence.map(paragraph) ?? "") + paragraph(answer) + paragraph(command)
             out += "\n" + overview.programTable(overview.programRegions).markdown() + paragraph(ComparisonOverview.programCaption)
         }
         if let headline = overview.headline { out += heading("Workloads") + "\n**\(PlainText.markdownBlock(headline))**\n" }
         if let matrix = overview.matrix(withTimes: true) {
             out += paragraph(ComparisonOverview.matrixCaption + " (NFS / volume):") + "\n" + matrix.markdown()
         }
-        out += heading("Loss of the primary region") + paragraph(overview.primaryLoss)
+        if let table = overview.replicationTable(report.regionsByDistance) {
+            out += paragraph(overview.replicationCaption + ":") + "\n" + table.markdown()
+        }
+        if overview.headline != nil { out += heading("Loss of the primary region") + paragraph(overview.primaryLoss) }
         let warnings = overview.warnings
         return warnings.isEmpty ? out : out + heading("Warnings") + list(warnings)
     }
@@ -154,6 +157,7 @@ extension Crossover {
     private var factors: String {
         func one(_ factor: Double) -> String {
             let times = answer == .nfsAlways ? 1 / max(factor, 1e-6) : factor
+            if times * Verdict.evenFactor <= 1 { return "\(Figure.factor(1 / max(times, 1e-6))) times slower" }
             return times < Verdict.evenFactor ? "even" : "\(Figure.factor(times)) times"
         }
         guard farRttMs > 0 else { return "\(one(homeFactor)) at home" }

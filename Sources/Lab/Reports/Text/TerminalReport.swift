@@ -10,7 +10,7 @@ package struct TerminalReport: Sendable {
     package func summary(reportPath: String) -> String {
         let path = PlainText.wrapped("Report: \(reportPath)", to: Self.width).prefix(4)
         let linesMax = Self.summaryLinesMax - path.count - 1
-        // Binary search for the most rows that fit. One row always does: all sections together then take 33 lines.
+        // Binary search for the most rows that fit. One row always does: all sections together then take 36 lines.
         var (fitting, tooMany) = (1, linesMax + 1)
         while tooMany - fitting > 1 {
             let rows = (fitting + tooMany) / 2

@@ -8,7 +8,7 @@ struct TerminalSummary {
 
     /// Sections in reading order, separated by empty lines.
     var lines: [String] {
-        let sections = [paragraph(report.provenance), advice, sweep, program, workloads, outcome, warnings]
+        let sections = [paragraph(report.provenance), advice, sweep, program, workloads, replication, outcome, warnings]
         return Array(sections.filter { !$0.isEmpty }.joined(separator: [""]))
     }
 
@@ -31,7 +31,8 @@ struct TerminalSummary {
         guard let answer = report.programAnswer, let command = overview.programCommand else { return [] }
         let all = overview.programRegions
         let regions = Self.spread(all.count, rows).map { all[$0] }
-        let head = paragraph(answer) + paragraph(command, indent: 2, linesMax: rows == .max ? .max : min(rows, 2))
+        let dependence = report.program?.dependence.map { paragraph($0, linesMax: 3) } ?? []
+        let head = dependence + paragraph(answer) + paragraph(command, indent: 2, linesMax: rows == .max ? .max : min(rows, 2))
         guard !all.isEmpty else { return head }
         return head + lines(overview.programTable(regions)) + paragraph(ComparisonOverview.programCaption, indent: 2)
             + omitted([(regions.count, all.count, "regions")])
@@ -43,8 +44,16 @@ struct TerminalSummary {
         return paragraph(headline) + (table.isEmpty ? [] : [""] + table)
     }
 
+    private var replication: [String] {
+        let all = report.regionsByDistance
+        let regions = Self.spread(all.count, 5).map { all[$0] }
+        guard rows > 1, let table = overview.replicationTable(regions) else { return [] }
+        return paragraph(overview.replicationCaption + ":") + lines(table) + omitted([(regions.count, all.count, "regions")])
+    }
+
     private var outcome: [String] {
-        paragraph(overview.primaryLoss) + (report.prediction?.sentences.first.map { paragraph("Simulator: \($0)") } ?? [])
+        guard overview.headline != nil else { return [] }
+        return paragraph(overview.primaryLoss) + (report.prediction?.headline.map { paragraph("Simulator: \($0)") } ?? [])
     }
 
     private var warnings: [String] {

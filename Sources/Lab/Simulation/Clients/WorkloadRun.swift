@@ -51,6 +51,8 @@ package struct WorkloadRun {
     static let eventsAtOnce = 2_000
 
     var world: World
+    /// Whether workloads reach a network file system through a modelled mount. A volume's mount adds no cross-region request.
+    package var modelsMounts = false
 
     package init(_ options: Options) {
         world = World(options.world, seed: options.seed)
@@ -109,6 +111,9 @@ package struct WorkloadRun {
             let node = cell.cursor.isPreparation ? nodes(in: cell.cursor.task.region).last ?? first : first
             world.cells.append(
                 WorkloadCell(cell.cursor, node: node, filesystem: cell.filesystem, kind: cell.cursor.task.kind, stamp: cell.stamp))
+            if modelsMounts, cell.cursor.suitsMount, cell.cursor.task.kind == .nfs {
+                world.cells[world.cells.count - 1].mount = MountModel(cell.cursor.task)
+            }
         }
         for (after, fault) in faults { world.after(after.inNanoseconds, .fault(fault)) }
         for index in world.cells.indices { world.beginStep(index) }
@@ -135,6 +140,11 @@ package struct WorkloadRun {
             throw Failure(description: "no simulated node is in \(region)")
         }
         return node
+    }
+
+    /// The size of the chunks on all disks.
+    package var storedBytes: UInt64 {
+        world.hosts.reduce(0) { sum, host in host.disk.chunkOrder.reduce(sum) { $0 + (world.contents[$1]?.length ?? 0) } }
     }
 
     /// Bytes sent so far over each direction between two regions.

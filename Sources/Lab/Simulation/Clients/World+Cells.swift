@@ -29,6 +29,9 @@ struct WorkloadCell {
     /// What the step came to, until its local cost is paid.
     var result: StepResult?
     var opensLeft = 100
+    /// Set if the client works through a mount, with the mount's requests in flight.
+    var mount: MountModel?
+    var mountRequests: [RequestID: MountModel.Request] = [:]  // looked up only
 
     init(_ cursor: any ClientCursor, node: Int, filesystem: FilesystemID, kind: FilesystemKind, stamp: UInt64) {
         self.cursor = cursor
@@ -58,7 +61,8 @@ extension World {
         cells[index].request = nil
         switch step {
         case .finished: cells[index].isDone = true
-        case .openSession(let options):
+        case .openSession(let own):
+            let options = cells[index].mount == nil ? own : MountModel.sessionOptions
             let filesystem = cells[index].filesystem
             issueStep(index) { request, _ in .openSession(request, filesystem, options) }
         case .closeSession:
@@ -77,6 +81,10 @@ extension World {
             var written: Workloads.Payload?
             if case .read = operation { cells[index].expected = payload } else { written = payload }
             cells[index].payloadBytes = UInt64(written?.length ?? 0)
+            guard cells[index].mount == nil else {
+                cells[index].mount?.begin(operation, payload: written)
+                return runMount(index)
+            }
             let buffer = written.map { hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }
             issueStep(index) { request, deadline in .operation(request, session, operation, payload: buffer, deadline: deadline) }
         }
@@ -95,6 +103,33 @@ extension World {
         complete(make(request, deadline), node, after: 1_000)
         guard cells[index].cursor.callLimit != nil else { return }
         after(limit + Self.answerSlack, .cellOverdue(index, turn: cells[index].turn))
+    }
+
+    /// Sends the requests of a cell's mount until it has to wait, or the step is done.
+    private mutating func runMount(_ index: Int) {
+        let time = Instant(nanoseconds: now)
+        while let session = cells[index].session, let next = cells[index].mount?.next(now: time) {
+            switch next {
+            case .wait: return
+            case .pause(let span): after(span.inNanoseconds, .cell(index, turn: cells[index].turn))
+            case .send(let own):
+                let buffer = own.payload.map { hosts[cells[index].node].insert(content(of: $0, stamp: cells[index].stamp)) }
+                issueStep(index) { request, deadline in .operation(request, session, own.operation, payload: buffer, deadline: deadline) }
+                if let request = cells[index].request.take() { cells[index].mountRequests[request] = own }
+            case .done(let result):
+                var delay: Int64 = 1_000
+                if case .done(let outcome) = result { delay += localCost(index, outcome) }
+                cells[index].result = result
+                after(delay, .cell(index, turn: cells[index].turn))
+            }
+        }
+    }
+
+    /// In nanoseconds.
+    private mutating func localCost(_ index: Int, _ outcome: FileOutcome) -> Int64 {
+        guard let operation = cells[index].operation else { preconditionFailure("an outcome of no operation") }
+        let (call, units) = cells[index].meter.note(operation, payload: cells[index].payloadBytes, outcome.value)
+        return costs.cost(cells[index].kind, call, units: units).inNanoseconds
     }
 
     /// Nobody listens where the node was.
@@ -124,6 +159,12 @@ extension World {
 
     /// A node has answered: the client has it when the local cost of the call is paid.
     mutating func cellAnswered(_ index: Int, _ reply: Reply, _ data: Content?, _ request: RequestID, _ node: Int) {
+        if cells.indices.contains(index), cells[index].node == node, let own = cells[index].mountRequests.removeValue(forKey: request) {
+            let time = Instant(nanoseconds: now)
+            if case .outcome(let outcome, _) = reply { cells[index].mount?.receive(.success(outcome), to: own, now: time) }
+            if case .failed(let failure) = reply { cells[index].mount?.receive(.failure(failure), to: own, now: time) }
+            return runMount(index)
+        }
         // Whoever has given up waiting hears nothing.
         guard cells.indices.contains(index), cells[index].node == node, cells[index].request == request else { return }
         cells[index].request = nil
@@ -143,8 +184,7 @@ extension World {
             cells[index].result = .failed(failure)
         case .outcome(let outcome, _):
             guard let operation = cells[index].operation else { preconditionFailure("an outcome of no operation") }
-            let (call, units) = cells[index].meter.note(operation, payload: cells[index].payloadBytes, outcome.value)
-            delay += costs.cost(cells[index].kind, call, units: units).inNanoseconds
+            delay += localCost(index, outcome)
             let expected = cells[index].expected.map { content(of: $0, stamp: cells[index].stamp) }
             cells[index].result = checked(operation, outcome, data, expected)
         case .catalog: violate(.answers, "an operation was answered with a change of the catalog")
@@ -173,6 +213,7 @@ extension World {
     /// The client has its answer and goes on.
     mutating func cellGoesOn(_ index: Int, _ turn: UInt64) {
         guard cells.indices.contains(index), cells[index].turn == turn, !cells[index].isDone else { return }
+        if cells[index].mount?.isBusy == true { return runMount(index) }
         guard let result = cells[index].result else { return beginStep(index) }
         cells[index].result = nil
         let took: Duration = cells[index].operation == nil ? .zero : .nanoseconds(now - cells[index].began)
@@ -193,7 +234,7 @@ extension World {
         case .tree(let index, let offset, let length): return stream(1, UInt64(index), offset, UInt64(length))
         case .large(let index, let salt, let offset, let length):
             return stream(2, UInt64(index) ^ SeededGenerator.mix(salt), offset, UInt64(length))
-        case .record(let seed, let length): return stream(3, seed, 0, UInt64(length))
+        case .record(let seed, let length), .incompressible(let seed, let length): return stream(3, seed, 0, UInt64(length))
         case .revised(let index, let revision, let offset, let length):
             var whole = Content()
             for piece in revision.pieces(at: offset, length: UInt64(length)) {

@@ -16,6 +16,8 @@ package protocol ClientCursor: Sendable {
     var gaveUp: FileFailure? { get }
     /// Whether it puts the inputs, for others to measure with.
     var isPreparation: Bool { get }
+    /// Whether it runs on a mount, in a comparison that has mounts.
+    var suitsMount: Bool { get }
     /// Inputs that it has put so far.
     var put: WorkloadCursor.PutCounts { get }
 
@@ -29,10 +31,12 @@ package protocol ClientCursor: Sendable {
 extension ClientCursor {
     package var callLimit: Duration? { nil }
     package var isPreparation: Bool { false }
+    package var suitsMount: Bool { false }
     package var put: WorkloadCursor.PutCounts { WorkloadCursor.PutCounts() }
 }
 
 extension WorkloadCursor: ClientCursor {
     package var isPreparation: Bool { task.part == .prepare }
+    package var suitsMount: Bool { !isPreparation }
     package var title: String { workload.name }
 }

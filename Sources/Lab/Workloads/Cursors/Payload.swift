@@ -10,10 +10,13 @@ package enum Payload: Hashable, Sendable {
     case revised(Int, Revision, offset: UInt64, length: UInt32)
     /// A small record, made from its seed.
     case record(seed: UInt64, length: UInt32)
+    /// Bytes that neither compress nor deduplicate.
+    case incompressible(seed: UInt64, length: UInt32)
 
     package var length: UInt32 {
         switch self {
         case .tree(_, _, let length), .large(_, _, _, let length), .revised(_, _, _, let length), .record(_, let length): length
+        case .incompressible(_, let length): length
         }
     }
 }

@@ -7,6 +7,8 @@ package struct ScriptedClient: ClientCursor {
     package let task: WorkloadTask
     package let title: String
     package private(set) var gaveUp: FileFailure?
+    /// When its last step succeeded.
+    package private(set) var ended: Instant?
     private let steps: [(operation: FileOperation, payload: Payload?)]
     private let patience: Duration
     private var deadline: Instant?
@@ -58,6 +60,7 @@ package struct ScriptedClient: ClientCursor {
         case (.working, .done(let outcome)):
             if case .opened(let id, _) = outcome.value { handle = id }
             place += 1
+            if place == steps.count { ended = now }
         case (_, .failed(let failure)):
             if failure.code.isRetryable, now < deadline ?? now {
                 resumes = stage

@@ -143,7 +143,9 @@ extension WorkloadCursor {
         if operation == .lockCycle {
             var steps: [PlannedStep] = []
             if handles[PlannedStep.Slot.lock.rawValue] == nil {
-                steps.append(PlannedStep(action: .open(.lock, recordPath(0), .write)))
+                // The last record is never locked for an update. Contended updates share this handle, and need the first.
+                let record = workload.count(.contendedUpdate, .cold) > 0 ? 0 : max(0, workload.inputs.records - 1)
+                steps.append(PlannedStep(action: .open(.lock, recordPath(record), .write)))
             }
             // Ranges apart from those of other regions: what is timed is the lock, not the waiting for one.
             let start = seed(7, 0) % (1 << 40) + UInt64(target)

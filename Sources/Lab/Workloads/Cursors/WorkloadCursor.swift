@@ -247,7 +247,9 @@ extension WorkloadCursor {
                 for ordinal in before..<after { deck.append((line, ordinal)) }
             }
         }
-        return deck
+        // Sequential reads come last and without a pause. Otherwise readahead would work while other operations are timed.
+        func isSequential(_ card: (line: Int, ordinal: Int)) -> Bool { workload.mix[card.line].operation == .readSequential }
+        return deck.filter { !isSequential($0) } + deck.filter(isSequential)
     }
 
     private mutating func deal(_ cache: CacheState, isLate: Bool) -> Bool {

@@ -50,6 +50,11 @@ package struct WorkloadTask: Hashable, Sendable {
         self.client = client
     }
 
+    /// Where this client writes a file that it then renames to `path`.
+    package func temporary(for path: FilePath) -> FilePath {
+        path.parent.appending((path.name ?? []) + ".\(region)-\(repetition)-\(client).part".utf8)
+    }
+
     package var repetition: Int {
         switch part {
         case .prepare: 0

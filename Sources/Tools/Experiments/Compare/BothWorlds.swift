@@ -28,7 +28,7 @@ struct BothWorlds: Sendable {
         let measured = try await comparison.measure(options)
         times.add(try await calibration(2))
         let costs = try await costs(times)
-        progress.show("simulating the same workloads")
+        progress.show("simulated: running the same workloads")
         var world = world(costs)
         world.wirePercent = LiveFigures.wirePercent(measured)
         options.inputs = zip(options.workloads, options.inputs ?? []).map { LiveFigures.inputs(measured, of: $0.name, among: $1) }
@@ -50,6 +50,7 @@ struct BothWorlds: Sendable {
         var world = SimulatedWorld.Options(map: map, seed: Self.seed, costs: costs, version: AtollVersion.text)
         for name in nodes { world.nodesPerRegion[RegionID(name), default: 0] += 1 }
         world.slowStart = live.isKernelTCP
+        world.modelsMounts = options.mounts != nil
         return world
     }
 
@@ -57,7 +58,8 @@ struct BothWorlds: Sendable {
     private func calibration(_ round: UInt64) async throws -> Calibration.Times {
         progress.show("measuring the cost of local calls in \(options.primary)")
         let nonce = options.nonce &+ round
-        return try await Calibration(client: live, clock: MachineClock(), primary: options.primary, nonce: nonce).run(options.kinds)
+        return try await Calibration(client: live, clock: MachineClock(), primary: options.primary, nonce: nonce, mounts: options.mounts)
+            .run(options.kinds)
     }
 
     private func costs(_ times: Calibration.Times) async throws -> WorkloadCosts {

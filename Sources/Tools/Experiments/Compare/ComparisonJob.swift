@@ -16,6 +16,8 @@ package struct ComparisonJob: Sendable {
     let map: String?
     /// Nil skips fault injection.
     let faults: FaultOptions?
+    /// Whether workloads use the model of Linux's NFS client instead of mounts.
+    package var usesModelledClient = false
 
     package init(
         workloads: WorkloadSelection, output: ComparisonOutput, input: String?, primary: String?, map: String?, faults: FaultOptions?
@@ -64,7 +66,7 @@ package struct ComparisonJob: Sendable {
 
     static func describe(_ options: inout ComparisonOptions) {
         options.created = Date.now.formatted(.iso8601)
-        options.command = (["atoll"] + CommandLine.arguments.dropFirst()).joined(separator: " ")
+        options.command = ShellWords.line(["atoll"] + CommandLine.arguments.dropFirst())
         options.system = Machine.system
         options.machine = Machine.description
     }

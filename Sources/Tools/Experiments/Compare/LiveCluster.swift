@@ -157,7 +157,10 @@ private struct MeasuredServer: SessionServer {
     let client: any SessionServer
 
     func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
-        try await client.openSession(filesystem, options: options, within: within)
+        // Mounts use the inputs as the current user.
+        var options = options
+        (options.userID, options.groupID) = (geteuid(), getegid())
+        return try await client.openSession(filesystem, options: options, within: within)
     }
 
     func closeSession(_ session: SessionID, within: Duration?) async { await client.closeSession(session, within: within) }
@@ -205,6 +208,19 @@ extension LiveCluster {
             }
         }
         return sums
+    }
+
+    /// Includes what garbage collection has deleted, so that the count only grows.
+    func storedBytes() async throws -> UInt64? {
+        guard hasMetrics else { return nil }
+        var sum = 0.0
+        for place in places {
+            for line in try await place.client.metrics().split(separator: "\n")
+            where ["atoll_chunk_stored_bytes", "atoll_chunk_bytes_swept_total"].contains(line.prefix { $0 != " " && $0 != "{" }) {
+                sum += line.split(separator: " ").last.flatMap { Double($0) } ?? 0
+            }
+        }
+        return UInt64(exactly: sum.rounded())
     }
 
     package static func bytesOut(_ metrics: String) -> [(RegionID, UInt64)] {

@@ -12,22 +12,28 @@ struct LiveComparison: Sendable {
     /// Whether to simulate the workloads as well.
     let predicts: Bool
     let command: [String]
+    let runs: Int
     let folder: String
     let progress: CompareProgress
 
-    func run() async throws -> ComparisonReport {
+    /// A failed command ends the comparison, and the report has the runs up to it.
+    func run() async throws -> (ComparisonReport, ProgramComparison.Failure?) {
         let began = ContinuousClock.now
         var outcome: ProgramComparison.Outcome?
         if !command.isEmpty {
-            outcome = try await ProgramComparison(command: command, cluster: cluster, options: options, folder: folder, progress: progress)
-                .run()
+            outcome = try await ProgramComparison(
+                command: command, rounds: runs, cluster: cluster, options: options, folder: folder, progress: progress
+            )
+            .run()
         }
         let commandSeconds = ((ContinuousClock.now - began) / .seconds(1)).rounded()
-        var report = try await workloads()
+        var options = options
+        if outcome?.failure != nil { (options.workloads, options.faults) = ([], nil) }
+        var report = outcome?.failure == nil ? try await workloads() : try await measure(options)
         report.durationSeconds += commandSeconds
         report.program = outcome?.program
         report.notes = (options.workloads.isEmpty ? [] : report.notes) + (outcome?.notes ?? []) + cluster.caveats
-        return report
+        return (report, outcome?.failure)
     }
 
     private func workloads() async throws -> ComparisonReport {
@@ -45,9 +51,11 @@ struct LiveComparison: Sendable {
         let report = try await ComparisonRunner(client: cluster, options: options, progress: show).run()
         guard !cluster.hasMetrics else { return report }
         // Without link counters, every second version would seem to be deduplicated completely.
-        return ComparisonReport(
+        var rebuilt = ComparisonReport(
             software: report.software, created: report.created, durationSeconds: report.durationSeconds, command: report.command,
             map: report.map, durability: report.durability, seeds: report.seeds, workloads: report.workloads, results: report.results,
             traffic: [], dedup: [], notes: report.notes, faults: report.faults)
+        (rebuilt.client, rebuilt.replication) = (report.client, report.replication)
+        return rebuilt
     }
 }

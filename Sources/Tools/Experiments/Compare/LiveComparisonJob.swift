@@ -17,6 +17,8 @@ package struct LiveComparisonJob: Sendable {
     private let budget: Duration
     /// The user's command, to run in real mounts.
     package var command: [String] = []
+    /// How often the command runs on each kind from each region.
+    package var runs = 3
     /// Whether to simulate the cluster as well.
     package var predicts = false
     /// The file to record a trace to.
@@ -64,26 +66,33 @@ package struct LiveComparisonJob: Sendable {
         }
         for caveat in live.caveats { progress.show("warning: \(caveat)") }
         let comparison = LiveComparison(
-            cluster: live, local: local, options: options, predicts: predicts, command: command, folder: job.output.folder,
+            cluster: live, local: local, options: options, predicts: predicts, command: command, runs: runs, folder: job.output.folder,
             progress: progress)
         let (result, signal) = await ComparisonJob.interruptible("clearing faults and deleting the temporary file systems") {
             try await comparison.run()
         }
         await live.shutdown()
         progress.clear()
-        let measured = try await telling("compare", to: remote, in: local?.directory) { try ComparisonJob.unwrap(result, signal) }
+        let (measured, failure) = try await telling("compare", to: remote, in: local?.directory) {
+            try ComparisonJob.unwrap(result, signal)
+        }
         try job.output.write(measured)
         if let record, let recorder = options.recorder { try write(recorder, to: record) }
         if let signal { throw StopRequest.exitCode(signal) }
-        try requireSuccess(measured.program?.runs ?? [])
+        guard let failure else { return }
+        for line in failure.errors { Terminal.error(Terminal.escaped(line)) }
+        throw failure.error
     }
 
-    private func requireSuccess(_ runs: [ProgramRuns.Run]) throws {
-        let failed = runs.filter { $0.exitCode != 0 }
-        guard let first = failed.first else { return }
-        throw CommandFailure(
-            "compare", command[0], "the command failed in \(failed.count) of \(runs.count) runs, first with exit code \(first.exitCode)",
-            hint: "see \(ProgramComparison.log(in: job.output.folder, kind: first.kind, region: first.region))")
+    /// Nil if the modelled client was requested, no workload needs a mount, or this machine cannot mount.
+    private func mounts(_ live: LiveCluster, _ options: ComparisonOptions) async throws -> WorkloadMounts? {
+        guard !job.usesModelledClient, options.workloads.contains(where: { $0.trace == nil }) else { return nil }
+        let mounts = WorkloadMounts(cluster: live, primary: options.primary)
+        do { try await mounts.check(nonce: options.nonce, on: options.existing[.nfs]) } catch let error as CommandFailure {
+            progress.show("warning: using the modelled NFS client: \(error)")
+            return nil
+        }
+        return mounts
     }
 
     private func write(_ recorder: TraceRecorder, to path: String) throws {
@@ -116,6 +125,9 @@ package struct LiveComparisonJob: Sendable {
             workloads: try job.workloads.placed(workloads, in: regions, home: home), map: regionMap, primary: RegionID(home),
             nonce: UInt64.random(in: 1...UInt64.max))
         options.existing = existing
+        options.measuresReplication = true
+        options.mounts = try await mounts(live, options)
+        if options.mounts == nil { options.workloads = try WorkloadSelection.shortenedForModelledClient(options.workloads) }
         options.inputFolder = job.input
         options.budget = budget
         options.keep = keep

@@ -2,6 +2,7 @@ import Comparison
 import Console
 import FUSEMount
 import Foundation
+import LocalCluster
 import Primitives
 import Reports
 import Workloads
@@ -9,6 +10,8 @@ import Workloads
 /// Runs the user's command in a real mount of each kind from each region. Every run has a new file system and a new mount.
 struct ProgramComparison: Sendable {
     let command: [String]
+    /// Each round runs the command once on each kind from each region.
+    let rounds: Int
     let cluster: LiveCluster
     let options: ComparisonOptions
     /// The report folder, which receives the command's output.
@@ -18,26 +21,36 @@ struct ProgramComparison: Sendable {
     struct Outcome: Sendable {
         let program: ProgramRuns
         let notes: [String]
+        let failure: Failure?
+    }
+
+    struct Failure: Sendable {
+        let error: CommandFailure
+        /// The end of the command's standard error.
+        let errors: [String]
     }
 
     private struct Site: Sendable {
         let filesystem: FilesystemID
         let region: RegionID
+        let round: Int
     }
 
-    static func log(in folder: String, kind: String, region: String) -> String {
+    private static let changes: [RequestName] = [
+        .setattr, .mknod, .mkdir, .symlink, .link, .unlink, .rmdir, .rename, .setxattr, .removexattr, .create, .write, .fallocate, .copy,
+    ]
+
+    private func log(kind: String, region: String) -> String {
         "\(folder)/command-\(kind)-\(region.replacing("/", with: "_")).log"
     }
 
     func run() async throws -> Outcome {
-        let scratch = FileManager.default.temporaryDirectory.path + "/atoll-compare-\(UInt64.random(in: 0 ... .max))"
-        guard mkdir(scratch, 0o700) == 0 else { throw LocalFiles.failure("compare", scratch) }
+        let scratch = try ProgramMount.makeScratch()
         defer { rmdir(scratch) }
         var sites: [Site] = []
         let result: Result<Outcome, any Error>
         do {
             try await create(&sites)
-            try await fill(sites, in: scratch)
             result = .success(try await measure(sites, in: scratch))
         } catch {
             result = .failure(error)
@@ -55,25 +68,31 @@ struct ProgramComparison: Sendable {
             region == options.primary ? .zero : options.map.roundTrip(options.primary, region) ?? .zero
         }
         let regions = cluster.regions.sorted { (distance($1), $0) < (distance($0), $1) }
-        progress.show("creating \(2 * regions.count) file systems for the command")
-        for kind in [FilesystemKind.volume, .nfs] {
-            for (index, region) in regions.enumerated() {
-                try Task.checkCancellation()
-                let name = "compare-\(kind.word)-\(String(options.nonce, radix: 16))-\(index + 1)"
-                // In its own task: a cancelled request could create a file system without returning its id.
-                let creation = Task { try await cluster.createFilesystem(named: name, kind: kind, primary: options.primary) }
-                sites.append(Site(filesystem: try await creation.value, region: region))
+        progress.show("preparing the command: creating \(2 * regions.count * rounds) file systems")
+        for round in 1...rounds {
+            try Task.checkCancellation()
+            // In tasks of their own: a cancelled request could create a file system without returning its id.
+            let creations = [FilesystemKind.volume, .nfs].flatMap { kind in
+                regions.enumerated().map { index, region in
+                    let name = "compare-\(kind.word)-\(String(options.nonce, radix: 16))-\((round - 1) * regions.count + index + 1)"
+                    return Task {
+                        let filesystem = try await cluster.createFilesystem(named: name, kind: kind, primary: options.primary)
+                        return Site(filesystem: filesystem, region: region, round: round)
+                    }
+                }
             }
+            for creation in creations { if let site = try? await creation.value { sites.append(site) } }
+            for creation in creations { _ = try await creation.value }
         }
     }
 
-    /// All copies are made before the first run, whose log may be inside the input directory.
+    /// A round's copies are made together, so they are equal even if the logs are inside the input directory.
     private func fill(_ sites: [Site], in scratch: String) async throws {
         guard let input = options.inputFolder else { return }
         // Not the node that the measured mount uses, if the region has several.
         let place = try cluster.reversed.place(options.primary)
         for (index, site) in sites.enumerated() {
-            progress.show("copying \(input) (\(index + 1) of \(sites.count))")
+            progress.show("running the command, round \(site.round) of \(rounds): copying \(input) (\(index + 1) of \(sites.count))")
             try await ProgramMount(cluster: cluster, place: place, filesystem: site.filesystem, path: "\(scratch)/input-\(index)")
                 .fill(from: input)
         }
@@ -82,55 +101,93 @@ struct ProgramComparison: Sendable {
     private func measure(_ sites: [Site], in scratch: String) async throws -> Outcome {
         var meter = LinkMeter(cluster)
         var runs: [ProgramRuns.Run] = []
-        for (index, site) in sites.enumerated() {
-            progress.show("running the command on the \(site.filesystem.kind.noun) from \(site.region) (\(index + 1) of \(sites.count))")
+        var failure: Failure?
+        for (index, site) in sites.enumerated() where failure == nil {
+            if index == 0 || sites[index - 1].round != site.round { try await fill(sites.filter { $0.round == site.round }, in: scratch) }
+            let place = "on the \(site.filesystem.kind.noun) from \(site.region)"
+            progress.show("running the command, round \(site.round) of \(rounds)")
+            progress.show("running the command, round \(site.round) of \(rounds): \(place)")
             let mount = ProgramMount(
                 cluster: cluster, place: try cluster.place(site.region), filesystem: site.filesystem, path: "\(scratch)/run-\(index)")
-            runs.append(try await mount.with { try await measure(in: mount, &meter) })
+            let (run, errors) = try await mount.with { try await measure(in: mount, round: site.round, &meter) }
+            runs.append(run)
+            guard run.exitCode != 0 else { continue }
+            let hint = "its output is in \(log(kind: run.kind, region: run.region))"
+            failure = Failure(
+                error: CommandFailure("compare", command[0], "the command failed \(place) with exit code \(run.exitCode)", hint: hint),
+                errors: errors)
         }
         var notes = [
-            "Each run of the command has a new file system and a new mount. Mounting and copying the input are not timed. Each figure "
-                + "is from one run.",
+            "Each run of the command has a new file system and a new mount. Mounting and copying the input are not timed. Times are "
+                + "those of the median run, and bytes and cost those of the first.",
             "Volumes deduplicate chunks across the cluster. If the command writes the same large files in every run, only the first "
                 + "volume run (from \(sites[0].region)) pays for replicating them.",
         ]
         if meter.wasBusy { notes.append("The links between regions did not become idle, so the command's bytes and cost are approximate.") }
-        return Outcome(program: ProgramRuns(command: command, input: options.inputFolder, runs: runs), notes: notes)
+        return Outcome(
+            program: ProgramRuns(command: command, input: options.inputFolder, repeatedRuns: runs), notes: notes, failure: failure)
     }
 
-    private func measure(in mount: ProgramMount, _ meter: inout LinkMeter) async throws -> ProgramRuns.Run {
+    /// Also returns the last lines of the command's standard error.
+    private func measure(in mount: ProgramMount, round: Int, _ meter: inout LinkMeter) async throws -> (ProgramRuns.Run, [String]) {
         let (kind, region) = (mount.filesystem.kind.word, mount.place.region)
-        let log = Self.log(in: folder, kind: kind, region: region.name)
-        var environment = ProcessInfo.processInfo.environment
-        environment["ATOLL_COMPARE_RUN"] = "\(kind)-\(region)"
-        let linksBefore = try await meter.settled()
-        let before = try mount.totals()
-        let exit = try await SupervisedProcess.run(command, in: mount.path, environment: environment, log: log)
-        // The shell's codes for a command that it cannot find or execute.
-        guard exit.code != 126, exit.code != 127 else {
-            throw CommandFailure(
-                "compare", command[0], "cannot run the command: \(ProgramMount.lastLine(log))",
-                hint: "it runs inside the mount, so use an absolute path or a file from --input")
-        }
-        let commit = try await mount.commit()
-        let totals = try mount.totals() - before
+        // The previous run has waited for idle links, unless inputs were copied since.
+        let linksBefore = options.inputFolder == nil ? try await cluster.linkBytes() : try await meter.settled()
+        try await mount.enter()
+        let before = try mount.statistics()
+        let (exit, errors) = try await execute(in: mount, round: round)
+        let used = try mount.statistics()
+        func count(_ names: [RequestName]) -> UInt64 { names.reduce(0) { $0 + used.of($1).requests - before.of($1).requests } }
+        let commit = count(Self.changes) > 0 ? try await mount.commit() : .zero
+        let totals = try mount.statistics().all - before.all
         var links = LinkMeter.sent(from: linksBefore, to: try await meter.settled())
         if !cluster.hasMetrics { links = [LinkBytes(from: options.primary, to: region, bytes: totals.wideAreaBytes)] }
-        return ProgramRuns.Run(
+        var run = ProgramRuns.Run(
             kind: kind, region: region.name, wallMs: (exit.elapsed + commit).inMilliseconds, commitMs: commit.inMilliseconds,
             waitMs: Double(totals.wideAreaMicroseconds ?? 0) / 1_000, wanBytes: links.reduce(0) { $0 + $1.bytes },
             costUsd: LinkMeter.dollars(links, on: options.map), exitCode: exit.code)
+        run.use = ProgramRuns.Use(
+            requests: count(RequestName.allCases) - count([.getattr, .getxattr, .statfs, .readahead, .writebehind]),
+            mountMs: Double(totals.microseconds) / 1_000, locks: count([.setlk, .flock]), lockFiles: used.lockFiles ?? 0,
+            appends: used.appends ?? 0)
+        return (run, errors)
     }
 
-    /// In its own task, so that an interrupted run cleans up too.
+    /// The log gets the command's standard output, and then its standard error.
+    private func execute(in mount: ProgramMount, round: Int) async throws -> (SupervisedProcess.Exit, [String]) {
+        let (kind, region) = (mount.filesystem.kind.word, mount.place.region.name)
+        let log = log(kind: kind, region: region)
+        let errors = log + ".stderr"
+        var environment = ProcessInfo.processInfo.environment
+        (environment["ATOLL_COMPARE_RUN"], environment["ATOLL_COMPARE_ROUND"]) = ("\(kind)-\(region)", "\(round)")
+        defer { unlink(errors) }
+        let result: Result<SupervisedProcess.Exit, any Error>
+        do {
+            result = .success(try await SupervisedProcess.run(command, in: mount.path, environment: environment, log: log, errors: errors))
+        } catch { result = .failure(error) }
+        let (input, output) = (FileHandle(forReadingAtPath: errors), FileHandle(forWritingAtPath: log))
+        try output?.seekToEnd()
+        while let data = try input?.read(upToCount: 1 << 20), !data.isEmpty { try output?.write(contentsOf: data) }
+        let exit = try result.get()
+        // The shell's codes for a command that it cannot find or execute.
+        guard exit.code != 126, exit.code != 127 else {
+            throw CommandFailure(
+                "compare", command[0], "cannot run the command: \(ProgramMount.lastLine(errors))",
+                hint: "it runs inside the mount, so use an absolute path or a file from --input")
+        }
+        return (exit, NodeLauncher.lastLines(errors, 20))
+    }
+
+    /// In tasks of their own, so that an interrupted run cleans up too.
     private func delete(_ sites: [Site]) async {
         guard !options.keep else { return }
-        await Task {
-            for site in sites {
+        let deletions = sites.map { site in
+            Task {
                 do { try await cluster.deleteFilesystem(site.filesystem) } catch {
                     progress.show("warning: cannot delete \(site.filesystem): \(error)")
                 }
             }
-        }.value
+        }
+        for deletion in deletions { await deletion.value }
     }
 }

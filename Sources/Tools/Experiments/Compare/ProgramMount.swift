@@ -15,29 +15,49 @@ struct ProgramMount: Sendable {
 
     private var log: String { path + ".log" }
 
+    /// A new directory for mount points, which only this user can enter.
+    static func makeScratch() throws -> String {
+        let scratch = FileManager.default.temporaryDirectory.path + "/atoll-compare-\(UInt64.random(in: 0 ... .max))"
+        guard mkdir(scratch, 0o700) == 0 else { throw LocalFiles.failure("compare", scratch) }
+        return scratch
+    }
+
     /// Mounts, runs `body`, and unmounts however `body` ends.
     func with<Value>(_ body: () async throws -> Value) async throws -> Value {
+        let server = try await start()
+        do {
+            let value = try await body()
+            await stop(server, gracefully: true)
+            return value
+        } catch {
+            await stop(server, gracefully: false)
+            throw error
+        }
+    }
+
+    /// Mounts, and returns the process that the caller must `stop`.
+    func start(_ options: [String] = []) async throws -> SupervisedProcess {
         try LocalFiles.makeDirectory(path)
-        let point = MountPoint(path)
-        var words = ["mount", "\(filesystem.kind.word)/\(filesystem)", path, "--foreground", "--end-with-input"]
+        var words = ["mount", "\(filesystem.kind.word)/\(filesystem)", path, "--foreground", "--end-with-input"] + options
         words += ["--on-unreachable", "fail", "--timeout", "\(LiveCluster.operationBound.components.seconds)"]
         if filesystem.kind == .volume { words += ["--commit-every", "0"] }
         let server = try SupervisedProcess(own(words), environment: environment, log: log)
-        let result: Result<Value, any Error>
-        do {
-            try await waitUntilMounted(point, server)
-            result = .success(try await body())
-            // Unlike the end of its input, SIGTERM makes the mount close its session.
-            await server.end(by: SIGTERM, within: .seconds(10))
-        } catch {
-            result = .failure(error)
+        do { try await waitUntilMounted(MountPoint(path), server) } catch {
+            await stop(server, gracefully: false)
+            throw error
         }
+        return server
+    }
+
+    func stop(_ server: SupervisedProcess, gracefully: Bool) async {
+        let point = MountPoint(path)
+        // Unlike the end of its input, SIGTERM makes the mount close its session.
+        if gracefully { await server.end(by: SIGTERM, within: .seconds(10)) }
         await server.stop()
         if point.mounted?.isOurs == true { _ = point.unmount(lazily: true) }
         MountRecord.remove(point)
         rmdir(path)
         unlink(log)
-        return try result.get()
     }
 
     /// Copies the contents of `directory` in as the current user. Returns when every region of a volume has them.
@@ -66,8 +86,10 @@ struct ProgramMount: Sendable {
         }
     }
 
-    /// The sum of all requests since mounting.
-    func totals() throws -> RequestTotals { try MountTold.read(.statistics, path, "compare", as: MountStatistics.self).all }
+    func statistics() throws -> MountStatistics { try MountTold.read(.statistics, path, "compare", as: MountStatistics.self) }
+
+    /// Has the kernel cache the root's attributes, which entering the directory needs.
+    func enter() async throws { try await step("enter the mount", ["ls", "-ld", path + "/."]) }
 
     private func waitUntilMounted(_ point: MountPoint, _ server: SupervisedProcess) async throws {
         let end = ContinuousClock.now + .seconds(60)
@@ -76,7 +98,7 @@ struct ProgramMount: Sendable {
                 let cause = server.exit == nil ? "timed out after 60 s" : Self.lastLine(log)
                 throw CommandFailure("compare", "", "cannot mount the \(filesystem.kind.noun) in \(place.region): \(cause)")
             }
-            try await Task.sleep(for: .milliseconds(20))
+            try await Task.sleep(for: .milliseconds(5))
         }
     }
 

@@ -85,9 +85,11 @@ package struct SimulatedComparisonJob: Sendable {
             options.inputs = try ComparisonJob.unwrap(Result { try workloads.map { try InputFinder(folder: input).inputs(for: $0) } })
         }
         options.faults = job.faults
+        options.measuresReplication = !advise
         ComparisonJob.describe(&options)
         var world = SimulatedWorld.Options(map: restricted, seed: seed, costs: costs, version: AtollVersion.text)
         for region in restricted.regions { world.nodesPerRegion[region.id] = nodesPerRegion }
+        world.modelsMounts = !job.usesModelledClient && !advise
         return (SimulatedComparison(options: options, world: world), whole)
     }
 

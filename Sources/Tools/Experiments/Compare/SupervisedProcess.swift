@@ -23,8 +23,9 @@ final class SupervisedProcess: Sendable {
     private static let wrapper = """
         exec 3<&0 </dev/null
         ( (trap '' HUP INT TERM; read -r _ <&3; kill -s KILL 0) & )
+        [ -z "$2" ] || exec 2>"$2"
         cd "$1" || exit 126
-        shift
+        shift 2
         exec "$@" 3<&-
         """
 
@@ -32,8 +33,12 @@ final class SupervisedProcess: Sendable {
     private let state: Mutex<State>
 
     /// Runs any command to its end, with /dev/null as input, and kills what it leaves in its session. Cancellation kills it.
-    static func run(_ command: [String], in directory: String, environment: [String: String], log: String) async throws -> Exit {
-        let child = try SupervisedProcess(["/bin/sh", "-c", wrapper, "atoll", directory] + command, environment: environment, log: log)
+    /// With `errors`, its standard error goes to that file instead of `log`.
+    static func run(_ command: [String], in directory: String, environment: [String: String], log: String, errors: String = "") async throws
+        -> Exit
+    {
+        let child = try SupervisedProcess(
+            ["/bin/sh", "-c", wrapper, "atoll", directory, errors] + command, environment: environment, log: log)
         do {
             while true {
                 if let exit = child.exit {

@@ -42,6 +42,23 @@ package struct WorkloadSelection: Sendable {
         }
     }
 
+    /// The modelled NFS client has one read in flight, so its rate is steady at once, and the built-in sizes would take minutes.
+    static func shortenedForModelledClient(_ workloads: [Workload]) throws -> [Workload] {
+        let builtIn = try SettingsLibrary.workloads([])
+        return workloads.map { original in
+            guard builtIn.contains(original) else { return original }
+            var workload = original
+            workload.inputs.largeFileSize = min(workload.inputs.largeFileSize, 8 << 20)
+            workload.inputs.checkpointSize = min(workload.inputs.checkpointSize, 4 << 20)
+            // Random reads would warm much of so short a file, so they get their own.
+            if workload.count(.readRandom, .cold) > 0 { workload.inputs.largeFiles *= 2 }
+            for line in workload.mix.indices where workload.mix[line].operation == .readSequential {
+                workload.mix[line].cold = min(workload.mix[line].cold, 8)
+            }
+            return workload
+        }
+    }
+
     /// Puts the clients of a trace into these regions, and says where they are.
     func placed(_ workloads: [Workload], in regions: [String], home: String) throws -> [Workload] {
         let wished = try regionMoves.map { text in

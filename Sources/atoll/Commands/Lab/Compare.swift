@@ -11,8 +11,8 @@ struct Compare: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Compare a network file system with a volume from every region.",
         discussion: """
-            Runs the built-in workloads, a trace, or your own command. A command runs in a real mount of each kind from each region, \
-            with the mount as its working directory. Its output goes to log files in the report directory.
+            Runs the built-in workloads, a trace, or your own command. Workloads and commands run in a real mount of each kind from each \
+            region. A command has the mount as its working directory, and its output goes to log files in the report directory.
 
             Workloads: \(BuiltinFile.workloads.map(\.name).joined(separator: ", ")), or the path of a file. \
             Maps: \(BuiltinFile.maps.map(\.name).joined(separator: ", ")), or the path of a file.
@@ -81,6 +81,10 @@ struct Compare: AsyncParsableCommand {
     var volume: String?
     @Flag(help: "Keep the temporary file systems afterwards.")
     var keep = false
+    @Flag(help: "Run workloads with a model of Linux's NFS client instead of mounts (the default without FUSE).")
+    var modelledClient = false
+    @Option(help: "Runs of the command on each kind from each region, 1 to 20 (default 3).")
+    var runs: Int?
     @OptionGroup(title: "Simulated") var planning: PlanningOptions
     @Flag(help: "Print every table and progress message instead of the summary.")
     var verbose = false
@@ -97,6 +101,10 @@ struct Compare: AsyncParsableCommand {
         if let faultSeconds {
             guard (1...60).contains(faultSeconds) else { throw ValidationError("--fault-seconds \(faultSeconds): give 1 to 60") }
             if noFaults { throw ValidationError("--fault-seconds and --no-faults exclude each other") }
+        }
+        if let runs {
+            guard (1...20).contains(runs) else { throw ValidationError("--runs \(runs): give 1 to 20") }
+            if command.isEmpty { throw ValidationError("--runs needs a command after --; a workload's file sets its own repetitions") }
         }
         guard [live, simulated, both].count(where: \.self) <= 1 else {
             throw ValidationError("--live, --simulated and --both exclude each other")
@@ -122,7 +130,7 @@ struct Compare: AsyncParsableCommand {
         }
         let workloadOptions: [(name: String, isSet: Bool)] = [
             ("--both", both), ("--record", record != nil), ("--nfs", nfs != nil), ("--volume", volume != nil),
-            ("--fault-seconds", faultSeconds != nil),
+            ("--fault-seconds", faultSeconds != nil), ("--modelled-client", modelledClient),
         ]
         if workloads.isEmpty, let option = workloadOptions.first(where: { $0.isSet }) {
             throw ValidationError("\(option.name) applies to workloads, not to a command; add --workload or remove it")
@@ -131,12 +139,14 @@ struct Compare: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let job = ComparisonJob(
+        var job = ComparisonJob(
             workloads: workloads, output: ComparisonOutput(folder: report, printsJSON: output.json, verbose: verbose), input: input,
             primary: primary, map: map, faults: noFaults ? nil : FaultOptions(duration: .seconds(faultSeconds ?? 10)))
+        job.usesModelledClient = modelledClient
         if simulated { return try await planning.applied(to: job).run() }
         var live = LiveComparisonJob(job, cluster: cluster, environment: scope.name, budget: .seconds(seconds))
         live.command = command
+        live.runs = runs ?? live.runs
         live.predicts = both
         live.record = record
         live.nfs = nfs

@@ -1,0 +1,226 @@
+package import FileAPI
+package import Primitives
+
+/// Linux and a FUSE mount of a network file system, for the simulator. It turns one program's operations into the requests that the
+/// mount would send to its node: path walks with cached names, readahead, write-behind and lock polling.
+///
+/// The caller begins an operation, and then calls `next` until it must wait. After each reply or pause it calls `next` again.
+package struct MountModel {
+    package struct Request {
+        package let operation: FileOperation
+        package var payload: Payload?
+        fileprivate var purpose = Purpose.stage
+    }
+
+    package enum Next {
+        case send(Request)
+        case wait
+        case pause(Duration)
+        case done(StepResult)
+    }
+
+    fileprivate enum Purpose {
+        case stage, write, unawaited
+        case read(FilePath, Range<UInt64>, Delivery.Mark)
+    }
+
+    private struct OpenFile {
+        var path = FilePath.root
+        var target: FilePath?
+        var isDirty = false
+        var locker: HandleID?
+    }
+
+    /// As `WriteBehind` in FUSEMount.
+    private static let writesInFlightMax = 4
+
+    package static var sessionOptions: SessionOptions {
+        var options = SessionOptions(attributeCache: .zero)
+        options.asksOnce = true
+        return options
+    }
+
+    private let task: WorkloadTask
+    private var names = NameModel()
+    private var pages: [FilePath: PageModel] = [:]  // looked up only
+    private var openFiles: [HandleID: OpenFile] = [:]  // looked up only
+    private var outbox: [Next] = []
+    private var writesInFlight = 0
+    /// A reply has crossed regions.
+    private var isRemote = false
+
+    // The operation in progress.
+    package private(set) var isBusy = false
+    private var stages: [MountStage] = []
+    private var awaited: MountStage?
+    private var pausedUntil = Instant.zero
+    private var outcome = FileOutcome(value: .done, cost: OperationCost())
+    private var failure: FileFailure?
+
+    package init(_ task: WorkloadTask) { self.task = task }
+
+    package mutating func begin(_ operation: FileOperation, payload: Payload?) {
+        (isBusy, stages) = (true, MountStage.all(of: operation, payload, by: task))
+        if case .read(let handle, _, _) = operation { stages.insert(.attributes(self[handle].path), at: 0) }
+    }
+
+    package mutating func next(now: Instant) -> Next {
+        while outbox.isEmpty {
+            guard isBusy, awaited == nil, now >= pausedUntil else { return .wait }
+            guard failure == nil, !stages.isEmpty else {
+                defer { (isBusy, failure, outcome) = (false, nil, FileOutcome(value: .done, cost: OperationCost())) }
+                return .done(failure.map { .failed($0) } ?? .done(outcome))
+            }
+            let stage = stages.removeFirst()
+            if run(stage, now) { continue }
+            stages.insert(stage, at: 0)
+            if outbox.isEmpty { return .wait }
+        }
+        return outbox.removeFirst()
+    }
+
+    package mutating func receive(_ reply: Result<FileOutcome, FileFailure>, to request: Request, now: Instant) {
+        let cost = try? reply.get().cost
+        outcome.cost.wideAreaBytes += cost?.wideAreaBytes ?? 0
+        if cost?.wideAreaRoundTrips ?? 0 > 0 { isRemote = true }
+        switch request.purpose {
+        case .unawaited: return
+        case .write: writesInFlight -= 1
+        case .read(let path, let range, let mark):
+            pages[path]?.settle(range, arrived: cost != nil)
+            pages[path]?.ahead.delivery.came(range.count, since: mark, now)
+        case .stage:
+            guard let stage = awaited.take() else { preconditionFailure("a reply that no stage awaits") }
+            // A refusal reports no cost.
+            outcome.cost.wideAreaRoundTrips += cost?.wideAreaRoundTrips ?? (isRemote ? 1 : 0)
+            switch reply {
+            case .success(let answer): return complete(stage, answer.value, now)
+            case .failure(let error): if tolerates(error, in: stage, now) { return }
+            }
+        }
+        if case .failure(let error) = reply { failure = error }
+    }
+
+    private subscript(handle: HandleID) -> OpenFile {
+        get { openFiles[handle] ?? OpenFile() }
+        set { openFiles[handle] = newValue }
+    }
+
+    /// False if the stage must wait for reads or writes in flight.
+    private mutating func run(_ stage: MountStage, _ now: Instant) -> Bool {
+        switch stage {
+        case .read(let handle, let range): return read(handle, range, now)
+        case .write(let handle, let offset, let payload):
+            guard writesInFlight < Self.writesInFlightMax else { return false }
+            (writesInFlight, self[handle].isDirty) = (writesInFlight + 1, true)
+            outbox.append(.send(Request(operation: .write(handle: handle, offset: offset), payload: payload, purpose: .write)))
+        case .flush where writesInFlight > 0: return false
+        case .release(let handle):
+            for case let open? in [handle, self[handle].locker] {
+                outbox.append(.send(Request(operation: .close(handle: open, abandon: false), purpose: .unawaited)))
+            }
+            if let file = openFiles.removeValue(forKey: handle), let target = file.target {
+                stages += MountStage.renaming(file.path, to: target)
+            }
+        case .lookup(let path, _) where isRemote && !names.hasName(path, at: now):
+            guard names.countLookup(in: path.parent, at: now) else { break }
+            stages = [.prefetch(path.parent), stage] + stages
+            return true
+        case .open(let path, .create, _) where names.exists(path): stages.insert(.truncate(path), at: 0)
+        default: break
+        }
+        if let operation = operation(for: stage, now) {
+            awaited = stage
+            outbox.append(.send(Request(operation: operation)))
+        }
+        return true
+    }
+
+    private mutating func read(_ handle: HandleID, _ wanted: Range<UInt64>, _ now: Instant) -> Bool {
+        let path = self[handle].path
+        let size = names.size(of: path)
+        let range = wanted.clamped(to: 0..<size)
+        var content = pages.removeValue(forKey: path) ?? PageModel()
+        defer { pages[path] = content }
+        for part in content.requests(for: range, size: size) {
+            if isRemote, part.contains(range.lowerBound) { outcome.cost.wideAreaRoundTrips += 1 }
+            let read = FileOperation.read(handle: handle, offset: part.lowerBound, length: UInt32(part.count))
+            outbox.append(.send(Request(operation: read, purpose: .read(path, part, content.ahead.delivery.mark(now)))))
+        }
+        outcome.value = .data(length: UInt32(range.count), endOfFile: range.upperBound == size)
+        return content.has(range)
+    }
+
+    /// The request that the program waits for; nil if there is none.
+    private func operation(for stage: MountStage, _ now: Instant) -> FileOperation? {
+        func make(_ path: FilePath, _ form: NewObject.Form) -> FileOperation {
+            .make(path: names.entry(path), NewObject(form, mode: 0o755, owner: 0, group: 0))
+        }
+        return switch stage {
+        case .attributes(let path): names.hasAttributes(path, at: now) ? nil : .stat(path: names.object(path), followLinks: false)
+        case .status(let path): names.hasStatus(path, at: now) ? nil : .stat(path: names.object(path), followLinks: false)
+        case .lookup(let path, _): names.hasName(path, at: now) ? nil : .stat(path: names.entry(path), followLinks: false)
+        case .list(let path, let cookie): .list(path: names.object(path), cookie: cookie, limit: 4_096)
+        case .prefetch(let path): .list(path: names.object(path), cookie: 0, limit: 4_096)
+        case .makeDirectory(let path): names.exists(path) ? nil : make(path, .directory)
+        case .open(let path, let mode, _):
+            names.exists(path) ? .open(path: names.entry(path), mode: mode == .read ? .read : .write) : make(path, .file)
+        case .truncate(let path): .setAttributes(path: names.object(path), changes: AttributeChanges(size: 0))
+        case .rename(let from, let to): .rename(from: names.entry(from), to: names.entry(to), noReplace: false)
+        case .remove(let path): .remove(path: names.entry(path), recursive: false)
+        case .flush(let handle): self[handle].isDirty ? .flush(handle: handle) : nil
+        case .openLocker(let handle): self[handle].locker == nil ? .open(path: names.object(self[handle].path), mode: .read) : nil
+        case .lock(let handle, let range, _): self[handle].locker.map { .lock(handle: $0, range: range, exclusive: true, wait: false) }
+        case .unlock(let handle, let range): self[handle].locker.map { .unlock(handle: $0, range: range) }
+        case .closeLocker(let handle): self[handle].locker.map { .unlock(handle: $0, range: LockRange(start: 0, length: .max)) }
+        case .read, .write, .release: nil
+        }
+    }
+
+    private mutating func complete(_ stage: MountStage, _ value: FileValue, _ now: Instant) {
+        switch (stage, value) {
+        case (.attributes(let path), .attributes(let found)), (.status(let path), .attributes(let found)):
+            names.learn(found, of: path, withName: false, at: now)
+        case (.lookup(let path, _), .attributes(let found)): names.learn(found, of: path, withName: true, at: now)
+        case (.list(let path, _), .entries(let entries, _)), (.prefetch(let path), .entries(let entries, _)):
+            for entry in entries { names.learn(entry.attributes, of: path.appending(entry.name), withName: true, at: now) }
+            guard case .list = stage else { return }
+            outcome.value = value
+            names.touch(path)
+        case (.makeDirectory(let path), .attributes(let made)):
+            names.learn(made, of: path, withName: true, at: now)
+            names.touch(path.parent)
+        case (.open(let path, let mode, let target), .opened(let handle, let found)):
+            if !names.exists(path) { names.touch(path.parent) }
+            names.learn(found, of: path, withName: !names.exists(path), at: now)
+            (self[handle], outcome.value) = (OpenFile(path: path, target: target), value)
+            guard pages[path]?.change != found.changeID else { return }
+            pages[path] = PageModel(change: found.changeID)
+            guard mode == .read, found.size <= PageModel.block else { return }
+            // The mount reads a small file alongside its open. The request is sent only for its traffic.
+            pages[path]?.settle(0..<found.size, arrived: true)
+            outbox.append(.send(Request(operation: .readFiles([names.object(path)]), purpose: .unawaited)))
+        case (.rename(let from, let to), _): names.move(from, to: to)
+        case (.remove(let path), _): names.move(path, to: nil)
+        case (.openLocker(let handle), .opened(let locker, _)): self[handle].locker = locker
+        case (.flush(let handle), _), (.lock(let handle, _, _), _):
+            self[handle].isDirty = false
+            names.invalidateAttributes(self[handle].path)
+            pages[self[handle].path] = nil
+        default: break
+        }
+    }
+
+    private mutating func tolerates(_ error: FileFailure, in stage: MountStage, _ now: Instant) -> Bool {
+        switch (stage, error.code) {
+        case (.lookup(let path, mayBeMissing: true), .notFound): names.forget(path)
+        case (.makeDirectory, .exists): break
+        case (.lock(let handle, let range, let pause), .wouldBlock):
+            stages.insert(.lock(handle, range, pause: min(pause * 2, .milliseconds(500))), at: 0)
+            pausedUntil = now + pause
+            outbox.append(.pause(pause))
+        default: return false
+        }
+        return true
+    }
+}

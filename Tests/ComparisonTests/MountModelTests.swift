@@ -1,0 +1,46 @@
+import Comparison
+import Primitives
+import Reports
+import Testing
+import Workloads
+
+/// The simulator's mount. The counts are those that `atoll mount --access-log` shows for the same system calls.
+@Suite struct MountModelTests {
+    private func simulate(_ workload: Workload, map: String, _ regions: [String], mounts: Bool = true) async throws -> ComparisonReport {
+        let map = try SettingsLibrary.map(map).restricted(to: regions)
+        var options = ComparisonOptions(workloads: [workload], map: map, primary: RegionID(regions[0]), nonce: 1)
+        options.measuresReplication = true
+        var world = SimulatedWorld.Options(map: map, seed: 1, costs: .none, version: "test")
+        (world.modelsMounts, world.slowStart) = (mounts, false)
+        let report = try await SimulatedComparison(options: options, world: world).run { _ in }
+        #expect(report.results.allSatisfy { $0.errors == 0 }, "\(report.notes)")
+        return report
+    }
+
+    @Test func roundTripsOfSmallOperations() async throws {
+        let trips: [(WorkloadOperation, Double)] = [(.createWriteClose, 3), (.rename, 2), (.remove, 1), (.readLatest, 2), (.lockCycle, 2)]
+        let mix = trips.map { Workload.Mix(operation: $0.0, cold: 7, warm: 0) }
+        let workload = Workload(name: "w", title: "", imitates: "", seed: 1, repetitions: 1, inputs: .init(records: 14), mix: mix)
+        let report = try await simulate(workload, map: "toy", ["north", "east"])
+        for (operation, count) in trips {
+            let row = try #require(report.row("w", "nfs", "east", operation.rawValue, "cold"))
+            #expect(row.wanRoundTripsMedian == count && row.client == .modelledMount, "\(row)")
+        }
+    }
+
+    @Test func readaheadFillsTheLinkAndTheVolumePaysBeforehand() async throws {
+        var workload = try SettingsLibrary.workload("dataset")
+        (workload.repetitions, workload.inputs.largeFiles) = (1, 1)
+        let regions = ["us-east-1", "eu-west-1", "ap-northeast-1"]
+        func rate(_ report: ComparisonReport) throws -> Double {
+            try #require(report.row("dataset", "nfs", regions[2], "read-1MiB-sequential", "cold")?.mibPerS)
+        }
+        let (mounted, plain) = (
+            try await simulate(workload, map: "aws", regions), try await simulate(workload, map: "aws", regions, mounts: false)
+        )
+        #expect(try rate(mounted) > 5 * rate(plain))
+        let rows = try #require(mounted.replication)
+        #expect(rows.map(\.storedBytes) == [32 << 20, 96 << 20] && rows.map { ($0.wanBytes ?? 0) >> 20 } == [0, 64])
+        #expect(rows[1].readable.max { $0.ms < $1.ms }?.region == regions[2])
+    }
+}
