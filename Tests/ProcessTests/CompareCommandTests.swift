@@ -16,7 +16,8 @@ extension Processes {
                 + " && flock seed true && mkdir job.lock && rmdir job.lock"
             let words = ["compare", "--input", "in", "--report", "out", "--runs", "2", "--json", "--", "sh", "-c", script]
             let result = cluster.run(words)
-            #expect(result.status == 0 && result.errors.split(separator: "\n").count == 3, "\(result.errors)")
+            // One line for the preparation, one per round, and the report's paths.
+            #expect(result.status == 0 && result.errors.split(separator: "\n").count == 4, "\(result.errors)")
             let report = LocalCluster.json(result)
             #expect((report["results"] as? [Any])?.isEmpty == true && report["faults"] as? [String: Any] == nil)
             let runs = try #require((report["program"] as? [String: Any])?["runs"] as? [[String: Any]], "\(result)")

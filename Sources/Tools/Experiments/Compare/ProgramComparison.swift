@@ -103,9 +103,9 @@ struct ProgramComparison: Sendable {
         var runs: [ProgramRuns.Run] = []
         var failure: Failure?
         for (index, site) in sites.enumerated() where failure == nil {
+            progress.show("running the command, round \(site.round) of \(rounds)")
             if index == 0 || sites[index - 1].round != site.round { try await fill(sites.filter { $0.round == site.round }, in: scratch) }
             let place = "on the \(site.filesystem.kind.noun) from \(site.region)"
-            progress.show("running the command, round \(site.round) of \(rounds)")
             progress.show("running the command, round \(site.round) of \(rounds): \(place)")
             let mount = ProgramMount(
                 cluster: cluster, place: try cluster.place(site.region), filesystem: site.filesystem, path: "\(scratch)/run-\(index)")
