@@ -71,6 +71,37 @@ def test_older_versions_load_on_request(visitors, cluster, api, name):
     expect(rows(page, "Versions")).to_have_count(52)
 
 
+def test_tags_show_on_listed_and_older_versions(visitors, cluster, api, name):
+    filesystem = api.create(name)
+    api("PUT", f"{filesystem}/tags/prod", json={})
+    page = visitors.open(cluster, f"/apps/default/{name}?tab=history")
+    expect(rows(page, "Versions").get_by_title("Tag")).to_have_text(["prod"])
+
+    for number in range(1, 53):
+        put(api, filesystem, "counter", str(number).encode())
+    longest = "x" * 64
+    for tag, version in {"prod": 52, longest: 52, "last-listed": 3, "paper": 2, "baseline": 1, "v1.0": 1}.items():
+        api("PUT", f"{filesystem}/tags/{tag}", json={"version": version})
+    older = rows(page, "Older tagged versions")
+    expect(older).to_contain_text(["v2paper", "v1baselinev1.0"])
+    expect(older).to_have_count(2)
+    expect(rows(page, "Versions").get_by_title("Tag")).to_have_text(["prod", longest, "last-listed"])
+    screenshot(page, "filesystem-tags")
+    page.set_viewport_size(NARROW)
+    assert not overflows(page)
+    screenshot(page, "filesystem-tags-narrow")
+
+    link(older, "Browse v2").click()
+    link(page, "counter").click()
+    expect(preview(page)).to_have_text("2")
+    tab(page, "History").click()
+    api("DELETE", f"{filesystem}/tags/paper")
+    expect(older).to_have_count(1)
+    button(page, "Show older versions").click()
+    expect(older).to_have_count(0)
+    expect(rows(page, "Versions").nth(51).get_by_title("Tag")).to_have_text(["baseline", "v1.0"])
+
+
 def test_conflict_shows_the_losing_content_and_is_dismissed(visitors, cluster, api, name):
     filesystem = api.create(name)
     commit_conflict(api, filesystem, "shared.txt")

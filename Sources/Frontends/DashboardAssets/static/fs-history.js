@@ -1,9 +1,10 @@
-// The History tab of a volume: its versions, the diff between two of them, and rollback.
+// The History tab of a volume: its versions and tags, the diff between two versions, and rollback.
+import { api } from "./api.js";
 import { badge, byId, el, update } from "./dom.js";
 import { confirmAction, emptyState, toast } from "./feedback.js";
 import { formatBytes, formatCount, formatTime } from "./format.js";
 import { Area, footnote, table } from "./fs-area.js";
-import { known, reading, writing } from "./fs-client.js";
+import { known, READ_TIMEOUT_MS, reading, writing } from "./fs-client.js";
 import { fromField, toText } from "./fs-paths.js";
 import { goTo, placeLink } from "./fs-place.js";
 
@@ -19,6 +20,7 @@ const COLUMNS = {
   Changes: "number wide-only",
   Actions: "actions",
 };
+const TAGGED_COLUMNS = { Version: "nowrap", "Older tags": "fill name", Actions: "actions" };
 
 const area = new Area(byId("versions"));
 let limit = 50;
@@ -36,22 +38,44 @@ async function rollBack(version) {
   if (isDone && !byId("history").hidden) area.reload();
 }
 
-function versionRow({ version, message, time, region, changes }, index, versions) {
+const tagBadges = (names) => names.map((name) => el("span", { class: "badge volume tag", title: "Tag" }, name));
+
+function actions(version, isNewest) {
+  const action = (text) => ({ class: "button quiet", "aria-label": `${text} v${version}` });
+  const rollback = el("button", { ...action("Roll back to"), type: "button", onclick: () => rollBack(version) }, "Roll back");
+  return [known.mayWrite && !isNewest && rollback, placeLink({ tab: "files", path: "/", version }, action("Browse"), "Browse")];
+}
+
+function versionRow({ version, message, time, region, changes, tags = [] }, index, versions) {
   const previous = versions[index + 1];
   const name = `v${version}`;
-  const action = (text) => ({ class: "button quiet", "aria-label": `${text} ${name}` });
-  const rollback = el("button", { ...action("Roll back to"), type: "button", onclick: () => rollBack(version) }, "Roll back");
   return [
     previous ? placeLink({ from: previous.version, to: version }, { title: "Show the changes" }, name) : name,
     [
+      ...tagBadges(tags),
       message || el("span", { class: "muted" }, version === 0 ? "Volume created" : "No message"),
       el("small", { class: "muted narrow-only" }, `${formatTime(time)} · ${formatCount(changes, "change")}`),
     ],
     formatTime(time),
     region,
     formatCount(changes),
-    [known.mayWrite && index > 0 && rollback, placeLink({ tab: "files", path: "/", version }, action("Browse"), "Browse")],
+    actions(version, index === 0),
   ];
+}
+
+/** A row for each tagged version below `oldestListed`, newest first. */
+async function olderTaggedRows(oldestListed, signal) {
+  const route = `/filesystems/${known.filesystem.id}/tags`;
+  const { tags } = await api("GET", route, { query: { stale: true }, signal, timeoutMs: READ_TIMEOUT_MS }).catch((error) => {
+    // During an upgrade, the request may be forwarded to a node without this route.
+    if (error.code === "not_found" || error.code === "not_supported") return { tags: [] };
+    throw error;
+  });
+  const names = new Map();
+  for (const { name, version } of tags) {
+    if (version < oldestListed) names.set(version, [...(names.get(version) ?? []), name]);
+  }
+  return [...names].sort(([a], [b]) => b - a).map(([version, each]) => [`v${version}`, tagBadges(each), actions(version, false)]);
 }
 
 function showMore() {
@@ -62,14 +86,16 @@ function showMore() {
 async function loadVersions(signal, draw) {
   // One more shows whether there are older versions, and is the predecessor of the last row.
   const { versions } = await reading(signal, (perform) => perform("history", { limit: limit + 1 }));
-  if (versions[0].version === 0) {
+  if (versions[0].version === 0 && !versions[0].tags?.length) {
     return draw(emptyState("history", "No commits yet", "Each commit creates a version that you can browse, compare and roll back to."));
   }
+  const tagged = versions.length > limit ? await olderTaggedRows(versions[limit - 1].version, signal) : [];
   const hasMore = versions.length > limit && limit < VERSIONS_MAX - 1;
   const more = hasMore && el("button", { type: "button", onclick: showMore }, "Show older versions");
   draw(
     table("Versions", COLUMNS, versions.map(versionRow).slice(0, limit)),
     el("div", { class: "card-foot" }, el("span", { class: "muted" }, "Select a version to see its changes."), more),
+    tagged.length > 0 && table("Older tagged versions", TAGGED_COLUMNS, tagged),
   );
 }
 
