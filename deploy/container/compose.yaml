@@ -1,10 +1,10 @@
 # Three regions on one machine, one node each. See docs/guides/containers.md.
-#   make dist && docker compose --file deploy/container/compose.yaml up --detach
+#   make dist && docker compose --file deploy/container/compose.yaml up --build --detach
 name: atoll
 
 x-container: &container
   image: atoll:0.1.0
-  # `setup` builds the image. Never take one of this name from a registry.
+  # `setup` builds the image if it is missing, or with --build. Never take one of this name from a registry.
   pull_policy: never
   read_only: true
   tmpfs: [/tmp]
@@ -33,7 +33,6 @@ services:
     build:
       context: ../..
       dockerfile: deploy/container/Dockerfile
-    pull_policy: build
     # New volumes belong to root.
     user: "0:0"
     cap_add: [CHOWN, DAC_OVERRIDE]
