@@ -10,9 +10,9 @@ from sandboxes import ROOT, USER, Host, image_entrypoint, tool
 CHART = ROOT / "deploy/helm/atoll"
 
 
-def helm_template(release, values, **options):
+def helm_template(release, values, chart=CHART, **options):
     values = {"image": {"repository": "atoll"}, **values}
-    return tool("helm", "template", release, CHART, "--namespace", "storage", "--values", "-", input=json.dumps(values), **options)
+    return tool("helm", "template", release, chart, "--namespace", "storage", "--values", "-", input=json.dumps(values), **options)
 
 
 def group_directory(path):
@@ -41,6 +41,8 @@ class Release:
         self.upgrade(values)
 
     def upgrade(self, values):
+        # There is no Kubernetes API here. Tests/Kubernetes covers the lookup and the updater.
+        values = {**values, "zoneLookup": False}
         objects = {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(helm_template(self.name, values).stdout)}
         stateful_set = objects["StatefulSet", self.name]["spec"]
         self.template = stateful_set["template"]
@@ -65,7 +67,7 @@ class Release:
                 sources[name] = group_directory(self.directory / f"{name}-{host.address}")
         for launch, containers in [(host.run, self.spec["initContainers"]), (host.start, self.spec["containers"])]:
             for container in containers:
-                assert container["env"] == [{"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}]
+                assert container["env"][0] == {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}
                 words = [*container.get("command", image_entrypoint()), *container.get("args", [])]
                 mounts = [(sources[mount["name"]], mount["mountPath"], mount.get("readOnly")) for mount in container["volumeMounts"]]
                 launch([word.replace("$(POD_NAME)", pod) for word in words], mounts=mounts, user=self.spec["securityContext"]["runAsUser"])

@@ -56,6 +56,7 @@ config:
   #   credentials_file: /run/atoll/object-store.credentials
   #   cache_bytes: 53687091200
 
+# The default file limit follows the memory limit, or else the request.
 resources:
   requests: {cpu: "1", memory: 2Gi}
 
@@ -68,6 +69,9 @@ service:
 
 # DoNotSchedule keeps the pods spread evenly over zones. It needs machines that have a zone label.
 zoneSpread: DoNotSchedule
+# Each pod reads its machine's zone from the Kubernetes API, which needs a ClusterRole. With false, it uses only its own zone label,
+# which Kubernetes sets from 1.35 on.
+zoneLookup: true
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}

@@ -17,23 +17,54 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "atoll.container" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-env:
-  - name: POD_NAME
-    valueFrom:
-      fieldRef: {fieldPath: metadata.name}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{- define "atoll.secretsContainer" -}}
+{{- define "atoll.scriptContainer" -}}
 {{ include "atoll.container" . }}
 resources:
   requests: {cpu: 10m, memory: 16Mi}
   limits: {memory: 64Mi}
+{{- end }}
+
+{{- define "atoll.secretsContainer" -}}
+{{ include "atoll.scriptContainer" . }}
+env:
+  - name: POD_NAME
+    valueFrom:
+      fieldRef: {fieldPath: metadata.name}
 volumeMounts:
   - {name: config, mountPath: /etc/atoll, readOnly: true}
   - {name: secret, mountPath: /secret, readOnly: true}
   - {name: credentials, mountPath: /run/atoll}
+{{- end }}
+
+{{/* The fields that the nodes' pods and the updater's share. */}}
+{{- define "atoll.pod" -}}
+# Kubernetes would define ATOLL_* variables for a Service named atoll.
+enableServiceLinks: false
+terminationGracePeriodSeconds: 30
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+nodeSelector: {{- toYaml .Values.nodeSelector | nindent 2 }}
+tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
+{{- end }}
+
+{{/* Not empty if pods look up their zone. The value is missing after `helm upgrade --reuse-values` from chart 0.1.0. */}}
+{{- define "atoll.zoneLookup" -}}
+{{ if ne (toString .Values.zoneLookup) "false" }}true{{ end }}
 {{- end }}

@@ -4,7 +4,7 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "atoll.labels" . | nindent 4 }}
 data:
-  copy-secrets.sh: | {{- .Files.Get "files/copy-secrets.sh" | trim | nindent 4 }}
+  {{- (.Files.Glob "files/*.sh").AsConfig | nindent 2 }}
   {{- $ids := list }}
   {{- range until (int .Values.replicas) }}
   {{- $id := include "atoll.nodeId" (list $ .) }}

@@ -6,8 +6,10 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-nodes
   replicas: {{ .Values.replicas }}
-  # No founder becomes ready before the others have started. Updates still replace one pod at a time.
+  # No founder becomes ready before the others have started.
   podManagementPolicy: Parallel
+  # With Parallel, a RollingUpdate stops the highest pod even while a lower one is down. updater.yaml replaces the pods instead.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   minReadySeconds: 10
   selector:
     matchLabels: {{- include "atoll.selector" . | nindent 6 }}
@@ -22,25 +24,11 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # Kubernetes would define ATOLL_* variables for a Service named atoll.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . | quote }}
-        {{- end }}
+      {{- if include "atoll.zoneLookup" . }}
+      serviceAccountName: {{ .Release.Name }}-nodes
       {{- end }}
-      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      automountServiceAccountToken: false
+      {{- include "atoll.pod" . | nindent 6 }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -56,10 +44,40 @@ spec:
         - name: copy-secrets
           command: [/bin/sh, /etc/atoll/copy-secrets.sh, $(POD_NAME)]
           {{- include "atoll.secretsContainer" . | nindent 10 }}
+        {{- if include "atoll.zoneLookup" . }}
+        - name: find-zone
+          command: [/bin/sh, /etc/atoll/find-zone.sh, $(MACHINE), /run/atoll/zone]
+          {{- include "atoll.scriptContainer" . | nindent 10 }}
+          env:
+            - name: MACHINE
+              valueFrom:
+                fieldRef: {fieldPath: spec.nodeName}
+            - name: ATOLL_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+          volumeMounts:
+            - {name: config, mountPath: /etc/atoll, readOnly: true}
+            - {name: credentials, mountPath: /run/atoll}
+            - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+        {{- end }}
       containers:
         - name: node
+          {{- if include "atoll.zoneLookup" . }}
+          command: [/bin/sh, -ec, 'read -r ATOLL_ZONE </run/atoll/zone; export ATOLL_ZONE; exec atoll "$@"', sh]
+          {{- end }}
           args: [node, --config, /etc/atoll/$(POD_NAME).yaml]
           {{- include "atoll.container" . | nindent 10 }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: ATOLL_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            # Without a limit, limits.memory would be the machine's memory.
+            - name: ATOLL_MEMORY_BYTES
+              valueFrom:
+                resourceFieldRef: {resource: {{ if ((.Values.resources).limits).memory }}limits{{ else }}requests{{ end }}.memory}
           ports:
             - {name: peer, containerPort: 7400, protocol: TCP}
             - {name: gossip, containerPort: 7400, protocol: UDP}
@@ -100,6 +118,13 @@ spec:
             defaultMode: 288
         - name: credentials
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        {{- if include "atoll.zoneLookup" . }}
+        - name: service-account
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
