@@ -1,4 +1,4 @@
-"""The Dockerfile, the Compose file and the Helm chart, without a container engine. `make test-containers` runs this file."""
+"""The Dockerfile, the Compose file and the Helm charts, without a container engine. `make test-containers` runs this file."""
 
 import json
 import os
@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+import yaml
 
 from clusters import wait_for
 from deployments import atoll
@@ -14,6 +15,8 @@ from pods import CHART, Release, helm_template
 from sandboxes import PROGRAM, ROOT, USER, Host, Network, image_entrypoint, run, tool
 
 ANY_CLUSTER = {"cluster": {"id": "0" * 22}}
+CSI_CHART = CHART.with_name("atoll-csi")
+ANY_ENDPOINT = {"endpoint": "https://atoll.storage.svc:7443"}
 
 
 @pytest.fixture
@@ -72,10 +75,11 @@ def test_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
         "nodeSelector": {"disk": "ssd"},
         "tolerations": [{"key": "storage", "operator": "Exists"}],
         "podAnnotations": {"a": "b"},
+        "zoneLookup": False,
     }
-    for values in [{}, optional]:
+    for values, objects in [({}, 12), (optional, 9)]:
         (tmp_path / "chart.yaml").write_text(helm_template("atoll", {**ANY_CLUSTER, **values}).stdout)
-        assert tool("kubernetes-validate", "--strict", tmp_path / "chart.yaml").stdout.count("passed") == 5
+        assert tool("kubernetes-validate", "--strict", tmp_path / "chart.yaml").stdout.count("passed") == objects
 
 
 @pytest.mark.parametrize(
@@ -95,6 +99,76 @@ def test_chart_refuses_wrong_values(values, message):
     assert result.returncode != 0 and message in result.stderr
 
 
+@pytest.mark.parametrize(
+    ("resources", "source"),
+    [({}, "requests"), (None, "requests"), ({"limits": {"cpu": 2}}, "requests"), ({"limits": {"memory": "4Gi"}}, "limits")],
+)
+def test_chart_passes_the_memory_limit_or_else_the_request(resources, source):
+    assert f"{{resource: {source}.memory}}" in helm_template("atoll", {**ANY_CLUSTER, "resources": resources}).stdout
+
+
+def test_chart_needs_no_cluster_role_without_the_zone_lookup():
+    assert "ClusterRole" not in helm_template("atoll", {**ANY_CLUSTER, "zoneLookup": False}).stdout
+
+
+def csi_template(values, **options):
+    return helm_template("csi", {**ANY_ENDPOINT, **values}, CSI_CHART, **options)
+
+
+def csi_pods(values):
+    """The specifications of the driver's pod and the mounter's."""
+    objects = {item["metadata"]["name"]: item for item in yaml.safe_load_all(csi_template(values).stdout)}
+    return [objects[name]["spec"]["template"]["spec"] for name in ["csi-driver", "csi-mounter"]]
+
+
+def test_csi_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
+    tool("helm", "lint", "--strict", CSI_CHART, "--set", f"image.repository=atoll,endpoint={ANY_ENDPOINT['endpoint']}")
+    optional = {
+        "image": {"repository": "atoll", "pullSecrets": ["registry"]},
+        "ca": "-----BEGIN CERTIFICATE-----\n",
+        "cache": {"enabled": False},
+        "events": False,
+        "driver": {"podAnnotations": {"a": "b"}},
+        "mounter": {"podAnnotations": {"a": "b"}},
+        "priorityClassName": "",
+        "tolerations": [],
+    }
+    for values, objects in [({}, 7), (optional, 4)]:
+        (tmp_path / "chart.yaml").write_text(csi_template(values).stdout)
+        assert tool("kubernetes-validate", "--strict", tmp_path / "chart.yaml").stdout.count("passed") == objects
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({"endpoint": ""}, "/endpoint"),
+        ({"endpoints": []}, "'endpoints' not allowed"),
+        ({"ca": "authority/ca.pem"}, "use --set-file"),
+        ({"ca": "BEGIN CERTIFICATE BEGIN PRIVATE KEY"}, "and no key"),
+        ({"cache": {"size": "63MiB"}}, "/cache/size"),
+        ({"kubeletDir": "kubelet"}, "/kubeletDir"),
+        ({"driverName": "a/b"}, "/driverName"),
+        ({"driverName": "a" * 63, "kubeletDir": "/var/snap/microk8s/common/var/lib/kubelet"}, "longer than 107 bytes"),
+    ],
+)
+def test_csi_chart_refuses_wrong_values(values, message):
+    result = csi_template(values, check=False)
+    assert result.returncode != 0 and message in result.stderr
+
+
+def test_csi_chart_separates_privileges_from_api_access():
+    driver, mounter = csi_pods({})
+    assert driver["serviceAccountName"] and driver["containers"][0]["securityContext"]["capabilities"] == {"drop": ["ALL"]}
+    assert not mounter["automountServiceAccountToken"] and mounter["containers"][0]["securityContext"]["privileged"]
+
+
+def test_csi_chart_follows_the_kubelet_directory_and_the_driver_name():
+    rendered = json.dumps(csi_pods({"kubeletDir": "/data/kubelet", "driverName": "other"}))
+    assert "/var/lib/kubelet" not in rendered and "csi.atoll.storage" not in rendered
+    for path in ["/data/kubelet/plugins_registry/other.sock", "/data/kubelet/plugins/other", "/var/lib/atoll-csi/other"]:
+        assert path in rendered
+
+
 def test_compose_starts_three_regions(network):
     path = ROOT / "deploy/container/compose.yaml"
     services = json.loads(tool("docker-compose", "--file", path, "--profile", "cli", "config", "--format", "json").stdout)["services"]
@@ -110,6 +184,7 @@ def test_compose_starts_three_regions(network):
         return {"mounts": mounts, "variables": service.get("environment"), "user": user, "capabilities": service.get("cap_add", [])}
 
     setup, cli, client = services.pop("setup"), services.pop("cli"), Host(network)
+    assert setup["pull_policy"] == "never", "with `build`, every `compose run cli` rebuilds the image"
 
     def run_setup(**options):
         return client.run([*setup["entrypoint"], *setup["command"]], **container(setup), **options)

@@ -1,0 +1,48 @@
+# One release connects a Kubernetes cluster to one Atoll cluster. See docs/reference/kubernetes.md.
+
+image:
+  # Required: where you pushed the image of deploy/container/Dockerfile.
+  repository: ""
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Required: the nodes of the nearest region, such as https://atoll.storage.svc:7443.
+endpoint: ""
+# CA certificates to trust besides the system's, as PEM: --set-file ca=authority/ca.pem
+ca: ""
+
+# The name by which volumes select this driver. Each release needs its own.
+driverName: csi.atoll.storage
+# The kubelet's --root-dir.
+kubeletDir: /var/lib/kubelet
+# On each machine, STATE_DIR/DRIVER_NAME holds the mounts and their tokens. Do not change it while pods have mounts.
+stateDir: /var/lib/atoll-csi
+
+# The disk cache that the pods of a machine share, in DIR/DRIVER_NAME.
+cache:
+  enabled: true
+  dir: /var/cache/atoll-csi
+  size: 10GiB
+
+# Report a failed last commit as an event of the pod. This needs a ClusterRole that creates events.
+events: true
+
+driver:
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+  podAnnotations: {}
+
+mounter:
+  # For all mounts of a machine together. Exceeding a memory limit interrupts them.
+  resources:
+    requests: {cpu: 100m, memory: 512Mi}
+  podAnnotations: {}
+
+# Keeps the mounter from being evicted, or shut down, before the pods that depend on it.
+priorityClassName: system-node-critical
+nodeSelector:
+  kubernetes.io/os: linux
+tolerations:
+  - operator: Exists
