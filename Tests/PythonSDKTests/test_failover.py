@@ -6,6 +6,7 @@ import os
 import pickle
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -109,6 +110,42 @@ def test_a_batch_starts_over_and_is_one_version(faulty, name):
     assert source.bytes_read > 4 * MIB
     assert (read(volume, "/small"), read(volume, "/large")) == (b"small", source.getvalue())
     assert len(volume.history()) == before + 1
+
+
+@pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=pytest.mark.long)])
+def test_a_watch_continues_on_another_node(faulty, name, fault):
+    writer = new(atoll.Volume, name, faulty.client())
+    watch = new(atoll.Volume, name, faulty.client()).watch()
+    assert next(watch).version == 0
+    with ThreadPoolExecutor() as pool:
+        seen = pool.submit(lambda: [next(watch).version for _ in range(3)])
+        try:
+            put(writer, "/a", b"")
+            wait_for(lambda: watch.cursor == 1)
+            faulty.cli("fault", fault, FIRST)
+            put(writer, "/b", b"")
+            put(writer, "/c", b"")
+            assert seen.result(60) == [1, 2, 3]
+        finally:
+            watch.close()
+            faulty.cli("fault", "resume", FIRST, check=False)
+
+
+def test_tag_changes_whose_responses_are_lost(proxy, cluster, name):
+    other = new(atoll.Volume, name, cluster.client())
+    put(other, "/f", b"")
+    other.tag("prod", 0)
+
+    def losing(marker, then=lambda: None):
+        proxy.lose_response(marker, then)
+        return new(atoll.Volume, name, atoll.Client(proxy.address, cluster.token))
+
+    assert losing("if_version").tag("prod", 1, if_version=0) == 1
+    put(other, "/g", b"")
+    with pytest.raises(atoll.exception.TimeoutError, match="outcome is unknown"):
+        losing("if_version", lambda: other.tag("prod", 2)).tag("prod", 0, if_version=1)
+    losing("DELETE").delete_tag("prod")
+    assert (other.tags(), proxy.lost) == ({}, 3)
 
 
 def test_a_paused_node_is_passed_over(faulty, name):

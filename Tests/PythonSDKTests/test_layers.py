@@ -21,7 +21,8 @@ LAYERS = {
     # Finds a cluster and sends HTTP requests to it.
     "API client": "client _api _discovery",
     # References to file systems and buckets, with their file operations and mounts.
-    "handles": "cloud_bucket_mount fsspec network_file_system volume _batch _binding _copy _fsspec _handle _mounts _objects",
+    "handles": "cloud_bucket_mount fsspec network_file_system volume volume_mount "
+    "_batch _binding _copy _fsspec _handle _mount_lookup _mount_requests _mounts _objects _watch",
     # Apps, functions and their workers.
     "function runtime": "app functions _runtime",
     # `import atoll` and `python -m atoll`.

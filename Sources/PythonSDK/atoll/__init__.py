@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 from . import exception
 from ._output import enable_output
 from ._process import is_local
+from ._watch import Watch
 from .app import App, Stub
 from .client import Client
 from .cloud_bucket_mount import CloudBucketMount
@@ -15,6 +16,7 @@ from .records import Change, Conflict, FileEntry, FileEntryType, Receipt, Versio
 from .retries import Retries
 from .secret import Secret
 from .volume import Volume
+from .volume_mount import VolumeMount
 
 __version__ = "0.1.0"
 
@@ -38,6 +40,8 @@ __all__ = [
     "Version",
     "Volume",
     "VolumeInfo",
+    "VolumeMount",
+    "Watch",
     "enable_output",
     "exception",
     "is_local",

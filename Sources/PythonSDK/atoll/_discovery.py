@@ -38,6 +38,13 @@ def find(ca_file: str | None = None) -> Cluster:
     return _user_cluster()
 
 
+def is_configured() -> bool:
+    """Whether `find` has a cluster and a token to try, without creating a cluster."""
+    if os.environ.get("ATOLL_ENDPOINT"):
+        return bool(os.environ.get("ATOLL_TOKEN") or os.environ.get("ATOLL_TOKEN_FILE"))
+    return bool(os.environ.get("ATOLL_CLUSTER")) or os.path.exists("atoll-data") or os.path.exists(_data_home() / "cluster/cluster.json")
+
+
 def remote(endpoint: str, token: str | None, ca_file: str | None = None) -> Cluster:
     scheme = tls.SCHEME if endpoint.startswith(tls.SCHEME) else ""
     address = endpoint.removeprefix(scheme or "http://").removesuffix("/")
@@ -78,9 +85,16 @@ def _running(directory: Path) -> Cluster | None:
     return Cluster(running, _read_token(directory / "admin-token"), str(directory)) if running else None
 
 
-def _user_cluster() -> Cluster:
+def _data_home() -> Path:
     base = os.environ.get("XDG_DATA_HOME", "")
-    home = (Path(base) if base.startswith("/") else Path.home() / ".local/share") / "atoll"
+    # Unlike `Path.home`, this does not fail for a container's user who has no home.
+    return Path(base if base.startswith("/") else os.path.expanduser("~/.local/share")) / "atoll"
+
+
+def _user_cluster() -> Cluster:
+    home = _data_home()
+    if not home.is_absolute():
+        raise ServiceError("cannot start a local cluster: this user has no home directory; set XDG_DATA_HOME or ATOLL_ENDPOINT")
     directory = home / "cluster"
     purpose = "start a local cluster, and neither ATOLL_ENDPOINT nor ATOLL_CLUSTER names another"
     _program.find(purpose)

@@ -10,7 +10,7 @@ from typing_extensions import Self
 
 from . import _mounts, _names, _unsupported
 from ._aio import Context, Stream, blocking, immediate
-from ._api import catalog, downloads
+from ._api import catalog, downloads, tags
 from ._api.files import Files, ReadState
 from ._api.lease import Lease
 from ._binding import Binding, active_client
@@ -27,6 +27,8 @@ class Handle:
     _binding: Binding
     _options = _mounts.MountOptions()
     _refuses_writes = False
+    # Set by `at`: the version that the tag named at first use, by volume id. An app's run can bind a handle to another volume.
+    _pins: dict[str, int]
 
     def __init__(self) -> None:
         """Deprecated: an empty file system that lives as long as the app that uses it."""
@@ -123,15 +125,7 @@ class Handle:
 
         Every process on the machine sees the mount. When the block ends, even with an exception, a volume's changes are committed.
         """
-
-        @contextlib.contextmanager
-        def mounted() -> Iterator[str]:
-            directory = _mounts.check_directory(path)
-            source = self._prepare_mount()
-            with _mounts.mounted(self._binding.connect(), source, directory, region):
-                yield directory
-
-        return Context(mounted())
+        return Context(self._mounted(path, region))
 
     def __repr__(self) -> str:
         binding, what = self._binding, catalog.CLASS_NAMES[self._kind]
@@ -182,14 +176,39 @@ class Handle:
         assert record is not None
         return record
 
+    def _resolve(self, version: int | str) -> int:
+        record = self._record()
+        return tags.resolve(self._binding.connect()._transport, record, version)
+
+    def _pinned_version(self) -> int | None:
+        version = self._options.version
+        if not isinstance(version, str):
+            return version
+        id = self._record().id
+        # Concurrent first uses must agree, even if the tag moves between their lookups.
+        return self._pins[id] if id in self._pins else self._pins.setdefault(id, self._resolve(version))
+
+    def _pinned_options(self) -> _mounts.MountOptions:
+        return dataclasses.replace(self._options, version=self._pinned_version())
+
     def _files(self) -> Files:
         record = self._record()
-        return Files(self._binding.connect()._transport, record, self._options.version)
+        return Files(self._binding.connect()._transport, record, self._pinned_version())
 
     def _prepare_mount(self) -> _mounts.Source:
-        source = _mounts.Source(self._record(), self._options)
-        source.create_directory(self._files())
+        source, files = _mounts.Source(self._record(), self._pinned_options()), self._files()
+        if isinstance(tag := self._options.follow, str):
+            # A follower can start in a region that is cut off.
+            files = dataclasses.replace(files, version=tags.resolve(files.transport, files.record, tag, stale=True))
+        source.create_directory(files)
         return source
+
+    @contextlib.contextmanager
+    def _mounted(self, path: _names.PathLike, region: str | None) -> Iterator[str]:
+        directory = _mounts.check_directory(path)
+        source = self._prepare_mount()
+        with _mounts.mounted(self._binding.connect(), source, directory, region):
+            yield directory
 
 
 def _write_all(file: IO[bytes], block: bytes) -> None:

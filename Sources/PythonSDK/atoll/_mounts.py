@@ -1,9 +1,7 @@
-"""Mounts that this process uses, and `commit` and `reload` in them."""
+"""Mounts that this process makes or uses."""
 
 import contextlib
-import json
 import os
-import re
 import subprocess
 import sys
 import tempfile
@@ -16,10 +14,9 @@ from typing import IO
 from . import _names, _program, _threads
 from ._api import catalog, errors
 from ._api.files import Files
-from ._api.transport import JSON
 from ._lifeline import Lifeline
 from .client import Client
-from .exception import ExecutionError, InvalidError, TimeoutError, VolumeConflictError, VolumeMountError
+from .exception import ExecutionError, InvalidError, TimeoutError
 
 _MOUNT_TIMEOUT_S = 90
 # The program gives its final commit 60 s.
@@ -30,7 +27,10 @@ UNMOUNT_TIMEOUT_S = 90
 class MountOptions:
     read_only: bool = False
     sub_path: str = "/"
-    version: int | None = None
+    # A tag, until `Handle._pinned_options` replaces it with a number.
+    version: int | str | None = None
+    # True follows the newest version, and a string a tag.
+    follow: bool | str = False
 
 
 @dataclass(frozen=True)
@@ -55,17 +55,17 @@ class Source:
         return f"{self.record.kind}/{self.record.id}{version}{self.options.sub_path.rstrip('/')}:{path}{':ro' * self.options.read_only}"
 
     def mount_arguments(self) -> list[str]:
-        """For `atoll mount`."""
-        arguments = [f"{self.record.kind}/{self.record.id}", f"--sub-path={self.options.sub_path}"]
+        """The options of `atoll mount`."""
+        arguments = [f"--sub-path={self.options.sub_path}"]
         if self.options.version is not None:
             arguments.append(f"--at={self.options.version}")
+        if self.options.follow:
+            arguments += ["--follow"] if self.options.follow is True else ["--follow", self.options.follow]
         return arguments + ["--read-only"] * self.options.read_only
 
 
 # By mount point.
 active: dict[str, Source] = {}
-# One command at a time for each mount. The process id is in the key because a fork may copy a held lock.
-_commands: dict[tuple[int, str], threading.Lock] = {}
 
 
 def check_directory(path: _names.PathLike) -> str:
@@ -86,7 +86,14 @@ def mounted(client: Client, source: Source, directory: str, region: str | None) 
     if region is not None and region not in (regions := client.regions):
         raise InvalidError(f"unknown region {region!r}; the cluster has {', '.join(regions)}")
     region = region or client._transport.nodes.best_region()
-    arguments = ["mount", "--foreground", "--end-with-input", *source.mount_arguments(), directory]
+    arguments = [
+        "mount",
+        "--foreground",
+        "--end-with-input",
+        f"{source.record.kind}/{source.record.id}",
+        directory,
+        *source.mount_arguments(),
+    ]
     command = [_program.find(subject), *arguments, *([f"--region={region}"] if region else [])]
     variables = client._child_variables(region)
     with contextlib.ExitStack() as stack:
@@ -107,50 +114,9 @@ def mounted(client: Client, source: Source, directory: str, region: str | None) 
             yield
         finally:
             del active[directory]
-            _commands.pop((os.getpid(), directory), None)
             # A forked child that leaves the block must not take the mount from its parent.
             if os.getpid() == owner:
                 _unmount(process, directory, log, shown)
-
-
-def command(record: catalog.Record, options: MountOptions, client: Client, verb: str, arguments: list[str]) -> JSON:
-    """Run `atoll volume VERB` on the volume's mount."""
-    subject = f"{verb} {record.label}"
-    directory = mount_point(record, options, subject)
-    mounted_with = active.get(directory, Source(record, options)).options
-    if mounted_with.version is not None:
-        raise VolumeMountError(f"cannot {subject}: {directory} shows the fixed version {mounted_with.version}; mount it without at()")
-    if mounted_with.read_only and verb == "commit":
-        raise VolumeMountError(f"cannot {subject}: it is mounted read-only on {directory}")
-    variables = client._child_variables(None)
-    with _commands.setdefault((os.getpid(), directory), threading.Lock()):
-        result = _program.run(subject, ["volume", verb, directory, "--json", "--json-errors", *arguments], timeout=180, env=variables)
-    try:
-        report: JSON = json.loads(result.stdout)
-    except ValueError:
-        report = {}
-    if result.returncode == 0:
-        return report
-    error = report.get("error", {})
-    if error.get("code") == "busy":
-        raise VolumeConflictError(f"cannot {subject}: there are open files preventing the operation{_open_files(directory)}")
-    if error.get("code") == "conflict":
-        advice = "call commit() first, or reload(discard=True)" if verb == "reload" else "reload(discard=True) and make the change again"
-        raise VolumeConflictError(f"cannot {subject}: {error['cause']}; {advice}")
-    # The program's message starts with its own command line.
-    reason = re.sub(rf"^volume {verb} .*?: ", "", _program.complaint(result.stderr), count=1)
-    raise VolumeMountError(f"cannot {subject}: {reason}")
-
-
-def mount_point(record: catalog.Record, options: MountOptions, subject: str) -> str:
-    """A handle means the mount that has its options, or else the volume's only mount."""
-    sources = {path: source for path, source in active.copy().items() if source.record.id == record.id}
-    paths = [path for path, source in sources.items() if source.options == options] or list(sources)
-    if not paths:
-        raise VolumeMountError(f"cannot {subject}: it is not mounted here; call this in a function that mounts it, or inside mount()")
-    if len(paths) > 1:
-        raise VolumeMountError(f"cannot {subject}: this process has mounted it on {' and '.join(paths)}; mount it once")
-    return paths[0]
 
 
 def _wait_until_mounted(process: "subprocess.Popen[bytes]", directory: str, subject: str, log: IO[bytes]) -> None:
@@ -191,19 +157,3 @@ def _remove_if_empty(directory: str) -> None:
 def _text(log: IO[bytes]) -> str:
     # The program writes at the offset that it shares with `log`, so reading must not move it.
     return os.pread(log.fileno(), os.fstat(log.fileno()).st_size, 0).decode(errors="replace")
-
-
-def _open_files(directory: str) -> str:
-    """Names a file that keeps the mount busy, as far as /proc shows one."""
-    for pid in [str(os.getpid()), *filter(str.isdigit, os.listdir("/proc"))]:
-        with contextlib.suppress(OSError):
-            # Other workers have other mounts at the same path.
-            if os.readlink(f"/proc/{pid}/ns/mnt") != os.readlink("/proc/self/ns/mnt"):
-                continue
-            for descriptor in os.listdir(f"/proc/{pid}/fd"):
-                with contextlib.suppress(OSError):
-                    target = os.readlink(f"/proc/{pid}/fd/{descriptor}")
-                    if target.startswith(f"{directory}/"):
-                        owner = "" if int(pid) == os.getpid() else f" in process {pid}"
-                        return f": path {target.removeprefix(f'{directory}/')} is open{owner}"
-    return ""

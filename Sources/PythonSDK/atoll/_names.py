@@ -1,4 +1,4 @@
-"""Validation of names and paths, so that a bad one fails before any request is sent."""
+"""Validation of names, versions and paths, so that a bad one fails before any request is sent."""
 
 import os
 import posixpath
@@ -6,11 +6,15 @@ import re
 from typing import TypeAlias
 
 from .exception import InvalidError
+from .records import Receipt, Version
 
 PathLike: TypeAlias = str | os.PathLike[str]
+# A string is a tag.
+VersionLike: TypeAlias = int | str | Receipt | Version
 
 _PLAIN = re.compile(r"[A-Za-z0-9_.-]{1,64}")
 _ID = re.compile(r"(sv|vo|ap)-[A-Za-z0-9]{22}")
+_TAG = re.compile(r"(?!v?[0-9]+\Z)[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")
 _PLAIN_RULE = "use 1 to 64 letters, digits, dashes, underscores and periods"
 
 
@@ -40,6 +44,27 @@ def check_environment(text: str | None) -> str | None:
     if not isinstance(text, str) or not _PLAIN.fullmatch(name) or not name[0].isalnum() or name.startswith("en-"):
         raise InvalidError(f"Invalid environment name: {text!r:.100}; {_PLAIN_RULE}, starting with a letter or digit and not with en-")
     return text
+
+
+def is_tag(text: object) -> bool:
+    return isinstance(text, str) and _TAG.fullmatch(text) is not None
+
+
+def check_tag(name: str) -> str:
+    if not is_tag(name):
+        raise InvalidError(f"invalid tag {name!r:.100}: {_PLAIN_RULE}, starting with a letter or digit, and not a version such as 3 or v3")
+    return name
+
+
+def version_number(version: object, expected: str = "a version number") -> int:
+    number = version.version if isinstance(version, (Receipt, Version)) else version
+    if type(number) is not int or not 0 <= number < 2**63:
+        raise InvalidError(f"invalid version {version!r:.100}: expected {expected}, a Receipt or a Version")
+    return number
+
+
+def version_or_tag(version: VersionLike) -> int | str:
+    return version if isinstance(version, str) and is_tag(version) else version_number(version, "an integer, a tag")
 
 
 def check_number(value: int, what: str, least: int, most: int | None = None) -> int:

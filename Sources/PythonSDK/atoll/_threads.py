@@ -9,10 +9,11 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, InvalidStateError, ThreadPoolExecutor, wait
 from typing import TypeVar
 
 from . import _fork
+from .exception import TimeoutError
 
 T = TypeVar("T")
 
@@ -80,6 +81,37 @@ async def in_thread(work: Callable[[], T], *, undo: Callable[[], object] | None 
 async def finish_in_thread(work: Callable[[], T], *, waits_for_user: bool = False) -> T:
     """Await clean-up, which goes on even if the task is cancelled."""
     return await asyncio.shield(asyncio.wrap_future((_unlimited if waits_for_user else _limited).get().submit(work)))
+
+
+def detached(work: Callable[[], T], stop: threading.Event | None = None) -> Future[T]:
+    """Start `work` on a thread that does not delay the program's exit. Only `stop` cancels it; the caller may complete the future early."""
+    future: Future[T] = Future()
+    future.set_running_or_notify_cancel()
+
+    def run() -> None:
+        with contextlib.suppress(Cancelled, InvalidStateError):
+            try:
+                future.set_result(_run((stop,) if stop else (), work))
+            except Exception as error:
+                future.set_exception(error)
+
+    threading.Thread(target=run, name="atoll-detached", daemon=True).start()
+    return future
+
+
+def interruptible(work: Callable[[], T], timeout: float, failure: str) -> T:
+    """Wait for `work` that cannot be interrupted. Ctrl-C, cancellation or the timeout ends the wait, and the work continues."""
+    try:
+        future = detached(work)
+    except RuntimeError:
+        # Python 3.12 starts no threads in an exit handler.
+        return work()
+    deadline = time.monotonic() + timeout
+    while not wait([future], 0.1).done:
+        checkpoint()
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"{failure}: no reply within {timeout:g} s; the outcome is unknown, so check before retrying")
+    return future.result()
 
 
 def run_parallel(work: Callable[[T], object], items: Iterable[T], threads: int) -> None:

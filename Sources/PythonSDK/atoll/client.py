@@ -85,6 +85,9 @@ class Client:
             return self._found
         return dataclasses.replace(self._found, nodes=self._connection.nodes.known())
 
+    def _has_cluster(self) -> bool:
+        return self._found is not None or self._directory is not None or _discovery.is_configured()
+
     @property
     def _cluster(self) -> _discovery.Cluster:
         with self._lock.get():

@@ -6,7 +6,7 @@ class Error(Exception):
 
 
 class NotFoundError(Error):
-    """The file system, environment or version does not exist."""
+    """The file system, environment, version or tag does not exist."""
 
 
 class AlreadyExistsError(Error):
@@ -66,7 +66,7 @@ class FunctionTimeoutError(TimeoutError):
 
 
 class VolumeMountError(Error, RuntimeError):
-    """`commit` or `reload` failed, or the volume is not mounted."""
+    """A request to a mount, such as `commit` or `reload`, failed, or the volume is not mounted."""
 
 
 class VolumeConflictError(ConflictError, VolumeMountError):

@@ -28,17 +28,22 @@ __all__ = ["AtollFileSystem"]
 
 
 class AtollFileSystem(Namespace):
-    """The options are those of `Client`. `version` selects a past version of a volume, which is read-only.
+    """The options are those of `Client`. `version` selects a version of a volume by number or tag, and is read-only.
 
-    fsspec shares instances for the life of the process, so an instance caches neither listings nor names: each call addresses the file
-    system that has the name now. An open file stays with the file system in which it was opened.
+    fsspec shares instances for the life of the process, so an instance caches no listings, names or tags: each call resolves them
+    once. An open file stays with the file system, and the tagged version, in which it was opened.
     """
 
     cat = one_lookup(AbstractFileSystem.cat)
     cat_ranges = one_lookup(AbstractFileSystem.cat_ranges)
+    expand_path = one_lookup(AbstractFileSystem.expand_path)
     get = one_lookup(AbstractFileSystem.get)
+    glob = one_lookup(AbstractFileSystem.glob)
     pipe = one_lookup(AbstractFileSystem.pipe)
     put = one_lookup(AbstractFileSystem.put)
+    read_block = one_lookup(AbstractFileSystem.read_block)
+    sizes = one_lookup(AbstractFileSystem.sizes)
+    tree = one_lookup(AbstractFileSystem.tree)
 
     def open(
         self, path: str, mode: str = "rb", block_size: Any = None, cache_options: Any = None, compression: str | None = None, **kwargs: Any

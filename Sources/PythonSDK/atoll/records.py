@@ -1,7 +1,7 @@
 """Plain values that the SDK returns."""
 
 import enum
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
 
@@ -60,7 +60,7 @@ class Receipt:
 
 @dataclass(frozen=True)
 class Version:
-    """One commit in a volume's history."""
+    """One commit in a volume's history. `tags` are those that it had when it was listed, and do not affect equality."""
 
     version: int
     time: datetime
@@ -68,6 +68,7 @@ class Version:
     message: str
     digest: str
     changes: int
+    tags: tuple[str, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True)

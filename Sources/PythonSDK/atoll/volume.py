@@ -2,11 +2,11 @@
 
 import dataclasses
 from collections.abc import Generator, Mapping, Sequence
-from typing import ClassVar, Literal
+from typing import ClassVar
 
-from . import _mounts, _names, _unsupported
+from . import _mount_lookup, _mounts, _names, _unsupported, volume_mount
 from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
-from ._api import decode
+from ._api import decode, tags
 from ._api.files import Files
 from ._api.session import CommitOptions
 from ._api.transport import JSON
@@ -16,6 +16,7 @@ from ._copy import Copy
 from ._handle import Handle
 from ._objects import Objects
 from ._output import ProgressCallback
+from ._watch import Watch
 from .client import Client
 from .exception import InvalidError, ResourceExhaustedError
 from .records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version
@@ -95,9 +96,28 @@ class Volume(Handle):
         volume._refuses_writes = True
         return volume
 
-    def at(self, version: int | Receipt | Version) -> "Volume":
-        """A read-only handle to a past version, for reading, listing and mounting."""
-        return self._with(dataclasses.replace(self._options, version=_number(version)))
+    def at(self, version: _names.VersionLike) -> "Volume":
+        """A read-only handle to one version, for reading, listing, mounting and cloning.
+
+        A tag is resolved at the handle's first use, so all its reads see one version. Call `at` again to see where the tag is then.
+        """
+        volume = self._with(dataclasses.replace(self._options, version=_names.version_or_tag(version)))
+        volume._pins = {}
+        return volume
+
+    @immediate
+    def mount(self, path: _names.PathLike, *, region: str | None = None, follow: bool | str = False) -> Context[str]:
+        """Mount the volume on an empty or missing directory for the length of a `with` block, which gets its absolute path.
+
+        Every process on the machine sees the mount. When the block ends, even with an exception, its changes are committed.
+        With `follow`, the mount is read-only and moves to each new version (True), or with a tag (its name).
+        """
+        if follow is False:
+            return Context(self._mounted(path, region))
+        if self._options.version is not None:
+            raise InvalidError("follow cannot be combined with at(); use the handle on which at() was called")
+        options = dataclasses.replace(self._options, read_only=True, follow=True if follow is True else _names.check_tag(follow))
+        return Context(self._with(options)._mounted(path, region))
 
     @immediate
     def iterdir(self, path: _names.PathLike, *, recursive: bool = True) -> Stream[FileEntry]:
@@ -141,38 +161,29 @@ class Volume(Handle):
 
     @blocking
     def commit(self, *, message: str = "", wait: decode.Wait = None, if_unchanged: bool = False) -> Receipt:
-        """Publish the changes made in this process's mount, including those to files that are still open. The mount's view stays.
+        """Publish the changes made in the volume's mount, including those to files that are still open. The mount's view stays.
 
         `wait` is "local", "majority", "all" or a list of regions. With `if_unchanged`, a concurrent commit to the same files raises
         `VolumeConflictError` instead of losing.
+
+        The mount is this process's own, or else the one that it sees, as in a pod. `VolumeMount` selects one by its path.
         """
-        fields = CommitOptions(message, wait, if_unchanged).fields()
-        arguments = [f"--{name}={fields[name]}" for name in ("message", "wait") if fields.get(name)]
-        return decode.receipt(self._in_mount("commit", arguments + ["--if-unchanged"] * if_unchanged))
+        return decode.receipt(self._in_mount(volume_mount.commit_request(message, wait, if_unchanged)))
 
     @blocking
     def reload(
         self,
         *,
-        mode: Literal["latest", "local", "strict"] = "latest",
+        mode: volume_mount.ReloadMode = "latest",
         max_staleness: float | None = None,
         min_version: int | Receipt | None = None,
         discard: bool = False,
     ) -> None:
-        """Show other mounts' commits in this process's mount. Open files keep their old content, or with "strict" prevent the reload.
+        """Show other mounts' commits in the volume's mount. Open files keep their old content, or with "strict" prevent the reload.
 
         A reload never commits: uncommitted changes raise `VolumeConflictError`, unless `discard` drops them.
         """
-        if mode not in ("latest", "local", "strict"):
-            raise InvalidError(f"invalid mode {mode!r}: expected 'latest', 'local' or 'strict'")
-        if max_staleness is not None and not (isinstance(max_staleness, (int, float)) and 0 <= max_staleness <= 86_400):
-            raise InvalidError(f"invalid max_staleness {max_staleness!r}: expected 0 to 86,400 seconds")
-        arguments = [] if mode == "latest" else [f"--{mode}"]
-        arguments += [] if max_staleness is None else [f"--max-staleness={max_staleness}"]
-        arguments += [] if min_version is None else [f"--min-commit={_number(min_version)}"]
-        if len(arguments) > 1:
-            raise InvalidError("pass only one of mode, max_staleness and min_version")
-        self._in_mount("reload", arguments + ["--discard"] * discard)
+        self._in_mount(volume_mount.reload_request(mode, max_staleness, min_version, discard))
 
     @blocking
     def history(self, limit: int = 100) -> list[Version]:
@@ -180,8 +191,53 @@ class Volume(Handle):
         return [decode.version(value) for value in self._query("history", limit=_limit(limit))["versions"]]
 
     @blocking
-    def diff(self, old: int | Receipt | Version, new: int | Receipt | Version) -> list[Change]:
-        outcome = self._query("diff", source=_number(old), target=_number(new), limit=100_000)
+    def tag(self, name: str, version: _names.VersionLike | None = None, *, if_version: int | Receipt | Version | None = None) -> int:
+        """Create or move a tag atomically, and return its version: by default the newest committed one. Retention keeps tagged versions.
+
+        With `if_version`, a tag that is not at that version raises `ConflictError`.
+        """
+        _names.check_tag(name)
+        target = None if version is None else _names.version_or_tag(version)
+        expected = None if if_version is None else _names.version_number(if_version)
+        files = self._writable_files()
+        return tags.move(files.transport, files.record, name, None if target is None else self._resolve(target), expected)
+
+    @blocking
+    def tags(self, *, stale: bool = False) -> dict[str, int]:
+        """The version of each tag. With `stale`, a region that is cut off answers from its own replica."""
+        files = self._files()
+        return tags.listing(files.transport, files.record, stale=bool(stale))
+
+    @blocking
+    def delete_tag(self, name: str) -> None:
+        """The version stays until retention drops it."""
+        _names.check_tag(name)
+        files = self._writable_files()
+        tags.delete(files.transport, files.record, name)
+
+    @immediate
+    def watch(self, tag: str | None = None, *, after: int | Receipt | Version | None = None) -> Watch:
+        """The current version and each new one, once it is complete in the serving node's region. With `tag`, those that it moves to.
+
+        `after` resumes from an earlier watch's `cursor`. Without a tag that is a version; with one, 0 waits until the tag exists.
+        """
+        if tag is None:
+            return Watch(self._files, None, None if after is None else _names.version_number(after))
+        if isinstance(after, (Receipt, Version)):
+            raise InvalidError("invalid after: a tag can move backwards, so pass the cursor of an earlier watch instead of a version")
+        return Watch(self._files, _names.check_tag(tag), None if after is None else _names.check_number(after, "cursor", 0, 2**63 - 1))
+
+    @blocking
+    def clone(self, name: str, *, environment_name: str | None = None) -> "Volume":
+        """A new volume with the content of the newest version, or of the one that `at` selected. History and tags are not copied."""
+        _names.check_name(name, "Volume")
+        files, client = self._files(), self._binding.connect()
+        return Volume._hydrated(files.clone(name, client._resolve_environment(environment_name or self._binding.environment)), client)
+
+    @blocking
+    def diff(self, old: _names.VersionLike, new: _names.VersionLike) -> list[Change]:
+        source, target = _names.version_or_tag(old), _names.version_or_tag(new)
+        outcome = self._query("diff", source=self._resolve(source), target=self._resolve(target), limit=100_000)
         if outcome["truncated"]:
             raise ResourceExhaustedError("the versions differ in more than 100,000 paths; compare their listings with at() instead")
         return [decode.change(value) for value in outcome["changes"]]
@@ -200,9 +256,9 @@ class Volume(Handle):
             files.in_session(lambda session: session.perform("resolve_conflict", index=index), is_safe=False)
 
     @blocking
-    def rollback(self, version: int | Receipt | Version) -> Receipt:
+    def rollback(self, version: _names.VersionLike) -> Receipt:
         """Commit a new version with the content of a past one."""
-        number = _number(version)
+        number = self._resolve(_names.version_or_tag(version))
         return decode.receipt(self._writable_files().in_session(lambda session: session.perform("rollback", to=number), is_safe=False))
 
     def _check_writable(self) -> None:
@@ -217,8 +273,9 @@ class Volume(Handle):
     def _query(self, operation: str, **fields: int) -> JSON:
         return self._files().in_session(lambda session: session.perform(operation, timeout=30, headers=None, **fields), read_only=True)
 
-    def _in_mount(self, verb: str, arguments: list[str]) -> JSON:
-        return _mounts.command(self._record(), self._options, self._binding.connect(), verb, arguments)
+    def _in_mount(self, request: JSON) -> JSON:
+        directory, subject = _mount_lookup.find(self._binding, self._pinned_options(), request["op"])
+        return volume_mount.perform(directory, request, subject)
 
 
 Volume.objects = Objects(Volume)
@@ -234,10 +291,3 @@ def _fields(version: int | None, create_options: Mapping[str, Mapping[str, objec
 
 def _limit(limit: int) -> int:
     return _names.check_number(limit, "limit", 1, 10_000)
-
-
-def _number(version: int | Receipt | Version) -> int:
-    number = version.version if isinstance(version, (Receipt, Version)) else version
-    if type(number) is not int or not 0 <= number < 2**63:
-        raise InvalidError(f"invalid version {version!r}: expected a version number, a Receipt or a Version")
-    return number

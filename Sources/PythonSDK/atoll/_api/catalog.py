@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 
 from ..exception import InvalidError, NotFoundError
 from . import decode, errors
-from .transport import JSON, TRANSIENT, Request, Transport
+from .transport import JSON, Request, Transport
 
 Kind: TypeAlias = Literal["nfs", "volume"]
 
@@ -96,17 +96,4 @@ def rename(transport: Transport, record: Record, name: str) -> None:
 
 
 def delete(transport: Transport, record: Record) -> None:
-    may_be_done = False
-
-    def attempt(node: str) -> None:
-        nonlocal may_be_done
-        try:
-            transport.send(node, Request("DELETE", f"/filesystems/{record.id}", f"delete {record.label}"))
-        except TRANSIENT as error:
-            may_be_done = may_be_done or not isinstance(error, errors.NotSentError)
-            raise
-        except NotFoundError:
-            if not may_be_done:
-                raise
-
-    transport.retrying(attempt)
+    transport.delete(f"/filesystems/{record.id}", f"delete {record.label}")

@@ -68,7 +68,8 @@ def receipt(value: JSON) -> Receipt:
 
 def version(value: JSON) -> Version:
     message = _REQUEST_MARKER.sub("", value["message"])
-    return Version(value["version"], moment(value["time_ns"]), value["region"], message, value["digest"], value["changes"])
+    tags = tuple(value.get("tags", ()))
+    return Version(value["version"], moment(value["time_ns"]), value["region"], message, value["digest"], value["changes"], tags)
 
 
 def change(value: JSON) -> Change:

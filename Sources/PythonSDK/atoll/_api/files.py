@@ -156,6 +156,12 @@ class Files:
     def make_directories(self, path: str) -> Receipt | None:
         return self.change(lambda session: session.make_directories(path), is_idempotent=True)
 
+    def clone(self, name: str, environment: str) -> catalog.Record:
+        fields = {"kind": self.record.kind, "name": name, "environment": environment, "version": self.version}
+        body = {key: value for key, value in fields.items() if value is not None}
+        request = Request("POST", f"/filesystems/{self.record.id}/clones", f"clone {self.record.label} as {name!r}", json=body, timeout=600)
+        return catalog.Record.decode(self._retrying(lambda node: self.transport.send(node, request), is_safe=False))
+
     def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False) -> Receipt | None:
         """Run `action` in a session. On a volume it is one commit, made exactly once.
 

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias, TypeVar
 import httpx
 
 from .. import _fork, _threads
-from ..exception import ExecutionError, InvalidError, ServiceError, TimeoutError
+from ..exception import ExecutionError, InvalidError, NotFoundError, ServiceError, TimeoutError
 from . import errors, tls
 from .connections import Connections
 from .nodes import Member, Nodes
@@ -51,6 +51,23 @@ class Transport:
     def call(self, request: Request) -> JSON:
         """Send a request that is safe to repeat."""
         return self.retrying(lambda node: self.send(node, request))
+
+    def delete(self, url: str, subject: str) -> None:
+        """A missing object is no error if an attempt whose response was lost may have deleted it."""
+        may_be_done = False
+
+        def attempt(node: str) -> None:
+            nonlocal may_be_done
+            try:
+                self.send(node, Request("DELETE", url, subject))
+            except TRANSIENT as error:
+                may_be_done = may_be_done or not isinstance(error, errors.NotSentError)
+                raise
+            except NotFoundError:
+                if not may_be_done:
+                    raise
+
+        self.retrying(attempt)
 
     def retrying(self, attempt: Callable[[str], T]) -> T:
         """Call `attempt` with one node's address after another, until it succeeds or fails for good."""

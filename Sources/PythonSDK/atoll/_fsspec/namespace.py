@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 from fsspec import AbstractFileSystem
 
 from .. import _fork, _names
-from .._api import catalog
+from .._api import catalog, tags
 from .._api.files import Files
 from .._binding import active_client
 from ..client import Client
@@ -22,16 +22,12 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 def one_lookup(method: F) -> F:
-    """Resolves each name once for the whole call, however many files it touches."""
+    """Resolves each name and tag once for the whole call, however many files it touches."""
 
     @functools.wraps(method)
     def call(self: "Namespace", *args: Any, **kwargs: Any) -> Any:
-        outer = getattr(self._call, "records", None)
-        self._call.records = {} if outer is None else outer
-        try:
+        with self._sharing_lookups({}):
             return method(self, *args, **kwargs)
-        finally:
-            self._call.records = outer
 
     return cast(F, call)
 
@@ -50,14 +46,14 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
         region: str | None = None,
         environment: str | None = None,
         workspace: str | None = None,
-        version: int | None = None,
+        version: int | str | None = None,
         **options: Any,
     ) -> None:
         # A misspelt option would silently address another cluster, environment or version.
         if unknown := sorted(set(options) - {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous"}):
             raise TypeError(f"unknown option {unknown[0]!r}; use endpoint, token, data_dir, region, environment, workspace or version")
-        if version is not None and (type(version) is not int or version < 0):
-            raise ValueError(f"invalid version {version!r}: expected the number of a volume's version")
+        if version is not None and not _names.is_tag(version) and (type(version) is not int or version < 0):
+            raise ValueError(f"invalid version {version!r}: expected the number of a volume's version, or a tag")
         super().__init__(**options)
         self.version = version
         self._call = threading.local()
@@ -127,6 +123,17 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
         found = {entry["name"]: entry for entry in entries if withdirs or entry["type"] != "directory"}
         return dict(sorted(found.items())) if detail else sorted(found)
 
+    def walk(self, *args: Any, **kwargs: Any) -> Iterator[Any]:
+        """As with `one_lookup`, but the caller's own calls between two steps make their own lookups."""
+        steps = super().walk(*args, **kwargs)
+        lookups: dict[str, Files] = {}
+        while True:
+            with self._sharing_lookups(lookups):
+                step = next(steps, None)
+            if step is None:
+                return
+            yield step
+
     def du(self, path: str, total: bool = True, maxdepth: int | None = None, withdirs: bool = False, **kwargs: Any) -> Any:
         sizes = {name: entry["size"] for name, entry in self.find(path, maxdepth, withdirs, detail=True).items()}
         return sum(sizes.values()) if total else sizes
@@ -153,20 +160,35 @@ class Namespace(AbstractFileSystem):  # type: ignore[misc]
                 with contextlib.suppress(FileNotFoundError):
                     yield from self._locate(str(record.name), record).walk(depth and depth - 1)
 
-    def _locate(self, path: str, record: catalog.Record | None = None) -> Location:
+    @contextlib.contextmanager
+    def _sharing_lookups(self, lookups: dict[str, Files]) -> Iterator[None]:
+        outer = getattr(self._call, "lookups", None)
+        self._call.lookups = lookups if outer is None else outer
+        try:
+            yield
+        finally:
+            self._call.lookups = outer
+
+    def _locate(self, path: str, record: catalog.Record | None = None, version: int | None = None) -> Location:
+        """`record` and `version` are the results of earlier lookups."""
         name = self._strip_protocol(path)
         root, _, rest = name.partition("/")
         if not root:
             raise os_error(errno.EINVAL, "atoll://", "The path names no file system; use atoll://NAME/path")
-        client, records = active_client(self._client), getattr(self._call, "records", None)
+        client, lookups = active_client(self._client), getattr(self._call, "lookups", None)
         with os_errors(name):
             inner = _names.normal_path(rest)
-            record = record or (records or {}).get(root) or _look_up(client, root)
-            if records is not None:
-                records[root] = record
+            if lookups and root in lookups and version is None:
+                return Location(lookups[root], root, inner)
+            record = record or _look_up(client, root)
             if self.version is not None and record.kind != "volume":
                 raise os_error(errno.EINVAL, name, f"{record.label} has no versions; omit the version option")
-            return Location(Files(client._transport, record, self.version), root, inner)
+            if self.version is not None and version is None:
+                version = tags.resolve(client._transport, record, self.version)
+            files = Files(client._transport, record, version)
+            if lookups is not None:
+                lookups.setdefault(root, files)
+            return Location(files, root, inner)
 
 
 @functools.lru_cache(maxsize=64)

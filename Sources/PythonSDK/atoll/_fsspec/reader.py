@@ -43,7 +43,8 @@ class Reader(AbstractBufferedFile):  # type: ignore[misc]
         return isinstance(other, Reader) and self._identity == other._identity
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _reopen, (self.fs, self.path, self._location.files.record, self._options, self._state), {"loc": self.loc}
+        files = self._location.files
+        return _reopen, (self.fs, self.path, files.record, self._options, self._state, files.version), {"loc": self.loc}
 
     def read(self, length: int | None = -1) -> Any:
         with self._lock.get():
@@ -81,5 +82,7 @@ class Reader(AbstractBufferedFile):  # type: ignore[misc]
         return b"".join(self._location.read(self._state, start, end))
 
 
-def _reopen(fs: Any, path: str, record: Record, options: tuple[int | None, str, dict[str, Any] | None], state: ReadState) -> Reader:
-    return Reader(fs, fs._locate(path, record), *options, state)
+def _reopen(
+    fs: Any, path: str, record: Record, options: tuple[int | None, str, dict[str, Any] | None], state: ReadState, version: int | None = None
+) -> Reader:
+    return Reader(fs, fs._locate(path, record, version), *options, state)

@@ -31,7 +31,7 @@ class Definition:
 
     def _settings(self) -> Settings:
         options = self._options
-        mounts = tuple((path, _mounts.Source(handle._record(), handle._options)) for path, handle in options.mounts.items())
+        mounts = tuple((path, _mounts.Source(handle._record(), handle._pinned_options())) for path, handle in options.mounts.items())
         check_distinct({path: source.record.id for path, source in mounts})
         limits = (options.timeout, options.retries, options.max_workers, options.idle_timeout)
         return Settings(self._tag, self.name, mounts, tuple(options.buckets.items()), options.regions, *limits)

@@ -1,0 +1,112 @@
+"""Commits, reloads and tags through a volume's mount point."""
+
+import contextlib
+import os
+from typing import Literal, TypeAlias
+
+from . import _mount_requests, _names
+from ._aio import blocking
+from ._api import decode
+from ._api.session import CommitOptions
+from ._api.transport import JSON
+from .exception import InvalidError, VolumeConflictError, VolumeMountError
+from .records import Receipt
+
+__all__ = ["VolumeMount"]
+
+ReloadMode: TypeAlias = Literal["latest", "local", "strict"]
+
+
+class VolumeMount:
+    """The volume that is mounted on `path`, by any process: for example by Kubernetes, in a pod.
+
+    The mount executes each call under its own token, so the caller needs no endpoint, token or `atoll` program.
+    """
+
+    def __init__(self, path: _names.PathLike) -> None:
+        text = _names.path_text(path)
+        if not text or "\0" in text:
+            raise InvalidError(f"invalid mount path {text!r:.100}: expected the path of a volume's mount point")
+        self.path = os.path.realpath(text)
+
+    def __repr__(self) -> str:
+        return f"VolumeMount({self.path!r})"
+
+    @blocking
+    def commit(self, *, message: str = "", wait: decode.Wait = None, if_unchanged: bool = False) -> Receipt:
+        """As `Volume.commit`."""
+        return decode.receipt(self._perform(commit_request(message, wait, if_unchanged)))
+
+    @blocking
+    def reload(
+        self,
+        *,
+        mode: ReloadMode = "latest",
+        max_staleness: float | None = None,
+        min_version: int | Receipt | None = None,
+        discard: bool = False,
+    ) -> None:
+        """As `Volume.reload`."""
+        self._perform(reload_request(mode, max_staleness, min_version, discard))
+
+    @blocking
+    def tag(self, name: str) -> Receipt:
+        """Commit, and tag the resulting version. A read-only mount and a mount of a sub-path refuse this."""
+        return decode.receipt(self._perform({"op": "tag", "name": _names.check_tag(name)}))
+
+    def _perform(self, request: JSON) -> JSON:
+        subject, entries = f"{request['op']} {self.path}", _mount_requests.table()
+        if entries is not None and all(entry.path != self.path for entry in entries):
+            mounted = f"volumes are mounted on {', '.join(entry.path for entry in entries)}" if entries else "this process sees none"
+            raise VolumeMountError(f"cannot {subject}: it is not the root of a volume's mount; {mounted}")
+        return perform(self.path, request, subject)
+
+
+def commit_request(message: str, wait: decode.Wait, if_unchanged: bool) -> JSON:
+    return {"op": "commit", **CommitOptions(message, wait, bool(if_unchanged)).fields()}
+
+
+def reload_request(mode: ReloadMode, max_staleness: float | None, min_version: int | Receipt | None, discard: bool) -> JSON:
+    if mode not in ("latest", "local", "strict"):
+        raise InvalidError(f"invalid mode {mode!r}: expected 'latest', 'local' or 'strict'")
+    if (mode != "latest") + (max_staleness is not None) + (min_version is not None) > 1:
+        raise InvalidError("pass only one of mode, max_staleness and min_version")
+    request: JSON = {"op": "reload", "mode": mode, "discard": bool(discard)}
+    if max_staleness is not None:
+        if not (isinstance(max_staleness, (int, float)) and 0 <= max_staleness <= 86_400):
+            raise InvalidError(f"invalid max_staleness {max_staleness!r}: expected 0 to 86,400 seconds")
+        request.update(mode="max_staleness", max_staleness_ms=int(max_staleness * 1000))
+    if min_version is not None:
+        request.update(mode="min_commit", version=_names.version_number(min_version))
+    return request
+
+
+def perform(directory: str, request: JSON, subject: str) -> JSON:
+    """The outcome of a request to the mount on `directory`."""
+    reply = _mount_requests.send(directory, request, subject)
+    if "outcome" in reply:
+        return dict(reply["outcome"])
+    code, cause, hint = (reply["error"][field] for field in ("code", "cause", "hint"))
+    is_reload = request["op"] == "reload"
+    if code == "busy":
+        raise VolumeConflictError(f"cannot {subject}: there are open files preventing the operation{_open_files(directory)}")
+    if code == "conflict":
+        advice = "call commit() first, or reload(discard=True)" if is_reload else "reload(discard=True) and make the change again"
+        raise VolumeConflictError(f"cannot {subject}: {cause}; {advice}")
+    raise VolumeMountError(f"cannot {subject}: {cause}" + (f"; {hint}" if hint else ""))
+
+
+def _open_files(directory: str) -> str:
+    """Names a file that keeps the mount busy, as far as /proc shows one."""
+    for pid in [str(os.getpid()), *filter(str.isdigit, os.listdir("/proc"))]:
+        with contextlib.suppress(OSError):
+            # Other workers have other mounts at the same path.
+            if os.readlink(f"/proc/{pid}/ns/mnt") != os.readlink("/proc/self/ns/mnt"):
+                continue
+            for descriptor in os.listdir(f"/proc/{pid}/fd"):
+                with contextlib.suppress(OSError):
+                    target = os.readlink(f"/proc/{pid}/fd/{descriptor}")
+                    if target.startswith(f"{directory}/"):
+                        owner = "" if int(pid) == os.getpid() else f" in process {pid}"
+                        return f": path {target.removeprefix(f'{directory}/')} is open{owner}"
+    return ""
