@@ -6,7 +6,11 @@ import uuid
 import pytest
 
 from clusters import running_cluster
+from http_api import API
 from mounts import Faults, Filesystem
+
+# Read when grpcio is imported. Its fork handlers are not needed, because every child process executes another program.
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 
 @pytest.fixture(scope="session")
@@ -23,13 +27,22 @@ def cluster(tmp_path_factory):
             yield shared
 
 
+@pytest.fixture(scope="module")
+def nodes(cluster):
+    """The HTTP API of each node, by name."""
+    found = {node["name"]: API(node["endpoints"]["http"], cluster.token) for node in cluster.nodes}
+    yield found
+    for api in found.values():
+        api.http.close()
+
+
 @pytest.fixture
-def create(cluster, tmp_path):
+def create(cluster, nodes, tmp_path):
     """Creates a file system of a kind, with options of `atoll KIND create`. Its mounts end with the test."""
     created = []
 
     def create(kind, *options):
-        created.append(Filesystem(cluster, kind, f"test-{uuid.uuid4().hex[:12]}", tmp_path, options))
+        created.append(Filesystem(cluster, nodes, kind, f"test-{uuid.uuid4().hex[:12]}", tmp_path, options))
         return created[-1]
 
     yield create

@@ -4,11 +4,15 @@ Mounts are in `LOCAL` unless a test says otherwise. Results are read without a m
 """
 
 import contextlib
+import errno
+import json
 import os
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+import pytest
 
 import atoll
 import storage
@@ -16,7 +20,7 @@ from clusters import REGIONS, wait_for
 from tiers import count
 
 HOME, LOCAL, THIRD = REGIONS
-LOCAL_NODE = f"{LOCAL}-1"
+HOME_NODE, LOCAL_NODE = f"{HOME}-1", f"{LOCAL}-1"
 MIB = 1 << 20
 SCALE = float(os.environ.get("ATOLL_MOUNT_SCALE", "1"))
 MANUAL = ("--commit-every", 0)
@@ -68,6 +72,21 @@ def repeating(*functions):
             future.result()
 
 
+def bearer(token):
+    return {"authorization": f"Bearer {token}"}
+
+
+def assert_read_only(point):
+    with pytest.raises(OSError) as raised:
+        (point / "refused").touch()
+    assert raised.value.errno == errno.EROFS
+
+
+def assert_refused(result, *words):
+    """The command must have failed, with `words` in its message."""
+    assert result.returncode in (1, 2) and all(word in result.stderr for word in words), result
+
+
 def files_in(directory):
     return {str(path.relative_to(directory)): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
 
@@ -92,10 +111,13 @@ def prepared(cluster, *commands):
 
 
 class Filesystem:
-    def __init__(self, cluster, kind, name, directory, options):
+    def __init__(self, cluster, nodes, kind, name, directory, options):
+        self.nodes, self.api = nodes, nodes[HOME_NODE]
         self.cluster, self.kind, self.name, self.directory = cluster, kind, name, directory
         self.points, self.processes = [], []
-        cluster.cli(kind, "create", name, "--home" if kind == "volume" else "--primary", HOME, *options)
+        created = cluster.cli(kind, "create", name, "--home" if kind == "volume" else "--primary", HOME, *options, "--json")
+        self.id = json.loads(created.stdout)["id"]
+        self.url = f"/filesystems/{self.id}"
         self.client = cluster.client(region=HOME)
         self.handle = (atoll.Volume if kind == "volume" else atoll.NetworkFileSystem).from_name(name, client=self.client)
 
@@ -133,6 +155,19 @@ class Filesystem:
         """The versions that a volume retains, oldest first."""
         return sorted(entry.version for entry in self.handle.history(limit=10_000)) or [0]
 
+    def tag(self, name, version=None):
+        """Points a tag at a version of a volume, by default the newest."""
+        self.api("PUT", f"{self.url}/tags/{name}", json={} if version is None else {"version": version})
+
+    def tags(self):
+        return {tag["name"]: tag["version"] for tag in self.api("GET", f"{self.url}/tags").json()["tags"]}
+
+    def token(self, *, write):
+        """Returns a new token for this file system alone, once every node accepts it."""
+        token = self.api("POST", "/tokens", json={"scopes": [{"filesystem": self.id, "write": write}]}).json()["token"]
+        wait_for(lambda: all(node.http.get("/login", headers=bearer(token)).is_success for node in self.nodes.values()))
+        return token
+
     def close(self):
         for point in filter(is_mounted, self.points):
             self.cluster.cli("unmount", point, check=False)
@@ -148,7 +183,7 @@ class Faults:
 
     def __init__(self, cluster):
         self.cluster = cluster
-        self.is_down = self.is_slow = False
+        self.is_down = self.has_link_fault = False
 
     def kill_node(self):
         self.is_down = True
@@ -164,12 +199,16 @@ class Faults:
         return prepared(self.cluster, f"fault kill {LOCAL_NODE}", f"fault restart {LOCAL_NODE}")
 
     def slow(self, a, b, milliseconds):
-        self.is_slow = True
+        self.has_link_fault = True
         self.cluster.cli("fault", "slow", a, b, "--rtt", milliseconds)
 
+    def isolate(self, region):
+        self.has_link_fault = True
+        self.cluster.cli("fault", "isolate", region)
+
     def clear(self):
-        if self.is_slow:
+        if self.has_link_fault:
             self.cluster.cli("fault", "heal")
         if self.is_down:
             self.cluster.cli("fault", "restart", LOCAL_NODE)
-        self.is_down = self.is_slow = False
+        self.is_down = self.has_link_fault = False
