@@ -17,6 +17,7 @@ REGIONS = ["a", "a", "a", "b", "c"]
 # Inline and chunked files.
 SIZES = [40, 3_000, 70_000]
 WRITES_PER_STEP = 2 * len(SIZES)
+TAGS_LEVEL = 9
 
 
 def connect(deployment, node):
@@ -27,6 +28,11 @@ def connect(deployment, node):
 def status(deployment, node):
     with connect(deployment, node) as client:
         return client.get("/status").raise_for_status().json()
+
+
+def tag(deployment, node, volume):
+    with connect(deployment, node) as client:
+        return client.put(f"/filesystems/{volume}/tags/{node.name}", json={})
 
 
 def content(path):
@@ -122,7 +128,8 @@ def test_rolling_upgrade_keeps_every_acknowledged_write(deploy, monkeypatch):
     # The first release does not report its level.
     old_level = status(deployment, deployment.nodes[0]).get("supported_feature_level", 4)
     wait_for(lambda: is_alive_everywhere(deployment))
-    writers = [Writer(deployment, node, filesystem) for filesystem in create_filesystems(deployment) for node in deployment.nodes]
+    volume, nfs = create_filesystems(deployment)
+    writers = [Writer(deployment, node, filesystem) for filesystem in (volume, nfs) for node in deployment.nodes]
 
     with writing(writers):
         wait_for_writes(writers)
@@ -137,9 +144,13 @@ def test_rolling_upgrade_keeps_every_acknowledged_write(deploy, monkeypatch):
             level = status(deployment, node)["feature_level"]
             print(f"upgraded {node.name}: feature level {level}, {sum(len(writer.acknowledged) for writer in writers)} writes so far")
             assert level == old_level or node is deployment.nodes[-1]
+            if old_level < TAGS_LEVEL and node is not deployment.nodes[-1]:
+                assert tag(deployment, node, volume).json()["error"]["code"] == "not_supported"
         supported = status(deployment, deployment.nodes[0])["supported_feature_level"]
         assert supported > old_level, "OLD_ATOLL is not an earlier release"
         wait_for(lambda: all(status(deployment, node)["feature_level"] == supported for node in deployment.nodes))
+        for node in deployment.nodes:
+            tag(deployment, node, volume).raise_for_status()
         wait_for_writes(writers)
 
     wait_for(lambda: have_applied_the_same(deployment))

@@ -72,9 +72,9 @@ def get(deployment, name, path):
 
 
 class Session:
-    def __init__(self, deployment, filesystem):
+    def __init__(self, deployment, filesystem, **options):
         self.deployment = deployment
-        opened = api(deployment, "POST", f"/filesystems/{filesystem}/sessions", json={"attribute_cache_ms": 0})
+        opened = api(deployment, "POST", f"/filesystems/{filesystem}/sessions", json={"attribute_cache_ms": 0, **options})
         self.route = f"/sessions/{opened.json()['session']}/operations"
 
     def __call__(self, op, **fields):
@@ -252,7 +252,7 @@ def intercepted(deployment, hook, *arguments, token=None):
                 self.end_headers()
                 self.wfile.write(response.content)
 
-        do_GET = do_POST = do_PATCH = do_DELETE = relay
+        do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = relay
 
     class Server(ThreadingHTTPServer):
         request_queue_size = 128
@@ -609,7 +609,7 @@ def test_a_bad_backup_is_refused_and_changes_nothing(cluster, tmp_path):
         (chunk, lambda content: content[::-1], "does not match its SHA-256"),
         (objects(tmp_path)[0], None, "is missing"),
         (tmp_path / "backups/1", lambda content: content.replace(b"fragile", b"sturdy"), "backup 1 is damaged"),
-        (marker, lambda content: content.replace(b'"version": 1', b'"version": 2'), "upgrade atoll"),
+        (marker, lambda content: content.replace(b'"version": 1', b'"version": 3'), "upgrade atoll"),
         (marker, None, "not an Atoll backup"),
     ]:
         content = path.read_bytes()
@@ -682,7 +682,7 @@ def test_a_node_without_the_newer_routes_is_backed_up_and_restored(cluster, tmp_
     put(cluster, create(cluster, "volume", "aging"), "data", b"content")
 
     def older(_process, line, _body):
-        return "/v1/absent" if any(f"/{route} " in line for route in ("usage", "space", "prune")) else None
+        return "/v1/absent" if any(f"/{route} " in line for route in ("usage", "space", "prune", "tags")) else None
 
     saved = intercepted(cluster, older, "backup", tmp_path, "aging")
     refused(saved, "warning: 'main/aging' is saved without any retention or file quota", 0)

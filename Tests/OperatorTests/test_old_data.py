@@ -76,6 +76,15 @@ def test_snapshots_of_an_earlier_release_open(deploy, release):
         deployment.cli(kind, "put", f"old-{kind}", "-", "/new", input="new")
         assert deployment.cli(kind, "get", f"old-{kind}", "/new", "-").stdout == "new"
 
+    # Tags need a higher feature level, which the node raises by itself.
+    oldest = deployment.json("volume", "history", "old-volume", "--limit", 1000)["versions"][-1]["version"]
+    wait_for(lambda: deployment.cli("volume", "tag", "old-volume", "oldest", "--at", oldest, check=False).returncode == 0)
+    deployment.cli("volume", "prune", "old-volume", "--keep", 1, "--yes")
+    node.kill()
+    deployment.start()
+    assert deployment.cli("volume", "get", "old-volume", "/snapshot/chunked", "-", "--at", "oldest").stdout == NUMBERS
+    assert [row["tags"] for row in deployment.json("volume", "history", "old-volume")["versions"]] == [[], ["oldest"]]
+
     node.process.terminate()
     assert node.process.wait(timeout=60) == 0
     atoll("check", "namespace", node.directory / "data")
