@@ -33,8 +33,8 @@ DESTDIR ?=
 DEMO_DIR ?= $(CURDIR)/.build-demo
 
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
-    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees \
-    install uninstall dist test-dist test-operator test-mounts test-containers test-s3 test-upgrade bench-s3
+    docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
+    install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -127,10 +127,23 @@ soak-mount: release
 test-client:
 	./Tests/CI/test-client-package.sh "$(TESTED_ATOLL)" $(SCRATCH)/client
 
-# The Dockerfile, the Compose file and the Helm chart, without a container engine. Needs root and micromamba.
+# The Dockerfile, the Compose file and the Helm charts, without a container engine. Needs root and micromamba.
 test-containers: python-environment
 	./Tests/OperatorTests/container-tools.sh $(SCRATCH)/container-tools
 	CONTAINER_TOOLS=$(SCRATCH)/container-tools $(PYTEST) Tests/OperatorTests/containers.py $(PYTEST_ARGS)
+
+# The image and the charts on a real one-node Kubernetes. Skips, before it builds anything, if this machine cannot run one.
+test-kubernetes: python-environment
+	@if ./Tests/Kubernetes/cluster/supported.sh; then $(MAKE) --no-print-directory kubernetes-tests; fi
+
+# The image has the package of `make dist`, or else one made of ATOLL_BINARY.
+ifndef ATOLL_BINARY
+kubernetes-tests: dist
+kubernetes-tests: TESTED_ATOLL = $$(./deploy/binary-path.sh $(SCRATCH)/release release)
+kubernetes-tests: export ATOLL_DIST = dist
+endif
+kubernetes-tests:
+	KUBERNETES_DIRECTORY=$(SCRATCH)/kubernetes $(PYTEST) Tests/Kubernetes $(PYTEST_ARGS)
 
 # Atoll with real S3 servers and clients. Needs micromamba.
 test-s3: python-environment
@@ -164,6 +177,10 @@ bench-s3: release python-environment
 	./Tests/S3Tests/tools.sh $(SCRATCH)/s3-tools
 	S3_TOOLS=$(SCRATCH)/s3-tools $(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_s3.py \
 	    $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
+
+# The delay until a follower shows a new version. BENCH_ARGS takes --rounds, --files and --kib.
+bench-follow: release python-environment
+	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_follow.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
 # Trees of small files: put and get, git status, and a million files. Needs root.
 bench-trees: release
@@ -222,6 +239,7 @@ format-check:
 	swift format lint -s -p -r --configuration .swift-format Package.swift Sources Tests docs/examples/swift-client
 
 clean:
+	[ ! -d $(SCRATCH)/kubernetes ] || ./Tests/Kubernetes/cluster/down.sh $(SCRATCH)/kubernetes
 	rm -rf $(SCRATCH)/debug $(SCRATCH)/release $(SCRATCH)/fuzz $(SCRATCH)/lint $(SCRATCH)/sdk $(SCRATCH)/client \
 	    $(SCRATCH)/test-logs $(SCRATCH)/dist-roots $(SCRATCH)/container-tools $(SCRATCH)/first-release $(SCRATCH)/promtool \
-	    $(SCRATCH)/s3-tools dist $(DEMO_DIR)
+	    $(SCRATCH)/s3-tools $(SCRATCH)/kubernetes dist $(DEMO_DIR)

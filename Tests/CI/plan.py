@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -69,7 +70,9 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     def make(target: str) -> Job:
         # `make test` has prepared the environment. Installing into it again would break the jobs that are using it.
         command = ["make", "--no-print-directory", "--old-file=python-environment"]
-        return Job(target, [*command, target, f"SCRATCH={scratch}", f"ATOLL_BINARY={program}"])
+        # Without a program, test-kubernetes builds the release image.
+        binary = "" if target == "test-kubernetes" else program
+        return Job(target, [*command, target, f"SCRATCH={scratch}", f"ATOLL_BINARY={binary}"])
 
     suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
@@ -95,6 +98,9 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
             print("Skipping test-containers: it needs micromamba to install helm and docker-compose.")
         else:
             long_only += ["test-dist", "test-containers"]
+        # The script prints its reason for skipping.
+        if subprocess.call([Path(__file__).resolve().parents[1] / "Kubernetes/cluster/supported.sh"]) == 0:
+            long_only.append("test-kubernetes")
 
     return [
         [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "sockets", SOCKETS, [], parallel=True)])],
