@@ -19,6 +19,8 @@ extension FileOperation {
         case .asClient(let operation, _), .sequenced(let operation, _): operation.object
         case .diff(let from, let to, _): "\(from)..\(to)"
         case .rollback(let version): version.description
+        case .versions(.changeTag(let change)): "'\(change.name)'"
+        case .versions: "tags"
         case .resolveConflict(let index): "conflict \(index)"
         case .clone(let target, _): "into \(target)"
         case .batch(let batch): batch.changes.count == 1 ? "1 change" : "\(batch.changes.count) changes"

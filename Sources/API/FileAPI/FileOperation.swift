@@ -85,6 +85,8 @@ package enum FileOperation: Hashable, Sendable {
     case prune(PruneRule)
     /// Requires a replica on this node. The session API does not accept it either.
     case configureQuota(QuotaChange)
+    /// Volumes only. It has its own routes too.
+    indirect case versions(VersionRequest)
     /// Gives a file system that was made for it the tree of this one, or of a version of it. Metadata only.
     case clone(into: FilesystemID, version: VersionID?)
     /// Many changes, with the content of small files as the payload.
@@ -282,6 +284,8 @@ package enum ReloadMode: Hashable, Sendable {
     case maxStaleness(Duration)
     /// At least that version.
     case minimum(VersionID)
+    /// That version, also if it is older. Only for read-only sessions.
+    case exact(VersionID)
     /// As `latest`, and refused while files are open.
     case strict
 }

@@ -35,6 +35,7 @@ package enum FileValue: Hashable, Sendable {
     case receipt(CommitReceipt)
     case session(SessionStatus)
     case history([VersionSummary])
+    case tags([VersionTag])
     case changes([PathChange], truncated: Bool)
     case conflicts([ConflictSummary])
     /// Of `testLock`: the lock in the way.
@@ -238,6 +239,7 @@ package struct VersionSummary: Hashable, Sendable {
     package var message: String
     package var digest: Digest
     package var changes: UInt64
+    package var tags: [String] = []
     package init(version: VersionID, time: WallTime, region: String, message: String, digest: Digest, changes: UInt64) {
         self.version = version
         self.time = time

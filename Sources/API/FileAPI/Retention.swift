@@ -33,7 +33,7 @@ package struct RetentionChange: Hashable, Sendable {
     package var isInRange: Bool { Retention.versionRange.contains(versions ?? 1) && (ageSeconds ?? 0) <= Retention.maximumAgeSeconds }
 }
 
-/// Which versions a prune drops. It never drops the newest version, nor one that an unresolved conflict references.
+/// Which versions a prune drops. It never drops the newest version, nor one that a tag or an unresolved conflict references.
 package enum PruneRule: Hashable, Sendable {
     case keep(UInt32)
     case olderThan(seconds: UInt64)

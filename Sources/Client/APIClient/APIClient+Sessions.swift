@@ -109,7 +109,7 @@ extension FileOperation {
             .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
             "handle \(handle.rawValue)"
         case .client, .checked, .asClient, .statistics, .commit, .reload, .sessionStatus, .history, .diff, .rollback, .conflicts,
-            .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .readFiles, .resume:
+            .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .readFiles, .resume, .versions:
             word
         case .sequenced(let operation, _): operation.object
         }
@@ -128,7 +128,7 @@ extension FileOperation {
         case .make(_, let object): object.verifier != 0 && (object.form == .file || object.form == .directory)
         case .open, .write, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange,
             .allocate, .copy, .copyRange, .setXattr, .removeXattr, .lock, .unlock, .client, .checked, .lookup, .asClient, .commit, .reload,
-            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .sequenced, .resume:
+            .rollback, .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .sequenced, .resume, .versions:
             false
         }
     }

@@ -6,11 +6,21 @@ package import Primitives
 extension NamespaceState {
     /// Newest first.
     package func summaries(limit: Int) -> [VersionSummary] {
-        history.versions.suffix(max(limit, 0)).reversed().map { record in
-            VersionSummary(
-                version: record.id, time: record.time, region: record.info.author, message: record.info.message, digest: record.digest,
-                changes: record.filesChanged)
-        }
+        history.versions.suffix(max(limit, 0)).reversed().map(summary)
+    }
+
+    /// The kept versions in `range`, oldest first.
+    package func summaries(in range: ClosedRange<VersionID>, limit: Int) -> [VersionSummary] {
+        let recent = history.versions.reversed().prefix { $0.id >= range.lowerBound }
+        return recent.reversed().prefix { $0.id <= range.upperBound }.prefix(limit).map(summary)
+    }
+
+    private func summary(of record: VersionRecord) -> VersionSummary {
+        var summary = VersionSummary(
+            version: record.id, time: record.time, region: record.info.author, message: record.info.message, digest: record.digest,
+            changes: record.filesChanged)
+        summary.tags = tags.names(of: record.id)
+        return summary
     }
 
     /// Unresolved conflicts, oldest first.

@@ -71,6 +71,7 @@ package struct ChunkPlacement: Sendable {
         let salt: UInt64
         let weight: UInt32
         let isAlive: Bool
+        let zone: String?
     }
 
     /// What one region holds.
@@ -80,6 +81,8 @@ package struct ChunkPlacement: Sendable {
         /// Copies from which on the region counts.
         let needed: Int
         let candidates: [Candidate]
+        /// Whether two candidates are in one zone. If not, every choice is spread.
+        private let sharesZones: Bool
 
         /// Nil for a region that holds nothing.
         init?(_ region: RegionID, plan: ReplicaPlan, policy: ReplicationPolicy, table: RegionTable) {
@@ -97,11 +100,24 @@ package struct ChunkPlacement: Sendable {
                 copies = min(members.count, wanted == 0 ? 2 : wanted)
                 needed = policy.durability == .region ? max(1, min(copies, alive)) : 1
             }
-            candidates = members.map { Candidate(node: $0.id, salt: Rendezvous.salt($0.id), weight: $0.weight, isAlive: $0.isAlive) }
+            candidates = members.map {
+                Candidate(node: $0.id, salt: Rendezvous.salt($0.id), weight: $0.weight, isAlive: $0.isAlive, zone: $0.zone)
+            }
+            let zones = members.compactMap(\.zone)
+            sharesZones = Set(zones).count < zones.count
+        }
+
+        /// The best nodes for a chunk, in distinct zones as far as possible.
+        func pick(_ count: Int, _ chunk: ChunkID, ignoringLiveness: Bool) -> [NodeID] {
+            guard sharesZones else { return lowestLots(count, chunk, ignoringLiveness: ignoringLiveness) }
+            let ranked = lowestLots(candidates.count, chunk, ignoringLiveness: ignoringLiveness)
+            let living = ignoringLiveness ? ranked.count : candidates.count(where: \.isAlive)
+            let spread = Array(ranked[..<living]).spread { node in candidates.first { $0.node == node }?.zone }
+            return Array((spread + ranked[living...]).prefix(count))
         }
 
         /// The lowest lots, by insertion into a short list: few are picked of few.
-        func pick(_ count: Int, _ chunk: ChunkID, ignoringLiveness: Bool) -> [NodeID] {
+        private func lowestLots(_ count: Int, _ chunk: ChunkID, ignoringLiveness: Bool) -> [NodeID] {
             let key = Rendezvous.key(chunk)
             var best: [(lot: UInt64, node: NodeID)] = []
             for candidate in candidates {

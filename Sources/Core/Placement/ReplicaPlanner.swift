@@ -86,7 +86,7 @@ package struct ReplicaPlanner {
     }
 
     /// The nodes of a region that may hold a replica: voters first, then living learners, living
-    /// others, learners that are down; within each by lot.
+    /// others, learners that are down; within each by lot. Spreading over zones takes precedence.
     private func candidates(in region: RegionID) -> [NodeID] {
         let key = Rendezvous.key(group)
         var ranked: [(rank: Int, lot: UInt64, id: NodeID)] = []
@@ -103,7 +103,9 @@ package struct ReplicaPlanner {
             }
             ranked.append((rank, Rendezvous.lot(key: key, salt: Rendezvous.salt(node.id), weight: node.weight), node.id))
         }
-        return ranked.sorted { ($0.rank, $0.lot, $0.id) < ($1.rank, $1.lot, $1.id) }.map(\.id)
+        ranked.sort { ($0.rank, $0.lot, $0.id) < ($1.rank, $1.lot, $1.id) }
+        let usable = ranked.filter { $0.rank < 3 }.map(\.id)
+        return usable.spread { table.node($0)?.zone } + ranked.dropFirst(usable.count).map(\.id)
     }
 
     /// How many voters each region gets; home first.

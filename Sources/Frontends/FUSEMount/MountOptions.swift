@@ -9,6 +9,8 @@ package struct MountOptions: Sendable {
     package var region = ""
     package var home: String?
     package var readOnly = false
+    /// The mount moves between versions while programs use it.
+    package var follows = false
     /// The directory that is the mount's root.
     package var root = InodeID.root
     /// How long the kernel believes attributes and names (seconds). Missing names are asked for each time on a network
@@ -22,6 +24,8 @@ package struct MountOptions: Sendable {
     package var refusesLocks = false
     /// Whether other users than the one who mounts may use it; needs root.
     package var allowsOthers = false
+    /// Shows every object as belonging to this group, which also gets the owner's permissions. Nothing stored changes.
+    package var group: UInt32?
     /// Objects that the kernel may know before it is asked to let go of some. Of each the mount keeps some 600 bytes.
     var knownLimit = 250_000
     /// How long the removal of a name waits for a close that is under way. Where the home region is away that may take long, and the removal

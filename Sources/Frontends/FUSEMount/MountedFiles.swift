@@ -54,6 +54,10 @@ package final class MountedFiles: Sendable {
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
         var renewal = Renewal()
+        /// Ends when a mount that follows versions has the root of the version that it is moving to.
+        var rootChange: Flight?
+        /// When the kernel last got ESTALE from such a mount.
+        var lastStale: ContinuousClock.Instant?
         var neighbours = Neighbours()
         var walk = TreeWalk()
         var lettingGo = LettingGo()

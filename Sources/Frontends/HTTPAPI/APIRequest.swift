@@ -64,6 +64,13 @@ struct APIRequest: Sendable {
         return text
     }
 
+    /// The query's `version`.
+    func versionReference() throws(FileFailure) -> VersionReference? {
+        guard let text = try argument("version") else { return nil }
+        guard let reference = VersionReference(text) else { throw JSON.invalid("version", "must be a version number or a tag") }
+        return reference
+    }
+
     func flag(_ name: String) throws(FileFailure) -> Bool {
         switch try argument(name) {
         case nil, "false", "0": return false

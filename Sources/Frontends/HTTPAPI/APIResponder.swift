@@ -15,6 +15,8 @@ struct APIResponder: HTTPResponder {
     private let authenticator: Authenticator
     private let configuration: HTTPServerConfiguration
     private let load: RequestLoad
+    /// Watches wait for long, so they have a limit of their own and cannot crowd out other requests.
+    private let watches: RequestLoad
     private let metrics = HTTPMetrics()
     private let logger: Logger
     private let cookie: LoginCookie
@@ -29,6 +31,7 @@ struct APIResponder: HTTPResponder {
         self.configuration = configuration
         self.logger = logger
         load = RequestLoad(limit: configuration.requestLimit)
+        watches = RequestLoad(limit: configuration.requestLimit)
         forwarder = RequestForwarder(service: service, configuration: configuration)
         operations = OperationsGate(
             service: service, forwarder: forwarder, authenticator: authenticator, load: load, idleSeconds: configuration.idleSeconds)
@@ -56,6 +59,7 @@ struct APIResponder: HTTPResponder {
     }
 
     private func answer(to request: Request) async throws -> Response {
+        let load = (request.head.path ?? "").prefix { $0 != "?" }.hasSuffix("/watch") ? watches : load
         let mayCome = load.begin()
         defer { load.end() }
         // Health and metrics answer while everything else is too much.

@@ -8,10 +8,7 @@ package import Primitives
 /// trips and liveness that this node has measured.
 package enum PlanFilesystem {
     package static func table(_ catalog: CatalogState, _ status: NodeStatus) -> RegionTable {
-        var table = RegionTable(
-            nodes: catalog.nodes.values.filter { $0.state != .removed }.map {
-                RegionTable.Node(id: $0.id, region: $0.region, weight: $0.weight, acceptsData: $0.state == .active)
-            })
+        var table = catalog.regionTable
         for pair in status.regions { table.setLink(pair.from, pair.to, RegionLink(roundTrip: pair.median)) }
         for member in status.members where member.status == "dead" || member.status == "left" { table.setAlive(member.id, false) }
         return table

@@ -12,6 +12,8 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         package var region: String
         /// Whether this node may be the first of its region. Default no, so that a misspelt region is refused.
         package var newRegion = false
+        /// The failure domain within the region. Default: the variable `ATOLL_ZONE`, or none.
+        package var zone: String?
         package init(id: UInt64, name: String, region: String) {
             self.id = id
             self.name = name
@@ -19,7 +21,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         }
 
         package enum CodingKeys: String, CodingKey, CaseIterable {
-            case id, name, region
+            case id, name, region, zone
             case newRegion = "new_region"
         }
 
@@ -29,6 +31,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
             name = try values.decode(String.self, forKey: .name)
             region = try values.decode(String.self, forKey: .region)
             newRegion = try values.decodeIfPresent(Bool.self, forKey: .newRegion) ?? newRegion
+            zone = try values.decodeIfPresent(String.self, forKey: .zone)
         }
     }
 

@@ -81,7 +81,7 @@ struct NodeParts {
             region: region, name: config.node.name,
             endpoints: member.endpoints.map { NodeEndpoint(key: $0.name, host: $0.endpoint.host, port: $0.endpoint.port) },
             weight: config.limits.weight, store: directory.store, beginsRegion: config.node.newRegion
-        ).declaring(.newest)
+        ).declaring(.newest).inZone(config.node.zone)
         let state = NodeState(
             settings: nodeSettings,
             cluster: ClusterConfig(clusterHigh: bits.high, clusterLow: bits.low, name: config.cluster.name, founders: founders),

@@ -6,6 +6,7 @@ struct OperationLatencies: Sendable {
     /// The values of the label `operation`. Related operations share one, and rare ones are `other`.
     private enum Label: Int, CaseIterable {
         case stat, lookup, list, open, read, write, sync, flush, close, create, remove, rename, setattr, copy, lock, commit, reload, other
+        case watch
 
         init(_ operation: FileOperation) {
             switch operation {
@@ -26,6 +27,7 @@ struct OperationLatencies: Sendable {
             case .lock, .unlock, .testLock: self = .lock
             case .commit: self = .commit
             case .reload: self = .reload
+            case .versions(.awaitTag), .versions(.awaitVersions): self = .watch
             case .checked(let inner, _, _), .asClient(let inner, _), .sequenced(let inner, _): self = Label(inner)
             default: self = .other
             }

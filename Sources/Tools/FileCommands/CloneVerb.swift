@@ -8,11 +8,12 @@ package import Primitives
 extension FilesystemVerb {
     /// `home` defaults to the region of the source.
     package func clone(
-        _ source: String, at version: VersionID?, as name: String, kind to: FilesystemKind, home: String?, durability: String?,
+        _ source: String, at version: VersionReference?, as name: String, kind to: FilesystemKind, home: String?, durability: String?,
         retention: RetentionChange, json: Bool
     ) async throws {
         try await run { connection in
             let found = try await find(source, connection)
+            let version = try await connection.client.resolve(optional: version, in: found.id)
             var new = NewFilesystem(
                 kind: to, name: name, environment: target.environment, region: home.map { RegionID($0) } ?? found.region,
                 durability: durability)

@@ -91,7 +91,7 @@ package struct FilesystemVerb: Sendable {
 
     /// Connects, finds the file system `name` and runs `body` in a new session on it.
     package func session<Result: Sendable>(
-        on name: String, readOnly: Bool, version: VersionID? = nil, _ body: (Files) async throws -> Result
+        on name: String, readOnly: Bool, version: VersionReference? = nil, _ body: (Files) async throws -> Result
     ) async throws -> Result {
         try await run { connection in
             try await session(try await find(name, connection), connection, readOnly: readOnly, version: version, body)
@@ -100,9 +100,10 @@ package struct FilesystemVerb: Sendable {
 
     /// Runs `body` in a session that ends with it.
     package func session<Result: Sendable>(
-        _ filesystem: FilesystemReport, _ connection: Connection, readOnly: Bool, version: VersionID? = nil,
+        _ filesystem: FilesystemReport, _ connection: Connection, readOnly: Bool, version: VersionReference? = nil,
         _ body: (Files) async throws -> Result
     ) async throws -> Result {
+        let version = try await connection.client.resolve(optional: version, in: filesystem.id)
         let options = SessionOptions(readOnly: readOnly, version: version, userID: geteuid(), groupID: getegid(), attributeCache: .zero)
         let names = FailureNames(filesystem, operation)
         let id = try await names.run { try await connection.client.openSession(filesystem.id, options: options) }

@@ -49,7 +49,7 @@ package struct GetVerb: Sendable {
     }
 
     /// Downloads from the file system `name`, and prints the totals unless the content goes to standard output.
-    package func run(from name: String, version: VersionID? = nil) async throws {
+    package func run(from name: String, version: VersionReference? = nil) async throws {
         try await verb.session(on: name, readOnly: true, version: version) { files in
             if local == "-" { return try await toOutput(files) }
             Terminal.line("Fetched \(try await toDisk(files).summary).")

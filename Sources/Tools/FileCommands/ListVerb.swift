@@ -22,7 +22,7 @@ extension FilesystemVerb {
     }
 
     /// On a terminal a table; in a pipe the paths, one a line.
-    package func list(_ name: String, _ text: String, version: VersionID?, json: Bool) async throws {
+    package func list(_ name: String, _ text: String, version: VersionReference?, json: Bool) async throws {
         let path = try path(text)
         try await run { connection in
             let filesystem = try await find(name, connection)

@@ -14,6 +14,15 @@ package enum VersionText {
         return VersionID(number)
     }
 
+    /// A version's number or a tag.
+    package static func reference(_ text: String, _ operation: String) throws -> VersionReference {
+        guard let reference = VersionReference(text) else {
+            throw CommandFailure.usage(
+                operation, text, "invalid version", hint: "give a tag, or a version number from `atoll volume history`, such as 3 or v3")
+        }
+        return reference
+    }
+
     package static func read(_ text: String, _ operation: String) throws -> VersionID {
         guard let number = UInt64(text.hasPrefix("v") ? String(text.dropFirst()) : text) else {
             throw CommandFailure.usage(

@@ -30,11 +30,14 @@ package struct MountPoint: Sendable {
         path = String(cString: resolved)
     }
 
+    /// For a path that is canonical already. It is not accessed, so a mount that hangs cannot block the caller.
+    package init(canonical path: String) { self.path = path }
+
     package struct Mounted: Sendable {
         let type: String
         let source: String
         /// `0:52`
-        let device: String
+        package let device: String
         /// Who may take it away, beside root; nil where the file system has no such user.
         let user: uid_t?
         let isReadOnly: Bool
@@ -43,6 +46,9 @@ package struct MountPoint: Sendable {
 
     /// What is mounted there, the last where there are several (proc(5), mountinfo).
     package var mounted: Mounted? { Self.table().flatMap { mounts(in: $0).last } }
+
+    /// The number of mounts that are stacked there.
+    package var mountCount: Int { Self.table().map { mounts(in: $0).count } ?? 0 }
 
     /// The mountinfo of a process; nil if it cannot be read.
     static func table(of process: String = "self") -> [UInt8]? { try? LocalFiles.read("/proc/\(process)/mountinfo") }

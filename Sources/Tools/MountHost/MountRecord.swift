@@ -1,7 +1,7 @@
 import APISchema
 import Console
 import Foundation
-import LocalCluster
+package import LocalCluster
 import Primitives
 
 /// What is known of a mount outside of its process: a file in a directory of the machine's running state, by the mount
@@ -20,28 +20,32 @@ package struct MountRecord: Codable, Sendable {
     var region: String
     /// The node's API.
     package var address: String
-    var session: String
+    package var session: String
     package var owner: Owner
     /// `serving`, `finishing` while what programs have left is written and committed, `failed`
     package var state: String
     /// Why it failed, or what could not be published at its end.
     var failure: String?
+    /// No retry can commit the changes, as when the volume has been deleted.
+    package var isFinal: Bool?
     /// `atoll unmount` has shown `failure`.
     var wasReported: Bool?
     /// Where its process writes what it has to say.
     var log: String?
     /// The mount's device number, such as `0:52`. Older versions do not write it.
-    var device: String?
+    package var device: String?
     /// The absolute path of the file with the mount's token.
     var tokenFile: String?
     /// The absolute path of the mount's CA file.
     var caFile: String?
     /// Older versions do not write it.
     var readOnly: Bool?
+    /// The id of the node at `address`. Older versions do not write it.
+    var node: UInt64?
     /// A warning that has reached only the log; `atoll unmount` prints it.
     var warning: String?
 
-    var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
+    package var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
 
     static func own() -> Owner {
         let process = NodeProcess.current()
@@ -56,7 +60,11 @@ package struct MountRecord: Codable, Sendable {
         return machine
     }
 
+    /// The variable that moves the records, so that they can outlast a container.
+    package static let folderVariable = "ATOLL_MOUNT_RECORDS"
+
     private static var machine: String {
+        if let chosen = ProcessInfo.processInfo.environment[folderVariable], chosen.hasPrefix("/") { return chosen }
         if geteuid() == 0 { return "/run/atoll/mounts" }
         // "All paths … must be absolute", and others are as none (XDG Base Directory Specification); so is an empty one.
         if let own = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"], own.hasPrefix("/") { return own + "/atoll/mounts" }

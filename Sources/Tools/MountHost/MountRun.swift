@@ -79,12 +79,14 @@ package struct MountRun: Sendable {
     /// `isGuarded` puts a `MountGuard` under the mount.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
         let delegate = MountSessionDelegate()
-        let (endpoint, nodes) = try await endpoint(found, connection, delegate)
+        let tag = try await followedTag(found, connection)
+        let (endpoint, nodes, version) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = settings.readOnly || settings.at != nil
         options.localLocks = settings.localLocks
         options.refusesLocks = settings.refuseLocks
+        (options.group, options.follows) = (settings.group, settings.follows)
         options.allowsOthers = geteuid() == 0
         if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
         options.cachesUntilReload = settings.attributeCache == nil
@@ -108,7 +110,7 @@ package struct MountRun: Sendable {
             throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
         }
         if found.id.kind == .volume {
-            let handler = MountRequestHandler(files: files, endpoint: endpoint, nodes: nodes, volume: found)
+            let handler = MountRequestHandler(files: files, endpoint: endpoint, nodes: nodes, volume: found, settings: settings)
             mount.control.handler.set { await handler.reply(to: $0) }
         }
         if let refusal = attach(mount, isGuarded: isGuarded) {
@@ -123,7 +125,8 @@ package struct MountRun: Sendable {
                 mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
                 state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection),
-                caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }, readOnly: options.readOnly), at: point)
+                caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }, readOnly: options.readOnly,
+                node: endpoint.link.nodeID.rawValue), at: point)
         delegate.onMove.set { record.moved(to: $0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }
@@ -136,11 +139,24 @@ package struct MountRun: Sendable {
         if settings.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
-        let tasks =
+        var tasks =
             [Task { await endpoint.keepAlive() }, Task { await files.sendInBackground() }, Task { await files.flushInBackground() }]
             + [Task { await files.renewOpenFiles() }, Task { await files.followSnapshot() }] + background(files, found.id.kind)
+        if settings.follows {
+            let path = settings.subPath.flatMap { FilePath($0) }
+            let follower = Follower(volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes)
+            tasks.append(Task { await follower.run(from: version) })
+        }
         return Served(
             endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
+    }
+
+    /// Also checks that the node can be followed. A region that is cut off starts on the position that it knows, and catches up later.
+    private func followedTag(_ found: FilesystemReport, _ connection: Connection) async throws -> VersionTag? {
+        guard settings.follows else { return nil }
+        if let name = settings.followedTag { return try await connection.client.tag(name, of: found.id, mayBeStale: true) }
+        _ = try await connection.client.watch(found.id, tag: nil, after: .max - 1, wait: .zero)
+        return nil
     }
 
     /// Mounts, and returns the reason if the kernel refuses.
@@ -180,18 +196,20 @@ package struct MountRun: Sendable {
         }
     }
 
-    /// The session, and the nodes that can have it after this one.
-    private func endpoint(_ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate) async throws
-        -> (SessionEndpoint, RegionNodes)
+    /// The session, the nodes that can take it over, and the version that it shows.
+    private func endpoint(
+        _ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate, startingAt start: VersionID?
+    ) async throws
+        -> (SessionEndpoint, RegionNodes, VersionID)
     {
-        let options = try options(found.id.kind)
+        let options = options(found.id.kind, version: try await connection.client.resolve(optional: settings.version(), in: found.id))
         let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
         do {
             let left = try await leftBehind(found, nodes, connection)
             let node = left?.node ?? nodes.node(connection.client.address)
             // That of the connection tells what it waits for.
             let client = left?.node.client ?? connection.client
-            let session = if let left { left.session } else { try await fresh(found, options, connection) }
+            let session = if let left { left.session } else { try await fresh(found, options, at: start, connection) }
             await nodes.learn(from: node.address)
             let link = SessionEndpoint.Link(generation: 1, node: node, nodeID: try await client.status().node, session: session)
             guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
@@ -202,7 +220,7 @@ package struct MountRun: Sendable {
                 nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: spool,
                 delegate: delegate)
             if found.id.kind == .volume { await endpoint.maintainCheckpoint() }
-            return (endpoint, nodes)
+            return (endpoint, nodes, begun.version)
         } catch {
             await nodes.shutdown()
             throw error
@@ -227,13 +245,17 @@ package struct MountRun: Sendable {
     }
 
     /// Apart from `endpoint`: the optimiser of Swift 6.3.1 fails on both in one.
-    private func fresh(_ found: FilesystemReport, _ options: SessionOptions, _ connection: Connection) async throws -> SessionID {
-        try await connection.client.openSession(found.id, options: options)
+    private func fresh(_ found: FilesystemReport, _ options: SessionOptions, at start: VersionID?, _ connection: Connection) async throws
+        -> SessionID
+    {
+        var options = options
+        options.startsAt = start
+        return try await connection.client.openSession(found.id, options: options)
     }
 
-    private func options(_ kind: FilesystemKind) throws -> SessionOptions {
+    private func options(_ kind: FilesystemKind, version: VersionID?) -> SessionOptions {
         var options = SessionOptions(
-            readOnly: settings.readOnly, version: try settings.version(), userID: geteuid(), groupID: getegid(),
+            readOnly: settings.readOnly, version: version, userID: geteuid(), groupID: getegid(),
             idleLimit: kind == .volume ? .seconds(900) : .seconds(60),
             // The kernel keeps attributes; a second cache under it would make them twice as old.
             attributeCache: kind == .volume ? .seconds(3) : .zero)
@@ -274,7 +296,7 @@ package struct MountRun: Sendable {
             let failure = (error as? FileFailure).map { CommandFailure($0, "commit at the end of the mount") }
             // The next mount would know nothing of it.
             let loss = endpoint.loss.map { "; before that, \($0.cause)" } ?? ""
-            record.failed((failure?.description ?? "\(error)") + loss)
+            record.failed((failure?.description ?? "\(error)") + loss, isFinal: failure?.code == .stale)
             await endpoint.end(closes: false)
             throw failure ?? CommandFailure("mount", point.path, "\(error)")
         }

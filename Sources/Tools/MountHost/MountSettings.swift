@@ -13,8 +13,13 @@ package struct MountSettings: Sendable {
     let cache: MountCache
     let timeoutPolicy: SessionEndpoint.TimeoutPolicy
     package var readOnly = false
-    /// A past version of a volume, such as `3` or `v3`.
+    /// A past version of a volume, such as `3`, `v3` or a tag.
     package var at: String?
+    /// Whether the mount moves to each new version, or with `followedTag` to each version of that tag. It must be `readOnly`.
+    package var follows = false
+    package var followedTag: String?
+    /// See `MountOptions.group`.
+    package var group: UInt32?
     package var subPath: String?
     /// Seconds between background commits; nil is 5, and 0 disables them.
     package var commitEvery: UInt64?
@@ -42,5 +47,5 @@ package struct MountSettings: Sendable {
 
     var source: String { "\(kind.word)/\(name)" }
 
-    func version() throws -> VersionID? { try at.map { try VersionText.read($0, "mount") } }
+    func version() throws -> VersionReference? { try at.map { try VersionText.reference($0, "mount") } }
 }

@@ -1,6 +1,7 @@
 import AtollClient
 import FileAPI
 import Foundation
+import Primitives
 import Synchronization
 
 /// A mount's record, which changes while it is served.
@@ -19,14 +20,14 @@ final class SharedRecord: Sendable {
     func write() throws { try record.withLock { $0 }.write(point) }
 
     func moved(to link: SessionEndpoint.Link) {
-        change { ($0.address, $0.session) = (link.node.address, String(link.session.rawValue)) }
+        change { ($0.address, $0.session, $0.node) = (link.node.address, String(link.session.rawValue), link.nodeID.rawValue) }
     }
 
     func finishes() { change { $0.state = "finishing" } }
 
     func warn(_ text: String) { change { $0.warning = text } }
 
-    func failed(_ words: String) { change { ($0.state, $0.failure) = ("failed", words) } }
+    func failed(_ words: String, isFinal: Bool) { change { ($0.state, $0.failure, $0.isFinal) = ("failed", words, isFinal) } }
 
     private func change(_ body: (inout MountRecord) -> Void) {
         let now = record.withLock { record in

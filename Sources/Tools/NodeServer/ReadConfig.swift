@@ -32,6 +32,7 @@ package enum ReadConfig {
         } catch let error as DecodingError {
             throw describe(error, path)
         }
+        if config.node.zone == nil, let zone = ProcessInfo.processInfo.environment["ATOLL_ZONE"], !zone.isEmpty { config.node.zone = zone }
         let base = (LocalFiles.absolute(path) as NSString).deletingLastPathComponent
         config.dataDirectory = LocalFiles.absolute(config.dataDirectory, from: base)
         config.tlsDirectory = LocalFiles.absolute(config.tlsDirectory, from: base)

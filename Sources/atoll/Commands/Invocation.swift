@@ -27,7 +27,7 @@ struct Invocation {
             path.append(word)
             commands = command.configuration.subcommands
         }
-        self.words = words
+        self.words = path == ["mount"] ? MountVerb.completingFollow(words) : words
         self.path = path
         self.subcommands = commands
     }

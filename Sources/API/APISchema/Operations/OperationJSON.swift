@@ -117,7 +117,7 @@ extension FileOperation: JSONEncodable {
             writer.field("limit", limit)
         // Servers of the protocol ask this, within a node: it is no operation of the API.
         case .client, .checked, .lookup, .asClient: break
-        case .statistics, .sessionStatus: break
+        case .statistics, .sessionStatus, .versions: break
         case .lock(let handle, let range, let exclusive, let wait):
             writer.field("handle", identifier: handle.rawValue)
             range.writeFields(to: &writer)
@@ -252,6 +252,9 @@ extension ReloadMode {
             writer.field("max_staleness_ms", age.inNanoseconds / 1_000_000)
         case .minimum(let version):
             writer.field("mode", "min_commit")
+            writer.field("version", version.rawValue)
+        case .exact(let version):
+            writer.field("mode", "exact")
             writer.field("version", version.rawValue)
         case .strict: writer.field("mode", "strict")
         }

@@ -68,12 +68,12 @@ extension JSON {
         return rows
     }
 
-    fileprivate func digest(_ name: String) throws(FileFailure) -> Digest {
+    func digest(_ name: String) throws(FileFailure) -> Digest {
         guard let digest = Digest(hex: try string(name)) else { throw Self.invalid(name, "must be 64 hexadecimal digits") }
         return digest
     }
 
-    fileprivate func time(_ name: String) throws(FileFailure) -> WallTime { WallTime(nanoseconds: try signed(name)) }
+    func time(_ name: String) throws(FileFailure) -> WallTime { WallTime(nanoseconds: try signed(name)) }
 }
 
 extension OperationCost {
@@ -144,14 +144,6 @@ extension ConflictSummary {
         self.init(
             index: try json.unsigned("index"), path: try json.path("path"), reason: try json.string("reason"),
             losingVersion: VersionID(try json.unsigned("losing_version")), size: try json.unsigned("size"))
-    }
-}
-
-extension VersionSummary {
-    package init(json: JSON) throws(FileFailure) {
-        self.init(
-            version: VersionID(try json.unsigned("version")), time: try json.time("time_ns"), region: try json.string("region"),
-            message: try json.string("message"), digest: try json.digest("digest"), changes: try json.unsigned("changes"))
     }
 }
 

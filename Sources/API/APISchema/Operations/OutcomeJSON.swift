@@ -72,6 +72,9 @@ extension FileValue {
         case .history(let versions):
             writer.field("type", "history")
             writer.field("versions", versions)
+        case .tags(let tags):
+            writer.field("type", "tags")
+            writer.field("tags", tags)
         case .changes(let changes, let truncated):
             writer.field("type", "changes")
             writer.field("changes", changes)
@@ -184,20 +187,6 @@ extension ConflictSummary: JSONEncodable {
             $0.field("reason", reason)
             $0.field("losing_version", losingVersion.rawValue)
             $0.field("size", size)
-        }
-    }
-}
-
-extension VersionSummary: JSONEncodable {
-    package func write(to writer: inout JSONWriter) {
-        writer.object {
-            $0.field("version", version.rawValue)
-            $0.field("time", time.rfc3339)
-            $0.field("time_ns", time.nanoseconds)
-            $0.field("region", region)
-            $0.field("message", message)
-            $0.field("digest", digest.hex)
-            $0.field("changes", changes)
         }
     }
 }

@@ -1,5 +1,5 @@
 package import FileAPI
-internal import Primitives
+package import Primitives
 
 /// What `POST /v1/filesystems/{id}/sessions` takes; every field may be left out.
 extension SessionOptions: JSONEncodable {
@@ -27,14 +27,16 @@ extension SessionOptions: JSONEncodable {
         }
     }
 
-    package init(json: JSON) throws(FileFailure) {
+    /// `resolved` is the version that the field `version` names, if that is a tag.
+    package init(json: JSON, resolved: VersionID? = nil) throws(FileFailure) {
         let standard = SessionOptions()
         let idle = try json.unsigned("idle_limit_ms", default: UInt64(standard.idleLimit.inNanoseconds / 1_000_000))
         guard (1_000...86_400_000).contains(idle) else { throw JSON.invalid("idle_limit_ms", "must be 1,000 to 86,400,000") }
         let cache = try json.unsigned("attribute_cache_ms", default: UInt64(standard.attributeCache.inNanoseconds / 1_000_000))
         guard cache <= 3_600_000 else { throw JSON.invalid("attribute_cache_ms", "must be at most 3,600,000") }
+        let number = resolved == nil ? try json.optionalUnsigned("version").map(VersionID.init) : resolved
         self.init(
-            readOnly: try json.bool("read_only"), version: try json.optionalUnsigned("version").map(VersionID.init),
+            readOnly: try json.bool("read_only"), version: number,
             userID: try json.small("user_id", default: 0), groupID: try json.small("group_id", default: 0),
             idleLimit: .milliseconds(Int64(idle)), attributeCache: .milliseconds(Int64(cache)))
         requireLocal = try json.bool("require_local")

@@ -6,6 +6,7 @@ package struct CatalogNodeReport: Sendable, Hashable, JSONEncodable {
     package var id: NodeID
     package var name: String
     package var region: RegionID
+    package var zone: String?
     /// `active`, `draining`, `drained` or `removed`.
     package var state: String
     package var weight: UInt32
@@ -39,6 +40,7 @@ package struct CatalogNodeReport: Sendable, Hashable, JSONEncodable {
         writer.field("id", id.rawValue)
         writer.field("name", name)
         writer.field("region", region.name)
+        writer.field("zone", zone)
         writer.field("state", state)
         writer.field("weight", weight)
         writer.field("votes", votes)
@@ -54,5 +56,6 @@ package struct CatalogNodeReport: Sendable, Hashable, JSONEncodable {
             state: try json.string("state"), weight: UInt32(clamping: try json.unsigned("weight")), votes: Int(try json.unsigned("votes")),
             replicas: Int(try json.unsigned("replicas")), holds: json["holds"]?.text, joinedAt: try json.string("joined_at"),
             endpoints: try json.endpoints("endpoints"))
+        zone = json["zone"]?.text
     }
 }

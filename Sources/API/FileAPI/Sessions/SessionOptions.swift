@@ -64,6 +64,8 @@ package struct SessionOptions: Hashable, Sendable {
     /// Network file systems: a change that waits for an NFS client to give a delegation back goes on until the operation's deadline.
     /// If not it fails after some 2 s (`FileFailure.isRecall`), and the front end's clients ask again.
     package var waitsForRecalls = true
+    /// Volumes: opening first catches up with the leader. Only the API server turns it off.
+    package var catchesUp = true
     /// Each outcome tells where its time went (`FileOutcome.waits`).
     package var tellsWaits = false
     package init(

@@ -32,7 +32,7 @@ package final class SessionEndpoint: MountableSession {
         /// Counts the sessions of a mount.
         let generation: UInt64
         package let node: any SessionNode
-        let nodeID: NodeID
+        package let nodeID: NodeID
         package let session: SessionID
 
         package init(generation: UInt64, node: any SessionNode, nodeID: NodeID, session: SessionID) {

@@ -37,10 +37,17 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Clones of more than 512 MiB of metadata. The command that follows a rebuild also belongs to this level.
     package static let largeClones = FeatureLevel(8)
 
+    /// Tags on the versions of a volume.
+    package static let tags = FeatureLevel(9)
+    /// Replicas notice and report complete versions promptly, for watchers.
+    package static let promptProgress = FeatureLevel(9)
+    /// Placement that spreads replicas and chunks over zones. All nodes must compute the same placement.
+    package static let zones = FeatureLevel(9)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(8)
+    package static let newest = FeatureLevel(9)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

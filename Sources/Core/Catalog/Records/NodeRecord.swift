@@ -108,6 +108,14 @@ package struct NodeRecord: Hashable, Sendable, XDRCodable {
     }
 }
 
+extension NodeRecord {
+    /// A zone is stored as the host of a reserved endpoint, for the same reason as `FeatureLevel.endpointKey`.
+    package static let zoneKey = "zone"
+
+    /// The node's failure domain within its region, if it names one.
+    package var zone: String? { endpoints.first { $0.key == Self.zoneKey }?.host }
+}
+
 /// A node as it presents itself, at bootstrap or when it joins.
 package struct NodeIntroduction: Hashable, Sendable, XDRCodable {
     package var region: RegionID
@@ -143,6 +151,16 @@ package struct NodeIntroduction: Hashable, Sendable, XDRCodable {
             region: try reader.value(), name: try reader.string(limit: CatalogCommand.textLimit),
             endpoints: try reader.array(limit: NodeRecord.maximumEndpoints), weight: try reader.uint32(), store: try reader.uint64(),
             beginsRegion: try reader.bool())
+    }
+}
+
+extension NodeIntroduction {
+    /// This introduction for a node in `zone`.
+    package func inZone(_ zone: String?) -> NodeIntroduction {
+        var copy = self
+        copy.endpoints.removeAll { $0.key == NodeRecord.zoneKey }
+        if let zone { copy.endpoints.append(NodeEndpoint(key: NodeRecord.zoneKey, host: zone, port: 1)) }
+        return copy
     }
 }
 

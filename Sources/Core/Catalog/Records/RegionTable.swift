@@ -40,14 +40,19 @@ package struct RegionTable: Sendable, Equatable {
         package let acceptsData: Bool
         /// Advice.
         package var isAlive: Bool
+        /// Nil counts as a zone of its own.
+        package let zone: String?
 
-        package init(id: NodeID, region: RegionID, weight: UInt32 = 100, acceptsData: Bool = true, isAlive: Bool = true) {
+        package init(
+            id: NodeID, region: RegionID, weight: UInt32 = 100, acceptsData: Bool = true, isAlive: Bool = true, zone: String? = nil
+        ) {
             precondition((1...NodeRecord.maximumWeight).contains(weight), "weight \(weight) of \(id)")
             self.id = id
             self.region = region
             self.weight = weight
             self.acceptsData = acceptsData
             self.isAlive = isAlive
+            self.zone = zone
         }
     }
 

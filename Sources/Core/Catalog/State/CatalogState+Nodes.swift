@@ -5,7 +5,10 @@ import Primitives
 extension CatalogState {
     mutating func runNode(_ command: CatalogCommand) throws(CatalogError) -> CatalogOutcome {
         let outcome = try changeNodes(command)
-        regionTable = makeRegionTable()
+        let table = makeRegionTable()
+        // Content must move when a zone changes or comes into effect.
+        if table.nodes.contains(where: { node in (regionTable.node(node.id) ?? node).zone != node.zone }) { nodesRevision += 1 }
+        regionTable = table
         featureLevel = lowestDeclaredLevel
         return outcome
     }

@@ -135,9 +135,11 @@ extension CatalogState {
     // MARK: Nodes
 
     func makeRegionTable() -> RegionTable {
-        RegionTable(
+        let usesZones = lowestDeclaredLevel >= .zones
+        return RegionTable(
             nodes: nodes.values.filter { $0.state != .removed }.map {
-                RegionTable.Node(id: $0.id, region: $0.region, weight: $0.weight, acceptsData: $0.state == .active)
+                RegionTable.Node(
+                    id: $0.id, region: $0.region, weight: $0.weight, acceptsData: $0.state == .active, zone: usesZones ? $0.zone : nil)
             })
     }
 

@@ -120,6 +120,9 @@ extension NamespaceOperation: XDRCodable {
                 writer.write(standIn.extents)
                 writer.write(standIn.change)
             }
+        case .changeTag(let change):
+            writer.write(UInt32(30))
+            writer.write(change)
         case .pruneVersions(let limit):
             writer.write(UInt32(28))
             writer.write(limit)
@@ -154,6 +157,7 @@ extension NamespaceOperation: XDRCodable {
             let (source, target, copy) = (try reader.value(InodeID.self), try reader.value(InodeID.self), try reader.value(RangeCopy.self))
             let standIn = try reader.bool() ? InlineStandIn(extents: try reader.array(), change: try reader.uint64()) : nil
             return .copyRange(source: source, target: target, copy, standIn: standIn)
+        case 30: return .changeTag(try reader.value())
         case 28: return .pruneVersions(try reader.value(VersionLimit.self))
         default: throw .badValue(what: "namespace operation", value: UInt64(tag))
         }

@@ -62,6 +62,8 @@ package enum NamespaceOperation: Hashable, Sendable {
     case resolveConflict(id: UInt64, ConflictResolution)
     /// Drops old versions. It makes no version and changes no setting. Requires feature level 5.
     case pruneVersions(VersionLimit)
+    /// Requires feature level 9.
+    case changeTag(TagChange)
 }
 
 extension InodeID {

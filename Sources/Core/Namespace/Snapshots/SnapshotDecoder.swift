@@ -13,6 +13,7 @@ package struct SnapshotDecoder {
     private var live: NamespaceTree?
     private var references = ReferenceTable()
     private var conflicts: [ConflictRecord] = []
+    private var tags = TagTable()
     /// Newest first; the last one's tree is still being changed into what it was.
     private var versions: [VersionRecord] = []
     private var tree: NamespaceTree?
@@ -45,6 +46,7 @@ package struct SnapshotDecoder {
         var state = NamespaceState(
             tree: live, settings: header.settings, nextInode: header.nextInode, lastChange: header.lastChange, history: history,
             isSession: header.isSession)
+        state.tags = tags
         state.references = references
         state.conflictLog = ConflictLog(records: conflicts, lastID: header.lastConflict)
         let actual = state.namespaceDigest
@@ -74,6 +76,7 @@ package struct SnapshotDecoder {
             let key = try reader.value(ReferenceKey.self)
             references.add(InodeID(key.first), key.second, times: try reader.uint32())
         case .conflict: conflicts.append(try reader.value())
+        case .tags: tags = try reader.value()
         case .version: try version(&reader)
         case .delta: try delta(&reader)
         case .end:

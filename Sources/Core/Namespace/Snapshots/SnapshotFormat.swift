@@ -14,6 +14,7 @@ import Primitives
 /// | 5 | version | id, time, info, digest, files, bytes; newest first |
 /// | 6 | delta | a key, and the value there in the version before it, or none; after its version |
 /// | 7 | end | the namespace digest |
+/// | 8 | tags | the last revision and the tags; before the end, if the volume has ever had a tag |
 ///
 /// The newest version is written as its difference from the live tree, each older one as its
 /// difference from the next newer: the whole is as large as the live tree and what ever changed.
@@ -25,6 +26,7 @@ enum SnapshotItem: UInt32 {
     case version = 5
     case delta = 6
     case end = 7
+    case tags = 8
 
     static let magic: UInt32 = 0x4154_4e53
     static let formatVersion: UInt32 = 1
@@ -124,6 +126,10 @@ package struct SnapshotEncoder: Sendable {
             if let difference { Self.write(difference, &writer) }
             phase = difference == nil ? .version(index - 1) : .deltas(index, differences)
         case .end:
+            if state.tags.isUsed {
+                writer.write(SnapshotItem.tags.rawValue)
+                writer.write(state.tags)
+            }
             writer.write(SnapshotItem.end.rawValue)
             writer.write(state.namespaceDigest)
             phase = .done

@@ -48,6 +48,9 @@ extension NamespaceState {
         case .commitChanges(let changes, let info): return try commit(changes, info, context)
         case .rollback(let version, let info): return try rollback(to: version, info, context)
         case .resolveConflict(let id, let resolution): return try resolveConflict(id, resolution, context)
+        case .changeTag(let change):
+            try changeTag(change)
+            return .done
         case .pruneVersions(let limit):
             history = prunedHistory(limit, at: context.time)
             return .done
@@ -90,7 +93,7 @@ extension NamespaceState {
 extension NamespaceOperation {
     var mayBeBatched: Bool {
         switch self {
-        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions: false
+        case .batch, .commitChanges, .rollback, .resolveConflict, .configure, .configureFields, .pruneVersions, .changeTag: false
         default: true
         }
     }
@@ -123,6 +126,7 @@ extension NamespaceOperation {
         case .rollback: "rollback"
         case .resolveConflict: "resolve conflict"
         case .pruneVersions: "prune"
+        case .changeTag: "tag"
         }
     }
 }

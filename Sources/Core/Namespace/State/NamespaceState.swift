@@ -26,6 +26,7 @@ package struct NamespaceState: Sendable {
     var references = ReferenceTable()
     package internal(set) var history: VersionHistory
     package internal(set) var conflictLog = ConflictLog()
+    package internal(set) var tags = TagTable()
     /// Versions that sessions stand on, ascending. The owner of this state sets them, and encodes them in its snapshots.
     package private(set) var heldVersions: [VersionID] = []
     /// Within a batch: what it made last.
@@ -73,14 +74,19 @@ package struct NamespaceState: Sendable {
     package func contains(_ id: InodeID) -> Bool { tree.inode(id) != nil }
 
     /// Versions that no retention limit drops.
-    var pinnedVersions: [VersionID] { conflictLog.pinnedVersions + heldVersions }
+    var pinnedVersions: [VersionID] { conflictLog.pinnedVersions + heldVersions + tags.all.map(\.version) }
 
     /// With `time`, also drops the versions that only a hold has kept from the retention limits.
     package mutating func hold(_ versions: [VersionID], pruningAt time: WallTime?) {
         let releases = heldVersions.contains { !versions.contains($0) }
         heldVersions = versions
-        let pinned = pinnedVersions
-        if let time, releases { history.prune(settings, now: time, pinned: pinned) }
+        if let time, releases { applyRetention(at: time) }
+    }
+
+    /// Drops the versions that the settings no longer keep.
+    mutating func applyRetention(at time: WallTime) {
+        guard history.exceeds(count: settings.versionsKept, age: settings.versionAgeKept, now: time) else { return }
+        history.prune(keeping: settings.versionsKept, age: settings.versionAgeKept, now: time, pinned: pinnedVersions)
     }
 
     // MARK: For the operations

@@ -40,6 +40,7 @@ extension NamespaceState {
         }
         writer.write(conflictLog.lastID)
         writer.write(conflictLog.records)
+        if tags.isUsed { writer.write(tags) }
         return NamespaceDigest(tree: tree.digest, state: SHA256.hash(writer.bytes))
     }
 

@@ -57,7 +57,7 @@ extension NamespaceState {
         switch resolution {
         case .dismiss:
             conflictLog.remove(id)
-            history.prune(settings, now: context.time, pinned: conflictLog.pinnedVersions + heldVersions)
+            applyRetention(at: context.time)
             return .done
         case .restore(let path, let info):
             try Self.validate(info)

@@ -1,6 +1,6 @@
 package import Primitives
 
-/// Which versions `pruneVersions` keeps. It also keeps the newest version, and any that a session or an unresolved conflict needs.
+/// Which versions `pruneVersions` keeps. It also keeps the newest version, and any that a tag, a session or an unresolved conflict needs.
 package enum VersionLimit: Hashable, Sendable {
     /// This many of the newest.
     case count(UInt32)

@@ -95,18 +95,16 @@ package struct VersionHistory: Sendable {
 
     fileprivate mutating func drop(after version: VersionID) { versions.removeAll { $0.id > version } }
 
-    /// Drops what the settings no longer keep.
-    mutating func prune(_ settings: NamespaceSettings, now: WallTime, pinned: @autoclosure () -> [VersionID]) {
-        prune(keeping: settings.versionsKept, age: settings.versionAgeKept, now: now, pinned: pinned())
+    func exceeds(count: UInt32, age: UInt64?, now: WallTime) -> Bool {
+        if versions.count > Int(count) { return true }
+        guard let age, let first = versions.first else { return false }
+        return Self.age(of: first, now) > age
     }
 
-    /// Drops the versions that exceed either limit, except the latest and the `pinned`, which is evaluated only if a version is old.
-    mutating func prune(keeping count: UInt32, age ageKept: UInt64?, now: WallTime, pinned: @autoclosure () -> [VersionID]) {
-        let kept = Int(count)
-        var isOld = versions.count > kept
-        if let age = ageKept, let first = versions.first { isOld = isOld || Self.age(of: first, now) > age }
-        guard isOld else { return }
-        let pinned = pinned()
+    /// Drops the versions that exceed either limit, except the latest and the `pinned`.
+    mutating func prune(keeping count: UInt32, age ageKept: UInt64?, now: WallTime, pinned: [VersionID]) {
+        guard exceeds(count: count, age: ageKept, now: now) else { return }
+        let (kept, pinned) = (Int(count), Set(pinned))
         let surplus = versions.count - kept
         let last = versions.count - 1
         var index = -1
@@ -176,7 +174,7 @@ extension NamespaceState {
             id: VersionID(version.rawValue + 1), time: time, info: info, digest: tree.digest, filesChanged: filesChanged,
             bytesAdded: bytesAdded, tree: tree)
         history.append(record)
-        history.prune(settings, now: time, pinned: conflictLog.pinnedVersions + heldVersions)
+        applyRetention(at: time)
         return record
     }
 

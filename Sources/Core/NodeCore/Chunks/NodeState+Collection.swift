@@ -35,7 +35,7 @@ extension NodeState {
         case .operation(_, _, let operation, _):
             switch operation {
             // These can wait for long. A volume commit is covered by its session, and then by `proposalsInFlight`.
-            case .lock, .reload, .commit: return false
+            case .lock, .reload, .commit, .versions: return false
             default: return true
             }
         case .compound, .clone: return true

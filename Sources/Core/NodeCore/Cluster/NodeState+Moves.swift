@@ -148,7 +148,7 @@ extension Catalog.RegionTable {
             nodes.map { node in
                 Node(
                     id: node.id, region: node.region, weight: node.weight, acceptsData: node.acceptsData || staying.contains(node.id),
-                    isAlive: node.isAlive || known.contains(node.id))
+                    isAlive: node.isAlive || known.contains(node.id), zone: node.zone)
             })
     }
 }

@@ -74,6 +74,7 @@ extension NodeState {
     }
 
     mutating func removeGroup(_ id: GroupID, into effects: inout [Effect]) {
+        wakeWatchers(of: id)
         discardMachine(of: id)
         guard let group = groups.remove(id) else { return }
         leaveRaft(id, into: &effects)

@@ -246,7 +246,8 @@ extension NodeState {
         case .allocate(let path, let offset, let length, let extend):
             return try nfsAllocate(path, offset, length, extend: extend, session, operation, &progress)
         case .configureQuota(let change): return try configureQuota(change, session, operation, &progress, into: &effects)
-        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone, .configureRetention, .prune, .sequenced,
+        case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone, .configureRetention, .prune, .versions,
+            .sequenced,
             .resume:
             throw .failure(
                 FileFailure(

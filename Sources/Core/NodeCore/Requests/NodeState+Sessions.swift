@@ -73,7 +73,10 @@ extension NodeState {
             let index = try patientReadIndex(.catalog, &progress, into: &effects)
             try waitApplied(.catalog, index, Step(.applied), &progress)
         }
-        if filesystem.kind == .volume, options.version == nil, let group = group(of: filesystem), groups[group] != nil {
+        if filesystem.kind == .volume, options.version == nil, let group = group(of: filesystem), groups[group] != nil,
+            // The replica of a new clone looks unfinished until it has caught up.
+            options.catchesUp || groups[group]?.version == VersionID(0)
+        {
             let isConfirmed = try catchUp(group, &progress, into: &effects)
             progress.session.endCatchUp(isConfirmed: isConfirmed)
         }

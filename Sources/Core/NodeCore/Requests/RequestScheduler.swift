@@ -54,6 +54,8 @@ struct RequestScheduler {
         case remoteFile(SessionID, InodeID)
         /// The volume session has moved to another version.
         case version(SessionID)
+        /// The volume may have a new complete version, or a tag may have moved.
+        case progress(GroupID)
     }
 
     /// The running request. `isTimed` is set if its client requested a breakdown of its time.

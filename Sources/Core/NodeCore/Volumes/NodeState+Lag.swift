@@ -46,6 +46,12 @@ struct LagTable {
     /// as whole before it is.
     var awaited = OrderedTable<VersionID, [ChunkReference]>()
     var isLooking = false
+    /// The last search ended early, after it removed the chunks that had arrived from `awaited`.
+    var isNarrowed = false
+    /// A request waits for `RequestScheduler.Condition.progress`.
+    var isWatched = false
+    /// The last complete version that this region's other replicas were sent at once.
+    var announced = VersionID(0)
     var reports = OrderedTable<NodeID, VolumeProgress>()
     /// What was told last, and when.
     var told: VolumeProgress?
@@ -56,7 +62,7 @@ struct LagTable {
 
 extension NodeState {
     /// Of a volume with a bound, a version that is whole is told at once, other news at most this often;
-    /// of other volumes all news go with the housekeeping.
+    /// of other volumes news for other regions go with the housekeeping.
     private static var reportPause: Duration { .milliseconds(100) }
     /// Lost reports are made good for: every 5 s within a minute of the last change, then each minute.
     private static var repeatPause: Duration { .seconds(5) }
@@ -131,12 +137,17 @@ extension NodeState {
             // What placement wants elsewhere, as the nodes are now, nobody brings here.
             if wanted == nil, !missing.isEmpty { wanted = targets(of: group) }
             guard let wanted, missing.contains(where: { wanted.contains($0.id) }) else { return }
+            let isArriving = round > 0 && missing.count < left.count && supports(.promptProgress)
             left = missing
             let later = groups.with(group) { $0.lag.awaited[version]?.dropLast(chunks.count) } ?? nil
             let bytes = left.reduce(0) { $0 + UInt64($1.length) } + (later ?? []).reduce(0) { $0 + UInt64($1.length) }
             _ = groups.update(group) { if $0.lag.incoming[version] != nil { $0.lag.incoming[version] = bytes } }
-            guard !left.isEmpty else { return }
-            let pause = Duration.milliseconds(min(5_000, 50 << min(round, 7)))
+            guard !isArriving else {
+                // A new search has short pauses again, so the end of a long transfer is noticed promptly.
+                _ = groups.update(group) { ($0.lag.awaited[version], $0.lag.isNarrowed) = (Array(later ?? []) + missing, true) }
+                return
+            }
+            let pause = Duration.milliseconds(min(5_000, (supports(.promptProgress) ? 10 : 50) << min(round, 9)))
             try backOff(Step(.wait, round), for: pause, &progress)
             round += 1
         }
@@ -149,6 +160,7 @@ extension NodeState {
         guard failure == nil else { return }
         let limit = awaitedAtOnce
         _ = groups.update(group) {
+            if exchange(&$0.lag.isNarrowed, with: false) { return }
             if chunks.count == limit, ($0.lag.awaited[version]?.count ?? 0) > limit {
                 _ = $0.lag.awaited.update(version) { $0.removeLast(limit) }
                 return
@@ -164,15 +176,27 @@ extension NodeState {
 
     // MARK: Telling
 
-    /// Tells the other replicas at once where a bound waits for it.
+    /// Reports progress at once to watchers and to this region's replicas, or to all replicas if the volume's lag is bounded.
     mutating func tellProgress(_ group: GroupID, into effects: inout [Effect]) {
-        guard withRecord(of: group, { $0.policy.durability.isBounded }) == true, let news = progress(of: group),
+        guard let news = progress(of: group) else { return }
+        wakeWatchers(of: group)
+        guard withRecord(of: group, { $0.policy.durability.isBounded }) == true else { return announce(news, into: &effects) }
+        guard
             let (told, toldAt) = groups.with(group, { ($0.lag.told, $0.lag.toldAt) }), news != told,
             news.complete != told?.complete || toldAt + Self.reportPause <= now
         else { return }
         remember(told: news)
         for replica in withRecord(of: group, { $0.plan.replicas }) ?? [] where replica.node != settings.id {
             effects.append(.send(to: replica.node, .control, .call(CallID(0), .progress([news])), attachment: nil))
+        }
+    }
+
+    /// A version is complete in a region once all its replicas there have said so, and any of them may have watchers.
+    private mutating func announce(_ news: VolumeProgress, into effects: inout [Effect]) {
+        guard supports(.promptProgress), groups.with(news.group, { $0.lag.announced }) != news.complete else { return }
+        _ = groups.update(news.group) { $0.lag.announced = news.complete }
+        for replica in withRecord(of: news.group, { $0.plan.replicas }) ?? [] where replica.region == settings.region {
+            if replica.node != settings.id { sendProgress([news], to: replica.node, into: &effects) }
         }
     }
 
@@ -188,6 +212,8 @@ extension NodeState {
     /// With the housekeeping: what is new, and now and then what is not.
     mutating func tellAllProgress(into effects: inout [Effect]) {
         for id in groups.keys(where: { !$0.lag.awaited.isEmpty && !$0.lag.isLooking }) { awaitNext(id, into: &effects) }
+        // A replica that has died no longer holds a version back.
+        for id in groups.keys(where: { $0.lag.isWatched }) { wakeWatchers(of: id) }
         let time = now
         let due = groups.keys(where: { $0.mayHaveNews(time, Self.repeatPause, Self.quietPause) })
         guard !due.isEmpty else { return }
@@ -219,7 +245,10 @@ extension NodeState {
     }
 
     mutating func heard(_ news: [VolumeProgress], from node: NodeID) {
-        for report in news { _ = groups.update(report.group) { $0.lag.reports[node] = report } }
+        for report in news {
+            _ = groups.update(report.group) { $0.lag.reports[node] = report }
+            wakeWatchers(of: report.group)
+        }
     }
 
     // MARK: Lag
@@ -270,7 +299,7 @@ extension NodeState {
         return version <= whole
     }
 
-    private func wholeVersion(of group: GroupID) -> VersionID? {
+    func wholeVersion(of group: GroupID) -> VersionID? {
         guard let record = catalog.filesystem(of: group), let own = progress(of: group) else { return nil }
         var whole = own.complete
         for replica in record.plan.replicas where replica.region == settings.region && replica.node != settings.id {

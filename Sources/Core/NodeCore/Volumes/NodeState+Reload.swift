@@ -42,7 +42,9 @@ extension NodeState {
             let known = progress.session.leaderQueriedAt == nil ? groups[session.group]?.freshAsOf : nil
             if let known, known + age >= now { break }
             try followLeader(session.group, &progress, into: &effects)
-        case .minimum(let version):
+        case .exact where !session.options.readOnly:
+            throw refusal(.invalid, operation, "only a read-only session can load an exact version")
+        case .minimum(let version), .exact(let version):
             guard try latest(session, operation).version < version else { break }
             try followLeader(session.group, &progress, into: &effects)
             guard try latest(session, operation).version >= version else {
@@ -64,7 +66,11 @@ extension NodeState {
         }
         for stage in dropped?.stages ?? [] { effects.append(.dropStage(stage)) }
         let newest = try latest(session, operation)
-        let tree = mode == .local ? wholeState(of: newest, session.group, atLeast: dropped?.version ?? newest.version) : newest
+        var tree = mode == .local ? wholeState(of: newest, session.group, atLeast: dropped?.version ?? newest.version) : newest
+        if case .exact(let version) = mode {
+            guard newest.history.contains(version) else { throw refusal(.notFound, operation, "\(version) is no longer kept") }
+            tree = newest.asOf(version)
+        }
         try move(session.id, to: tree, &progress)
         return .session(try volumeStatus(session, operation))
     }

@@ -38,7 +38,7 @@ extension NodeState {
     }
 
     /// Proposes `change` once, and waits until the local replica has applied it.
-    private mutating func applyRetentionCommand(
+    mutating func applyRetentionCommand(
         _ change: NamespaceOperation, _ session: SessionContext, _ operation: FileOperation, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         let applied = try proposeChange(change, session, operation, Step(.propose, 1), &progress)

@@ -109,6 +109,7 @@ extension NodeState {
         case .configureRetention(let change): return try volumeConfigure(change, session, operation, &progress, into: &effects)
         case .configureQuota(let change): return try configureQuota(change, session, operation, &progress, into: &effects)
         case .prune(let rule): return try volumePrune(rule, session, operation, &progress)
+        case .versions(let request): return try performVersionRequest(request, session, &progress, into: &effects)
         case .resume(let step): return try performResume(step, session, &progress, into: &effects)
         case .clone, .batch, .readFiles, .sequenced: throw .failure(unexpected(operation))
         case .conflicts(let limit): return .conflicts(try latest(session, operation).conflictSummaries(limit: Int(min(limit, 10_000))))

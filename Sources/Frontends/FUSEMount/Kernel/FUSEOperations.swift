@@ -236,7 +236,7 @@ enum FUSEOperations {
     private static func addDirectories(_ table: inout fuse_lowlevel_ops) {
         table.opendir = { request, number, _ in
             FUSESession.of(request!).carryOut(request!, .init(.opendir, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(directory: try asked.session.files.openDirectory(UInt64(number)))
+                asked.reply(directory: try await asked.session.files.openListing(UInt64(number)))
             }
         }
         table.readdir = { request, number, room, offset, info in

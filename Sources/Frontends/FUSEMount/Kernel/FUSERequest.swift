@@ -62,7 +62,7 @@ struct FUSERequest: @unchecked Sendable {
     }
 
     func reply(_ attributes: FileAttributes, for seconds: Double) {
-        var status = attributes.status
+        var status = attributes.shared(with: session.options.group).status
         fuse_reply_attr(request, &status, seconds)
     }
 
@@ -166,7 +166,7 @@ struct FUSERequest: @unchecked Sendable {
                 told = session.parameters(entry)
             } else {
                 // Number 0: the kernel learns of the name, and keeps what it knows of the object.
-                told.attr = files.told(item).status
+                told.attr = files.told(item).shared(with: files.options.group).status
             }
             buffer.withUnsafeMutableBufferPointer { buffer in
                 _ = add(item, told, at: buffer.baseAddress?.advanced(by: used), room: room - used, withAttributes)

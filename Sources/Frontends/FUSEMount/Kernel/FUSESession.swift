@@ -126,7 +126,7 @@ package final class FUSESession: @unchecked Sendable {
     func parameters(_ entry: Entry) -> fuse_entry_param {
         var told = fuse_entry_param()
         told.ino = entry.number
-        told.attr = entry.attributes.status
+        told.attr = entry.attributes.shared(with: options.group).status
         told.attr_timeout = entry.seconds
         told.entry_timeout = entry.seconds
         return told
@@ -194,6 +194,7 @@ package final class FUSESession: @unchecked Sendable {
             try await body(asked)
             return 0
         } catch {
+            if error.code == .stale { await asked.session.files.willReplyStale() }
             let isInterrupted = Task.isCancelled || interruption?.isOver ?? false
             let number = isInterrupted && [.timedOut, .unavailable, .wouldBlock].contains(error.code) ? EINTR : error.number
             asked.fail(number)

@@ -4,6 +4,14 @@ import Glibc
 import Primitives
 
 extension FileAttributes {
+    /// As a mount with `MountOptions.group` shows them.
+    func shared(with group: UInt32?) -> FileAttributes {
+        guard let group else { return self }
+        var shown = self
+        (shown.group, shown.mode) = (group, mode | (mode & 0o700) >> 3)
+        return shown
+    }
+
     /// As stat(2) tells it.
     var status: stat {
         var status = stat()

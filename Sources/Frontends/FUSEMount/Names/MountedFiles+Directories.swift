@@ -11,6 +11,9 @@ struct OpenDirectory {
     /// The cookie behind which the page begins.
     var begin: UInt64 = 0
     var isLast = false
+    /// The page was read by the open, and serves until the program rewinds.
+    var isKept = false
+    var hasBegun = false
     /// When it was asked for (`MountedFiles.moment`), and came.
     var asked: UInt64 = 0
     var came = ContinuousClock.now
@@ -58,7 +61,9 @@ extension MountedFiles {
         let dots = Self.dots.filter { $0.offset > offset }.map { DirectoryItem(dot: $0.name, of: number, offset: $0.offset) }
         let cookie = offset <= Self.dots[1].offset ? 0 : offset
         // Gone on with: from the page at hand where the place is in it. What is begun again is asked for anew.
-        if offset != 0, isGood(directory), let rest = directory.rest(after: cookie), !rest.isEmpty || directory.isLast {
+        let isKept = directory.isKept && (offset != 0 || !directory.hasBegun)
+        if isKept { state.withLock { $0.directories[open]?.hasBegun = true } }
+        if isKept || offset != 0 && isGood(directory), let rest = directory.rest(after: cookie), !rest.isEmpty || directory.isLast {
             return dots + directory.items(rest)
         }
         if cookie == 0 { await awaitHiddenRemovals(in: number) }
@@ -97,6 +102,8 @@ extension MountedFiles {
             state.nodes.number(of: item.attributes.inode).flatMap { state.nodes[$0] }.map { max($0.known, $0.touched) }
         }
         guard !item.isDot, known ?? 0 <= item.asked else { return nil }
+        // The page may be of an earlier version.
+        guard !options.follows || item.asked > state.withLock({ $0.renewal.began }) else { return nil }
         let entry: Entry = give(
             item.attributes, at: Place(parent: parent, name: item.name), asked: item.asked, age: (.now - item.came) / .seconds(1))
         guard hasOutgrownPages(entry.number) else { return entry }

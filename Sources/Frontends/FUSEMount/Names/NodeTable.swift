@@ -260,6 +260,15 @@ struct NodeTable {
         numbers[root] = Self.root
     }
 
+    /// Makes another directory the mount's root. The names in it stay until a renewal checks them.
+    mutating func replaceRoot(by inode: InodeID) {
+        guard let old = nodes[Self.root], old.inode != inode else { return }
+        numbers[old.inode] = nil
+        nodes[Self.root] = Node(number: Self.root, inode: inode, type: .directory)
+        nodes[Self.root]?.lookups = 1
+        numbers[inode] = Self.root
+    }
+
     /// All that is no directory.
     var files: Int { nodes.count - directories }
 

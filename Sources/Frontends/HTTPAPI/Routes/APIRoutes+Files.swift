@@ -12,7 +12,7 @@ extension APIRoutes {
     static let sessionParameters: [APIRoute.Parameter] = [
         .init(name: "path_b64", type: "string", about: "the path in base64, instead of {path}: for names that are not UTF-8"),
         .init(name: "session", type: "string", about: "an open session; by default the request uses a temporary one"),
-        .init(name: "version", type: "integer", about: "a past version of a volume"),
+        .init(name: "version", type: "string", about: "a past version of a volume: its number or a tag"),
     ]
 
     private static let writeParameters: [APIRoute.Parameter] = [
@@ -89,9 +89,10 @@ extension APIRoutes {
             try request.principal.requireOwnership(of: SessionID(number))
             return (ServerSession(service, id: SessionID(number), within: request.within), record.id, false)
         }
-        let asked = try request.number("version").map(VersionID.init)
+        let asked: VersionID? =
+            if let version { version } else { try await resolve(try request.versionReference(), in: record.id, request) }
         var options = SessionOptions(
-            readOnly: readOnly, version: version ?? asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
+            readOnly: readOnly, version: asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
             idleLimit: .seconds(120), attributeCache: .zero)
         options.expectedFile = file
         return (try await service.recentSession(on: record.id, options: options, within: request.within), record.id, true)

@@ -15,7 +15,7 @@ extension APIRoutes {
         "root_group", "root_permissions", "quota_files",
     ]
 
-    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes + quotaRoutes }
+    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes }
 
     private var lifecycleRoutes: [APIRoute] {
         [
@@ -103,7 +103,7 @@ extension APIRoutes {
     private func cloneFilesystem(_ request: APIRequest) async throws -> Response {
         let json = try await request.json(knownFields: Self.creationFields)
         let source = try await record(request, write: false)
-        let version = try json.optionalUnsigned("version").map(VersionID.init)
+        let version = try await resolve(try json.versionReference("version"), in: source.id, request)
         guard version == nil || source.kind == .volume else { throw JSON.invalid("version", "a network file system has no versions") }
         var kind = source.kind
         if json["kind"] != nil {

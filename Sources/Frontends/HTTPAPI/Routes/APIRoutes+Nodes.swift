@@ -101,11 +101,12 @@ extension CatalogNodeReport {
     init(_ record: NodeRecord, _ catalog: CatalogState) {
         let plans = catalog.placements(on: record.id).map(\.plan)
         let votes = plans.count { $0.isVoter(record.id) }
-        let endpoints = record.endpoints.filter { $0.key != FeatureLevel.endpointKey }
+        let endpoints = record.endpoints.filter { $0.key != FeatureLevel.endpointKey && $0.key != NodeRecord.zoneKey }
         self.init(
             id: record.id, name: record.name, region: record.region, state: catalog.isDrained(record.id) ? "drained" : record.state.word,
             weight: record.weight, votes: votes, replicas: plans.count - votes,
             holds: record.state == .draining ? catalog.holdings(of: record.id) : nil, joinedAt: record.joined.rfc3339,
             endpoints: endpoints.map { Endpoint(name: $0.key, address: HostPort(host: $0.host, port: Int($0.port)).description) })
+        zone = record.zone
     }
 }

@@ -63,8 +63,9 @@ extension APIRoutes {
 
     private func openSession(_ request: APIRequest) async throws -> Response {
         let json = try await request.json(knownFields: Self.sessionFields)
-        var options = try SessionOptions(json: json)
         let record = try await record(request, write: false)
+        let version = try await resolve(try json.versionReference("version"), in: record.id, request)
+        var options = try SessionOptions(json: json, resolved: version)
         if !request.principal.allows(record, write: true) { options.readOnly = true }
         options.owner = try request.principal.sessionOwner()
         if let predecessor = options.succeeds {

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The memory that this process may use: the machine's, or less if a cgroup limits it.
+/// The memory that this process may use: the machine's, or less if a cgroup or `ATOLL_MEMORY_BYTES` limits it.
 enum MemoryLimit {
     /// Memory budgeted for each file: its metadata, with a share of old versions, the retained log and everything else in the process.
     private static let bytesPerFile: UInt64 = 1_024
@@ -12,7 +12,9 @@ enum MemoryLimit {
     static func defaultFileLimit() -> UInt64 {
         let pages = UInt64(clamping: sysconf(Int32(_SC_PHYS_PAGES)))
         let machine = pages * UInt64(clamping: sysconf(Int32(_SC_PAGESIZE)))
-        return fileLimit(memory: min(machine, ofCgroups(read: text) ?? .max))
+        // A container's memory request appears in no cgroup limit.
+        let declared = getenv("ATOLL_MEMORY_BYTES").flatMap { UInt64(String(cString: $0)) } ?? 0
+        return fileLimit(memory: min(machine, declared > 0 ? declared : .max, ofCgroups(read: text) ?? .max))
     }
 
     /// Leaves enough memory to commit either all files at once, or as many as one commit can hold.

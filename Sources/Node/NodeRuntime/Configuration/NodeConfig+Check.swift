@@ -25,6 +25,7 @@ extension NodeConfig {
         }
         guard Self.isName(node.name) else { throw fail("node.name", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
         guard Self.isName(node.region) else { throw fail("node.region", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
+        guard node.zone.map(Self.isName) != false else { throw fail("node.zone (or ATOLL_ZONE)", "use 1 to 64 of A-Z a-z 0-9 - _ .") }
         guard Base62.decode(cluster.id[...]) != nil else {
             throw fail("cluster.id", "must be 22 characters of 0-9A-Za-z, as `atoll ca init` prints")
         }

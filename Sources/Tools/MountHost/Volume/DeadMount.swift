@@ -50,6 +50,10 @@ struct DeadMount {
             return status
         }
         do throws(FileFailure) {
+            // Another node behind the same load balancer would report the session as ended.
+            if let expected = record.node, try await node.identity().rawValue != expected {
+                throw FileFailure(.unavailable, operation: "unmount", object: "session", cause: "another node answers at that address")
+            }
             try await node.closeFiles(of: try await status())
             var options = SessionOptions()
             (options.keepsNumbers, options.keepsSnapshot) = (true, true)

@@ -23,7 +23,14 @@ struct MountReply {
             writer.field("volume", volume)
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
-            case .failure(let failure): writer.field("failure", bytes: failure.xdrBytes)
+            case .failure(let failure):
+                writer.field("failure", bytes: failure.xdrBytes)
+                writer.key("error")
+                writer.object {
+                    $0.field("code", failure.code.word)
+                    $0.field("cause", failure.cause)
+                    $0.field("hint", failure.hint)
+                }
             }
             switch usage {
             case .success(let usage)?: writer.field("usage", usage)
@@ -62,13 +69,18 @@ struct MountRequestHandler: Sendable {
     let endpoint: SessionEndpoint
     let nodes: RegionNodes
     let volume: FilesystemReport
+    let settings: MountSettings
 
     func reply(to request: [UInt8]) async -> [UInt8] {
         var result: Result<FileValue, FileFailure>
         var usage: Result<VolumeUsage, FileFailure>?
         var current = volume
         do throws(FileFailure) {
-            let operation = try FileOperation(json: try JSON.document(request, of: "request", values: 1_000))
+            let json = try JSON.document(request, of: "request", values: 1_000)
+            if json["op"]?.text == "tag" {
+                return MountReply(volume: volume, result: .success(try await tag(try json.string("name")))).bytes
+            }
+            let operation = try FileOperation(json: json)
             result = .success(try await perform(operation))
             let node = nodes.node(endpoint.link.node.address)
             // It may have been renamed since it was mounted.
@@ -82,6 +94,30 @@ struct MountRequestHandler: Sendable {
         return MountReply(volume: current, result: result, usage: usage).bytes
     }
 
+    /// Commits, and tags the last version that this mount has published or loaded.
+    private func tag(_ name: String) async throws(FileFailure) -> FileValue {
+        guard VersionTag.isValid(name: name) else { throw .invalidTag(name) }
+        guard settings.subPath.flatMap({ FilePath($0) })?.isRoot != false else {
+            throw FileFailure(
+                .permissionDenied, operation: "tag", object: "mount",
+                cause: "a tag covers the whole volume, but only a sub-path is mounted",
+                hint: "tag the volume by its name")
+        }
+        guard case .receipt(var receipt) = try await perform(.commit(CommitOptions(message: "tag \(name)"))) else { return .done }
+        // An empty commit reports the newest version, which may be another client's.
+        let (version, link) = (try await files.sessionStatus(within: APILimits.timeout).version, endpoint.link)
+        let client = nodes.node(link.node.address).client
+        if receipt.changes == 0, receipt.version != version {
+            let history = try await endpoint.perform(.history(limit: 10_000), within: APILimits.timeout)
+            guard case .history(let kept) = history, let own = kept.first(where: { $0.version == version }) else {
+                throw FileFailure(.notFound, operation: "tag", object: "mount", cause: "\(version) is no longer kept", hint: "reload first")
+            }
+            (receipt.version, receipt.digest) = (version, own.digest)
+        }
+        try await client.setTag(name, of: volume.id, to: receipt.version)
+        return .receipt(receipt)
+    }
+
     private func perform(_ operation: FileOperation) async throws(FileFailure) -> FileValue {
         switch operation {
         case .commit(var options):
@@ -90,6 +126,11 @@ struct MountRequestHandler: Sendable {
                 throw FileFailure(.readOnly, operation: "commit", object: "session", cause: "the mount is read-only")
             }
             return .receipt(receipt)
+        case .reload where settings.follows:
+            throw FileFailure(
+                .notPermitted, operation: "reload", object: "mount",
+                cause: "it follows \(settings.followedTag ?? "new versions") by itself",
+                hint: "mount it without --follow to choose when it moves")
         case .reload(let mode, let discard): return .session(try await files.reload(mode, discard: discard, within: APILimits.timeout))
         case .sessionStatus: return .session(try await files.sessionStatus(within: APILimits.timeout))
         default: throw FileFailure(.notSupported, operation: operation.name, object: "mount", cause: "a mount does not accept this request")
@@ -100,11 +141,16 @@ struct MountRequestHandler: Sendable {
 extension MountPoint {
     /// Sends a request to the volume that is mounted here. Nil if there is none, or if its process is of a version that takes no requests.
     func request(_ operation: FileOperation, for command: String) throws -> MountReply? {
+        try request(for: command, flushes: operation != .sessionStatus) { operation.write(to: &$0) }
+    }
+
+    /// `flushes` first writes dirty mapped pages.
+    func request(for command: String, flushes: Bool, _ body: (inout JSONWriter) -> Void) throws -> MountReply? {
         // Without /proc only the request can tell.
         if Self.table() != nil, mounted.map({ $0.isOurs && $0.source.hasPrefix("volume/") }) != true { return nil }
-        if operation != .sessionStatus { MountControl.writeMappedPages(at: path) }
+        if flushes { MountControl.writeMappedPages(at: path) }
         var writer = JSONWriter()
-        operation.write(to: &writer)
+        body(&writer)
         let id = UInt64.random(in: 0 ... .max)
         if setxattr(path, MountControl.Call.request(id: id, inline: []).name, writer.bytes, writer.bytes.count, 0) != 0 {
             let isRefused = [EROFS, EACCES, EPERM].contains(errno)

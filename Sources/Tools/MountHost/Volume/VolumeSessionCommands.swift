@@ -5,7 +5,7 @@ package import FileAPI
 import FileCommands
 import FileService
 package import LocalCluster
-import Primitives
+package import Primitives
 
 /// `volume commit`, `reload` and `status`. `name` is a mount point, which selects the mount's session, or the name of a volume, which
 /// selects the staged session of this region.
@@ -41,6 +41,20 @@ package enum VolumeSessionCommands {
             guard case .receipt(let receipt) = value else { return }
             Receipts.show(receipt, since: clock, json: json)
         }
+    }
+
+    /// Commits the mount at `path`, and tags the result.
+    package static func tag(mountAt path: String, _ tag: String) async throws -> VersionID {
+        let reply = try MountPoint(path).request(for: "volume tag", flushes: true) { writer in
+            writer.object {
+                $0.field("op", "tag")
+                $0.field("name", tag)
+            }
+        }
+        guard case .receipt(let receipt)? = try await reply?.value("volume tag") else {
+            throw CommandFailure("volume tag", path, "no volume is mounted there", hint: "see `findmnt -t fuse.atoll`")
+        }
+        return receipt.version
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {

@@ -40,7 +40,8 @@ struct NodeList: AsyncParsableCommand {
         var table = Table(">Id", "Node", "Region", "State", "Seen", ">Weight", ">Votes", ">Replicas", "HTTP", "Still holds")
         for node in shown {
             table.add(
-                "\(node.id.rawValue)", node.name, node.region.name, node.state, status(node), "\(node.weight)", "\(node.votes)",
+                "\(node.id.rawValue)", node.name, node.region.name + (node.zone.map { "/\($0)" } ?? ""), node.state, status(node),
+                "\(node.weight)", "\(node.votes)",
                 "\(node.replicas)", APIAddress.choose(from: node.endpoints, like: "") ?? "-", node.holds ?? "-")
         }
         table.show()

@@ -18,6 +18,7 @@ struct MountVerb: AsyncParsableCommand {
 
             Examples:
               atoll mount volume/models ./mnt --region ap-northeast-1
+              atoll mount volume/models ./live --follow production
               atoll mount nfs/share ./share --read-only
             """)
 
@@ -29,8 +30,14 @@ struct MountVerb: AsyncParsableCommand {
     var region: String?
     @Flag(help: "Mount read-only.")
     var readOnly = false
-    @Option(help: ArgumentHelp("For volumes: mount this past version, read-only.", valueName: "version"))
+    @Option(help: ArgumentHelp("For volumes: mount this version or tag, read-only.", valueName: "version"))
     var at: String?
+    @Option(
+        help: ArgumentHelp(
+            "For volumes: mount read-only, and move with this tag. Omit the tag to move to each new version.", valueName: "tag"))
+    var follow: String?
+    @Option(help: ArgumentHelp("Show all files as belonging to this group, and give it their owner's permissions.", valueName: "gid"))
+    var group: UInt32?
     @Option(help: ArgumentHelp("Mount only this subdirectory.", valueName: "path"))
     var subPath: String?
     @Option(help: ArgumentHelp("Behavior while the file system is unreachable: block (default) or fail.", valueName: "block|fail"))
@@ -69,7 +76,23 @@ struct MountVerb: AsyncParsableCommand {
         guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
             throw ValidationError("--at, --commit-every and --local-locks are for volumes")
         }
+        if let follow {
+            guard kind == .volume, at == nil else { throw ValidationError("--follow is for volumes, and cannot be combined with --at") }
+            guard follow == Self.everyVersion || VersionTag.isValid(name: follow) else {
+                throw ValidationError("invalid tag name: \(VersionTag.nameRule)")
+            }
+        }
         guard kind == .volume || !locks.refuseLocks else { throw ValidationError("--refuse-locks is for volumes") }
+    }
+
+    /// The value of a `--follow` without a tag.
+    private static let everyVersion = "*"
+
+    /// Gives a bare `--follow` a value. The word after it is its tag unless it is an option or a path.
+    static func completingFollow(_ words: [String]) -> [String] {
+        guard let index = words.prefix(while: { $0 != "--" }).firstIndex(of: "--follow") else { return words }
+        if index + 1 < words.count, !words[index + 1].hasPrefix("-"), !words[index + 1].contains("/") { return words }
+        return Array(words[...index]) + [everyVersion] + words[(index + 1)...]
     }
 
     /// The kind and the name.
@@ -94,7 +117,8 @@ struct MountVerb: AsyncParsableCommand {
         let (kind, name) = try parts()
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
         var settings = MountSettings(kind: kind, name: name, target: target, cache: try cache.resolved(), timeoutPolicy: timeoutPolicy)
-        (settings.readOnly, settings.at, settings.subPath) = (readOnly, at, subPath)
+        (settings.readOnly, settings.at, settings.subPath) = (readOnly || follow != nil, at, subPath)
+        (settings.follows, settings.followedTag, settings.group) = (follow != nil, follow == Self.everyVersion ? nil : follow, group)
         (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
         (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
         (settings.accessLog, settings.record) = (accessLog, record)

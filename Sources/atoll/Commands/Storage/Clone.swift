@@ -11,13 +11,13 @@ struct VolumeClone: AsyncParsableCommand {
         abstract: "Clone a volume, or a past version of it, without copying data.")
     @Argument(help: "Source volume.") var source: String
     @Argument(help: "Name of the clone.") var name: String
-    @Option(name: .customLong("at"), help: "Version to clone, such as 3 or v3.") var version: String?
+    @Option(name: .customLong("at"), help: "Version to clone, such as 3, v3 or a tag.") var version: String?
     @OptionGroup var clone: CloneArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "clone")
-        let version = try version.map { try VersionText.read($0, verb.operation) }
+        let version = try version.map { try VersionText.reference($0, verb.operation) }
         try await clone.run(verb, source, name, version: version, json: output.json)
     }
 }
@@ -42,7 +42,7 @@ struct CloneArguments: ParsableArguments {
     @Option(help: "For volumes: durability level, one of region, majority (default) or all.") var durability: String?
     @OptionGroup var retention: RetentionOptions
 
-    func run(_ verb: FilesystemVerb, _ source: String, _ name: String, version: VersionID?, json: Bool) async throws {
+    func run(_ verb: FilesystemVerb, _ source: String, _ name: String, version: VersionReference?, json: Bool) async throws {
         guard let to = kind.map({ word in FilesystemKind.allCases.first { $0.word == word } }) ?? verb.kind else {
             throw CommandFailure.usage(verb.operation, "--to \(kind ?? "")", "expected nfs or volume")
         }

@@ -22,6 +22,7 @@ struct Volume: FilesystemCommandGroup {
             VolumeRename.self,
             VolumeDelete.self, VolumeCommit.self, VolumeReload.self, VolumeHistory.self, VolumeDiff.self, VolumeRollback.self,
             VolumeConflicts.self, VolumeStatus.self, VolumeClone.self, VolumeConfigure.self, VolumePrune.self,
+            VolumeTag.self, VolumeTags.self, VolumeWatch.self,
         ])
 }
 
@@ -90,11 +91,11 @@ struct VolumeLs: AsyncParsableCommand {
             """)
     @Argument(help: "Volume name.") var name: String
     @Argument(help: "Directory to list.") var path = "/"
-    @Option(help: "Read from this version.") var at: String?
+    @Option(help: "Read from this version or tag.") var at: String?
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let version = try at.map { try VersionText.read($0, "volume ls") }
+        let version = try at.map { try VersionText.reference($0, "volume ls") }
         try await target.subcommand(.volume, "ls").list(name, path, version: version, json: output.json)
     }
 }
@@ -179,11 +180,11 @@ struct VolumeGet: AsyncParsableCommand {
     @Argument(help: "Path in the volume.") var remote: String
     @Argument(help: "Local file or directory, or - for standard output.") var local = "."
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
-    @Option(help: "Read from this version.") var at: String?
+    @Option(help: "Read from this version or tag.") var at: String?
     @OptionGroup var target: TargetOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "get")
-        let version = try at.map { try VersionText.read($0, verb.operation) }
+        let version = try at.map { try VersionText.reference($0, verb.operation) }
         try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name, version: version)
     }
 }

@@ -101,9 +101,11 @@ struct VolumeHistory: AsyncParsableCommand {
         try await verb.session(on: name, readOnly: true) { files in
             guard case .history(let versions) = try await files.perform(.history(limit: limit)).value else { return }
             guard !output.json else { return Show.json("versions", versions) }
-            var table = Table(">Version", "Time", "Region", ">Changes", "Message")
+            var table = Table(">Version", "Time", "Region", ">Changes", "Message", "Tags")
             for version in versions {
-                table.add("\(version.version)", version.time.tableText, version.region, "\(version.changes)", version.message)
+                table.add(
+                    "\(version.version)", version.time.tableText, version.region, "\(version.changes)", version.message,
+                    version.tags.joined(separator: ","))
             }
             table.show()
         }
@@ -113,19 +115,21 @@ struct VolumeHistory: AsyncParsableCommand {
 struct VolumeDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "diff", abstract: "List the changes between two versions.")
     @Argument(help: "Volume name.") var name: String
-    @Argument(help: "Version to compare from, such as 3 or v3.") var from: String
-    @Argument(help: "Version to compare to, such as 3 or v3.") var to: String
+    @Argument(help: "Version to compare from, such as 3, v3 or a tag.") var from: String
+    @Argument(help: "Version to compare to, such as 3, v3 or a tag.") var to: String
     @Option(help: "Maximum number of changes to list, 1 to 100,000.") var limit: UInt32 = 10_000
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "diff")
-        let (first, last) = (try VersionText.read(from, verb.operation), try VersionText.read(to, verb.operation))
-        try await verb.session(on: name, readOnly: true) { files in
-            guard case .changes(let changes, let truncated) = try await files.perform(.diff(from: first, to: last, limit: limit)).value
-            else {
-                return
+        let (first, last) = (try VersionText.reference(from, verb.operation), try VersionText.reference(to, verb.operation))
+        try await verb.run { connection in
+            let (volume, client) = (try await verb.find(name, connection), connection.client)
+            let (first, last) = (try await client.resolve(first, in: volume.id), try await client.resolve(last, in: volume.id))
+            let value = try await verb.session(volume, connection, readOnly: true) {
+                try await $0.perform(.diff(from: first, to: last, limit: limit)).value
             }
+            guard case .changes(let changes, let truncated) = value else { return }
             guard !output.json else {
                 return Show.json { writer in
                     writer.object {
@@ -147,15 +151,16 @@ struct VolumeRollback: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollback", abstract: "Commit the content of a past version as a new version.")
     @Argument(help: "Volume name.") var name: String
-    @Argument(help: "Version to restore, such as 3 or v3.") var version: String
+    @Argument(help: "Version to restore, such as 3, v3 or a tag.") var version: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "rollback")
-        let version = try VersionText.read(version, verb.operation)
+        let version = try VersionText.reference(version, verb.operation)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)
+            let version = try await connection.client.resolve(version, in: volume.id)
             try Terminal.confirm(
                 "Publish version \(version) of '\(name)' as the newest?", yes: confirm.yes, operation: verb.operation, object: name)
             try await verb.session(volume, connection, readOnly: false) { files in

@@ -284,7 +284,10 @@ extension SessionEndpoint {
             guard case .session(let status) = try await once(.resume(.prepareReload(asked, discard: discard)), until: end) else {
                 throw Self.unexpectedReply(operation)
             }
-            if asked != .local { mode = .minimum(status.latest) }
+            switch asked {
+            case .local, .exact: break
+            default: mode = .minimum(status.latest)
+            }
         }
         let work = Uninterrupted<SessionStatus>(mayBeDropped: true)
         work.start(

@@ -1,0 +1,24 @@
+package import Primitives
+
+/// A request about a volume's tags or new versions. It does not depend on the session's snapshot.
+package enum VersionRequest: Hashable, Sendable {
+    /// Returns `tags`. It is linearizable unless `mayBeStale`.
+    case tags(mayBeStale: Bool)
+    case changeTag(TagChange)
+    /// Returns `tags` with this tag once its revision is above `revision`, or with none after `wait`.
+    case awaitTag(String, revision: UInt64, wait: Duration)
+    /// Returns `history`, oldest first, once a version from `first` on is complete in this region, or empty after `wait`.
+    /// Nil stands for the newest complete version.
+    case awaitVersions(first: VersionID?, limit: Int, wait: Duration)
+}
+
+extension FileFailure {
+    package static func unknownTag(_ name: String) -> FileFailure {
+        FileFailure(
+            .notFound, operation: "look up", object: "tag '\(name)'", cause: "there is no such tag", hint: "see `atoll volume tags`")
+    }
+
+    package static func invalidTag(_ name: String) -> FileFailure {
+        FileFailure(.invalid, operation: "tag", object: "'\(name.prefix(80))'", cause: "invalid tag name", hint: VersionTag.nameRule)
+    }
+}

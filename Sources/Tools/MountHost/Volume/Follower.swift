@@ -1,0 +1,70 @@
+import APIClient
+import APISchema
+import AtollClient
+import Console
+import FUSEMount
+import FileAPI
+import FileService
+import Primitives
+
+/// Moves a read-only mount to each new version, or with a tag, once that version is complete in the mount's region.
+struct Follower: Sendable {
+    let volume: FilesystemID
+    /// As it was when the mount started on its version.
+    let tag: VersionTag?
+    let subPath: FilePath?
+    let files: MountedFiles
+    let endpoint: SessionEndpoint
+    let nodes: RegionNodes
+
+    /// Runs until it is cancelled. `start` is the version that the mount shows.
+    func run(from start: VersionID) async {
+        var cursor: UInt64? = tag?.revision ?? start.rawValue
+        var (losses, lastCause, pause) = (endpoint.snapshot.losses, "", Duration.milliseconds(50))
+        while !Task.isCancelled {
+            // After a failover has lost the snapshot, the mount must load one even if nothing is new.
+            if exchange(&losses, with: endpoint.snapshot.losses) != losses { cursor = nil }
+            do {
+                cursor = try await advance(after: cursor)
+                (lastCause, pause) = ("", .milliseconds(50))
+            } catch {
+                let cause = (error as? FileFailure)?.cause ?? "\(error)"
+                if exchange(&lastCause, with: cause) != cause, !Task.isCancelled {
+                    Terminal.error("cannot follow, and will retry: \(Terminal.escaped(cause))")
+                }
+                // Starts a failover if the node is gone.
+                _ = try? await files.sessionStatus(within: .seconds(10))
+                try? await Task.sleep(for: pause)
+                pause = min(pause * 2, .seconds(2))
+            }
+        }
+    }
+
+    /// Waits for news, moves the mount, and returns the next cursor.
+    private func advance(after cursor: UInt64?) async throws -> UInt64? {
+        let client = nodes.node(endpoint.link.node.address).client
+        let report = try await client.watch(volume, tag: tag?.name, after: cursor)
+        guard let version = report.versions.last?.version else { return report.cursor }
+        if let root = try await root(in: version, client) {
+            try await files.move(to: version, root: root, within: APILimits.timeout)
+        } else {
+            Terminal.error("warning: skipped \(version), which has no directory \(Terminal.escaped((subPath ?? .root).description))")
+        }
+        return report.cursor
+    }
+
+    /// The mounted directory in `version`: a release often replaces it. Nil if there is none.
+    private func root(in version: VersionID, _ client: APIClient) async throws -> InodeID? {
+        guard let subPath, !subPath.isRoot else { return .root }
+        let session = try await client.session(on: volume, options: SessionOptions(readOnly: true, version: version))
+        return try await session.closing { session async throws -> InodeID? in
+            do {
+                let value = try await session.perform(.stat(path: subPath, followLinks: true)).value
+                guard case .attributes(let found) = value, found.type == .directory else { return nil }
+                return found.inode
+            } catch let failure as FileFailure where [.notFound, .notDirectory, .tooManySymlinks].contains(failure.code) {
+                return nil
+            }
+        }
+    }
+}
