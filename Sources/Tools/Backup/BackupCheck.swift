@@ -17,10 +17,10 @@ struct BackupCheck {
 
     mutating func verify(_ filesystems: [SavedFilesystem], of backup: UInt64) async throws {
         for saved in filesystems {
-            let progress = ProgressLine("verify \(saved.name)", total: saved.tree.bytes)
+            let progress = ProgressLine("verify \(saved.name)", total: saved.trees.reduce(0) { $0 &+ $1.bytes })
             defer { progress.end() }
             do {
-                try await verify(saved.tree, progress)
+                for tree in saved.trees { try await verify(tree, progress) }
             } catch let damage as Damage {
                 throw Damage(cause: "\(damage.cause) (in '\(saved.name)')").failure(operation, store, backup: backup)
             }

@@ -105,6 +105,9 @@ package struct BackupJob: Sendable {
         guard try await DeletionNotice.read(store) == notice else {
             throw CommandFailure(operation, directory, cause, hint: "no backup was recorded; run the same command again")
         }
+        if manifest.filesystems.contains(where: { !$0.tagged.isEmpty }) {
+            try await store.write(StoreMarker.make(version: StoreMarker.version, id: store.id), to: .marker)
+        }
         try await store.write(manifest.encoded, to: .manifest(manifest.id))
         guard try await DeletionNotice.read(store) != notice else { return }
         // The manifest stays: that run may have deleted older backups because it has seen this one.
@@ -186,10 +189,10 @@ package struct BackupJob: Sendable {
     {
         var saved = SavedFilesystem(source)
         let label = "\(operation) \(saved.name)"
+        let slices = try await SliceIndex(of: saved.name, in: store)
         func copy(_ session: TreeSession, isLive: Bool) async throws -> SavedTree {
             let progress = ProgressLine(label, total: try await session.statistics().bytes)
             defer { progress.end() }
-            let slices = try await SliceIndex(of: QualifiedName(source), in: store)
             let tree = try await TreeSaver(session: session, store: store, slices: slices, progress: progress, added: added, isLive: isLive)
                 .save()
             try await slices.save(to: store)
@@ -197,13 +200,17 @@ package struct BackupJob: Sendable {
         }
         try await readLimits(of: source.id, into: &saved, client)
         do {
+            // They come first, so none is newer than the version that is saved as the newest.
+            if saved.kind == .volume {
+                saved.tagged = try await TaggedVersions(client, source.id).save { try await copy($0, isLive: false) }
+            }
             try await TreeSession.with(client, source.id, readOnly: true) { session in
                 let statistics = try await session.statistics()
                 saved.quotaBytes = statistics.maximumBytes
                 guard saved.kind == .volume else { return warnOfLargeClone(saved.name, statistics) }
-                saved.version = try await session.query(.sessionStatus) { if case .session(let status) = $0 { status } else { nil } }
-                    .version.rawValue
-                saved.tree = try await copy(session, isLive: false)
+                saved.version = try await session.version().rawValue
+                let known = saved.tagged.last { $0.version == saved.version }
+                saved.tree = if let known { known.tree } else { try await copy(session, isLive: false) }
             }
             if saved.kind == .volume { return saved }
             if cloning, let clone = try await freeze(source, client, store) {

@@ -39,6 +39,7 @@ enum StoreKey: Hashable, Sendable {
     case manifest(UInt64)
     /// The `DeletionNotice` of a bucket.
     case deletionNotice
+    case marker
 
     /// Parses the path of an object or a slice index.
     init?(path: String) {
@@ -54,6 +55,7 @@ enum StoreKey: Hashable, Sendable {
         case .slice(let digest): "slices/\(digest.hex.prefix(2))/\(digest.hex)"
         case .manifest(let number): "backups/\(number)"
         case .deletionNotice: "deletion.json"
+        case .marker: StoreMarker.name
         }
     }
 }

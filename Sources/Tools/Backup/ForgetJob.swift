@@ -115,7 +115,7 @@ private struct NeededKeys {
     mutating func add(_ manifest: Manifest) async throws {
         for saved in manifest.filesystems {
             keys.insert(SliceIndex.key(of: saved.name))
-            for page in saved.tree.pages where visited.insert(page).inserted {
+            for page in saved.trees.flatMap(\.pages) where visited.insert(page).inserted {
                 keys.insert(.object(page))
                 for entry in try await store.list(page, of: Entry.self) {
                     keys.formUnion(entry.extentPages.map(StoreKey.object))

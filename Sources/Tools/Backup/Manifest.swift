@@ -21,10 +21,7 @@ struct Manifest: Sendable, JSONEncodable {
         writer.key("filesystems")
         writer.array { writer in
             for saved in filesystems {
-                writer.object {
-                    saved.writeFields(to: &$0)
-                    if withTrees { $0.field("tree", strings: saved.tree.pages.map(\.hex)) }
-                }
+                writer.object { saved.writeFields(to: &$0, withTrees: withTrees) }
             }
         }
     }
@@ -77,6 +74,30 @@ struct SavedTree: Sendable {
     var digest: Digest { SHA256.hash(pages.flatMap(\.bytes)) }
 }
 
+extension SavedTree {
+    init(json: JSON) throws {
+        let pages = try json.strings("tree").map { (text: String) throws -> Digest in
+            guard let digest = Digest(hex: text) else { throw JSON.invalid("tree", "must list digests") }
+            return digest
+        }
+        self.init(pages: pages, files: try json.unsigned("files"), bytes: try json.unsigned("bytes"))
+    }
+
+    func writeFields(to writer: inout JSONWriter, withPages: Bool) {
+        writer.field("files", files)
+        writer.field("bytes", bytes)
+        writer.field("digest", digest.hex)
+        if withPages { writer.field("tree", strings: pages.map(\.hex)) }
+    }
+}
+
+/// A tagged version of a volume.
+struct TaggedTree: Sendable {
+    let tags: [String]
+    let version: UInt64
+    let tree: SavedTree
+}
+
 /// A file system's settings and content in a manifest.
 struct SavedFilesystem: Sendable {
     var kind: FilesystemKind
@@ -91,6 +112,10 @@ struct SavedFilesystem: Sendable {
     /// The version of a volume that was saved.
     var version: UInt64?
     var tree = SavedTree()
+    /// Oldest first.
+    var tagged: [TaggedTree] = []
+
+    var trees: [SavedTree] { tagged.map(\.tree) + [tree] }
 
     init(_ report: FilesystemReport) {
         kind = report.id.kind
@@ -117,14 +142,13 @@ struct SavedFilesystem: Sendable {
         quotaFiles = try json.optionalUnsigned("quota_files")
         retention = try RetentionChange(json: json)
         version = try json.optionalUnsigned("version")
-        let pages = try json.strings("tree").map { (text: String) throws -> Digest in
-            guard let digest = Digest(hex: text) else { throw JSON.invalid("tree", "must list digests") }
-            return digest
+        tree = try SavedTree(json: json)
+        tagged = try (json["tagged"] == nil ? [] : json.array("tagged")).map {
+            TaggedTree(tags: try $0.strings("tags"), version: try $0.unsigned("version"), tree: try SavedTree(json: $0))
         }
-        tree = SavedTree(pages: pages, files: try json.unsigned("files"), bytes: try json.unsigned("bytes"))
     }
 
-    func writeFields(to writer: inout JSONWriter) {
+    func writeFields(to writer: inout JSONWriter, withTrees: Bool) {
         writer.field("kind", kind.word)
         writer.field("environment", name.environment)
         writer.field("name", name.name)
@@ -138,12 +162,25 @@ struct SavedFilesystem: Sendable {
         writer.field("quota_files", quotaFiles)
         retention.writeFields(to: &writer)
         writer.field("version", version)
-        writer.field("files", tree.files)
-        writer.field("bytes", tree.bytes)
-        writer.field("digest", tree.digest.hex)
+        tree.writeFields(to: &writer, withPages: withTrees)
+        guard !tagged.isEmpty else { return }
+        writer.key("tagged")
+        writer.array { writer in
+            for saved in tagged {
+                writer.object {
+                    $0.field("tags", strings: saved.tags)
+                    $0.field("version", saved.version)
+                    saved.tree.writeFields(to: &$0, withPages: withTrees)
+                }
+            }
+        }
     }
 
-    var summary: String { "\(tree.files) \(tree.files == 1 ? "file" : "files"), \(Show.bytes(tree.bytes))" }
+    var summary: String {
+        let count = tagged.reduce(0) { $0 + $1.tags.count }
+        let tags = count == 0 ? "" : ", \(count) \(count == 1 ? "tag" : "tags")"
+        return "\(tree.files) \(tree.files == 1 ? "file" : "files"), \(Show.bytes(tree.bytes))\(tags)"
+    }
 }
 
 /// A file system's name with its environment.

@@ -92,7 +92,8 @@ package struct RestoreJob: Sendable {
                     operation, "'\(name.name)'", "invalid name",
                     hint: CatalogName.rule)
             }
-            let identity = SHA256.hash(saved.tree.digest.bytes + Array("\(saved.kind.word) \(name)".utf8))
+            let tagged = saved.tagged.map { " \($0.tags.joined(separator: ","))=\($0.tree.digest.hex)" }.joined()
+            let identity = SHA256.hash(saved.tree.digest.bytes + Array("\(saved.kind.word) \(name)\(tagged)".utf8))
             let staging = QualifiedName(environment: name.environment, name: Self.stagingPrefix + identity.hex.prefix(32))
             return Item(saved: saved, name: name, staging: staging)
         }
@@ -105,7 +106,9 @@ package struct RestoreJob: Sendable {
         let isResuming = items.contains { existing[$0.staging] != nil }
         for item in items {
             guard let found = existing[item.name] else { continue }
-            if isResuming, found.id.kind == item.saved.kind, try await mismatch(found.id, item, store, client) == nil { continue }
+            if isResuming, found.id.kind == item.saved.kind, try await mismatch(found.id, item.saved.tree, item, store, client) == nil {
+                continue
+            }
             throw CommandFailure(
                 operation, "'\(item.name)'", "it already exists", hint: "restore it under another name with --as, or delete it first",
                 exitCode: 2)
@@ -174,13 +177,14 @@ package struct RestoreJob: Sendable {
         if staging.region.name != item.saved.region {
             Terminal.error("warning: this cluster has no region \(item.saved.region); '\(item.name)' goes to \(staging.region.name)")
         }
-        try await TreeSession.with(client, staging.id, readOnly: false) { session in
-            let progress = ProgressLine("\(operation) \(item.name)", total: item.saved.tree.bytes)
-            defer { progress.end() }
-            try await TreeWriter(session: session, store: store, progress: progress, kind: item.saved.kind, isResuming: earlier != nil)
-                .write(item.saved.tree)
-        }
-        if let mismatch = try await mismatch(staging.id, item, store, client) {
+        try await TaggedVersions(client, staging.id).restore(item.saved) { tree in
+            try await TreeSession.with(client, staging.id, readOnly: false) { session in
+                let progress = ProgressLine("\(operation) \(item.name)", total: tree.bytes)
+                defer { progress.end() }
+                try await TreeWriter(session: session, store: store, progress: progress, kind: item.saved.kind, isResuming: earlier != nil)
+                    .write(tree)
+            }
+            guard let mismatch = try await mismatch(staging.id, tree, item, store, client) else { return }
             try await client.delete(staging.id)
             throw CommandFailure(
                 operation, "'\(item.name)'", "the restored copy failed verification and was deleted: \(mismatch.cause)",
@@ -216,13 +220,14 @@ package struct RestoreJob: Sendable {
         return try await client.createFilesystem(new)
     }
 
-    private func mismatch(_ filesystem: FilesystemID, _ item: Item, _ store: any BackupStore, _ client: APIClient) async throws -> Mismatch?
+    private func mismatch(_ filesystem: FilesystemID, _ tree: SavedTree, _ item: Item, _ store: any BackupStore, _ client: APIClient)
+        async throws -> Mismatch?
     {
-        let progress = ProgressLine("compare \(item.name)", total: item.saved.tree.bytes)
+        let progress = ProgressLine("compare \(item.name)", total: tree.bytes)
         defer { progress.end() }
         do {
             try await TreeSession.with(client, filesystem, readOnly: true) {
-                try await TreeComparison(session: $0, store: store, progress: progress).compare(item.saved.tree)
+                try await TreeComparison(session: $0, store: store, progress: progress).compare(tree)
             }
             return nil
         } catch let mismatch as Mismatch {

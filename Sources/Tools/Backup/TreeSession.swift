@@ -13,14 +13,16 @@ struct TreeSession: Sendable {
     let client: APIClient
     let id: SessionID
 
-    /// Runs `body` in a new session that caches nothing. On a volume, the session sees the newest version.
+    /// Runs `body` in a new session that caches nothing. On a volume, the session sees `version`, by default the newest.
     static func with<Result>(
-        _ client: APIClient, _ filesystem: FilesystemID, readOnly: Bool, _ body: (TreeSession) async throws -> Result
+        _ client: APIClient, _ filesystem: FilesystemID, readOnly: Bool, version: VersionID? = nil,
+        _ body: (TreeSession) async throws -> Result
     ) async throws -> Result {
-        let id = try await client.openSession(filesystem, options: SessionOptions(readOnly: readOnly, attributeCache: .zero))
+        let id = try await client.openSession(
+            filesystem, options: SessionOptions(readOnly: readOnly, version: version, attributeCache: .zero))
         let session = TreeSession(client: client, id: id)
         do {
-            if filesystem.kind == .volume { try await session.perform(.reload(.latest, discard: false)) }
+            if filesystem.kind == .volume, version == nil { try await session.perform(.reload(.latest, discard: false)) }
             let result = try await body(session)
             try? await client.closeSession(id)
             return result
@@ -56,6 +58,10 @@ struct TreeSession: Sendable {
             guard (error as? FileFailure)?.code == .notFound else { throw error }
             return nil
         }
+    }
+
+    func version() async throws -> VersionID {
+        try await query(.sessionStatus) { if case .session(let status) = $0 { status.version } else { nil } }
     }
 
     func statistics() async throws -> FilesystemStatistics {
