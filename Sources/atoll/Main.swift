@@ -26,7 +26,7 @@ struct Atoll: AsyncParsableCommand {
             CommandGroup(name: "Storage", subcommands: [NFS.self, Volume.self, DiskUsage.self, App.self, Environment.self]),
             CommandGroup(
                 name: "Mount",
-                subcommands: [MountVerb.self, UnmountVerb.self, Run.self, MountStats.self, MountProfileVerb.self, Explain.self]),
+                subcommands: [MountVerb.self, UnmountVerb.self, Run.self, MountStats.self, MountProfileVerb.self, Explain.self, CSI.self]),
             CommandGroup(name: "Backup", subcommands: [BackupCommand.self, RestoreCommand.self]),
             CommandGroup(
                 name: "Administration", subcommands: [NodeVerb.self, CollectGarbage.self, CA.self, Keys.self, Token.self, RouterVerb.self]),

@@ -62,6 +62,7 @@ import Testing
             "CLinux", "CFuse", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount", "Console",
             "PacketRouter", "LocalCluster", "FileCommands",
         ],
+        "CSIDriver": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", "MountHost"],
         "Experiments": [
             "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads", "Reports",
             "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost",

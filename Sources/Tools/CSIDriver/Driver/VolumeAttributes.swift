@@ -1,0 +1,56 @@
+import FileAPI
+import Primitives
+
+/// The `volumeAttributes` of an inline volume or a PersistentVolume. A pod's author chooses them, so none names a host or a local path.
+struct VolumeAttributes: Sendable {
+    private static let known = ["name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "commitEvery"]
+
+    /// The attributes without those that Kubernetes adds.
+    let given: [String: String]
+    let name: String
+    let kind: FilesystemKind
+    let environment: String
+    let creates: Bool
+    let subPath: FilePath
+    let version: VersionReference?
+    let follows: Bool
+    let followedTag: String?
+    let commitEvery: UInt64?
+    let isReadOnly: Bool
+
+    var label: String { "\(kind.word)/\(name)" }
+
+    /// `readOnly` is set if the pod or the claim asks for that.
+    init(_ context: [String: String], readOnly: Bool) throws {
+        let given = context.filter { !$0.key.hasPrefix("csi.storage.k8s.io/") && !$0.key.hasPrefix("storage.kubernetes.io/") }
+        func value<Value>(_ key: String, _ expected: String, _ parse: (String) -> Value?) throws -> Value? {
+            guard let text = given[key] else { return nil }
+            guard !text.isEmpty, let value = parse(text) else {
+                throw RPCError(.invalidArgument, "invalid attribute \(key): '\(text.prefix(100))'; expected \(expected)")
+            }
+            return value
+        }
+        if let unknown = given.keys.sorted().first(where: { !Self.known.contains($0) }) {
+            throw RPCError(.invalidArgument, "unknown attribute '\(unknown.prefix(100))'; expected \(Self.known.joined(separator: ", "))")
+        }
+        guard let name = try value("name", "the name of a file system", { $0.contains("/") || $0.utf8.count > 255 ? nil : $0 }) else {
+            throw RPCError(.invalidArgument, "the attribute 'name' is missing; set it to the name of a volume or network file system")
+        }
+        (self.given, self.name) = (given, name)
+        kind = try value("kind", "volume or nfs") { word in FilesystemKind.allCases.first { $0.word == word } } ?? .volume
+        environment = try value("environment", "the name of an environment") { $0 } ?? "main"
+        creates = try value("create", "true or false") { Bool($0) } ?? false
+        subPath = try value("subPath", "a path without '..'") { FilePath($0) } ?? .root
+        version = try value("version", "a version number or a tag") { VersionReference($0) }
+        let follow = try value("follow", "true, false or a tag") { VersionTag.isValid(name: $0) ? $0 : nil } ?? "false"
+        (follows, followedTag) = (follow != "false", Bool(follow) == nil ? follow : nil)
+        commitEvery = try value("commitEvery", "0 to 3600 whole seconds") { UInt64($0).flatMap { $0 <= 3_600 ? $0 : nil } }
+        isReadOnly = [try value("readOnly", "true or false") { Bool($0) } ?? false, readOnly, follows, version != nil].contains(true)
+        guard !follows || version == nil else {
+            throw RPCError(.invalidArgument, "the attributes version and follow exclude each other; remove one")
+        }
+        guard kind == .volume || !follows && version == nil && commitEvery == nil else {
+            throw RPCError(.invalidArgument, "the attributes version, follow and commitEvery are for volumes; remove them, or change kind")
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import APIClient
+import APISchema
+import FileAPI
+import FileService
+import Primitives
+
+/// Checks a volume's attributes against the cluster, and creates what they ask for.
+struct VolumeLookup {
+    let attributes: VolumeAttributes
+    let client: APIClient
+
+    /// The arguments of `atoll mount`. They name an id and a version number, so that a second mount shows the same data.
+    func mountArguments() async throws -> [String] {
+        let id = try await reporting("", missing: "correct the attribute 'name', or set create: \"true\"") { try await filesystem() }
+        let version = try await shownVersion(of: id)
+        let options = SessionOptions(readOnly: attributes.isReadOnly && !attributes.creates, version: version)
+        let session = try await reporting("", missing: "see `atoll volume history`") { try await client.session(on: id, options: options) }
+        try await session.closing { session async throws in
+            let status = try await reporting("", missing: "try again") { try await session.perform(.sessionStatus).value }
+            let mayWrite = if case .session(let status) = status { !status.readOnly } else { false }
+            guard mayWrite || attributes.isReadOnly else {
+                throw RPCError(
+                    .permissionDenied, "cannot mount \(attributes.label): the token is read-only; set readOnly, or use another token")
+            }
+            try await reporting(" at subPath \(attributes.subPath)", missing: "create it, or set create: \"true\"") {
+                try await checkSubPath(in: session, creating: attributes.creates && mayWrite)
+            }
+        }
+        var words = ["\(id.kind.word)/\(id)"]
+        if attributes.follows { words.append("--follow" + (attributes.followedTag.map { "=\($0)" } ?? "")) }
+        if attributes.isReadOnly { words.append("--read-only") }
+        if let version, !attributes.follows { words.append("--at=\(version)") }
+        if !attributes.subPath.isRoot { words.append("--sub-path=\(attributes.subPath)") }
+        if let seconds = attributes.commitEvery { words.append("--commit-every=\(seconds)") }
+        return words
+    }
+
+    /// It looks first, because a token for one file system may not create any.
+    private func filesystem() async throws -> FilesystemID {
+        let (kind, name, environment) = (attributes.kind, attributes.name, attributes.environment)
+        do throws(FileFailure) { return try await client.filesystem(kind: kind, environment: environment, name: name).id } catch {
+            if error.code == .notFound, error.object.hasPrefix("environment ") {
+                throw RPCError(error, "cannot mount \(attributes.label) in \(error.object)", missing: "correct the attribute 'environment'")
+            }
+            guard error.code == .notFound, attributes.creates else { throw error }
+        }
+        return try await client.createFilesystem(NewFilesystem(kind: kind, name: name, environment: environment, mode: .createIfMissing)).id
+    }
+
+    private func shownVersion(of id: FilesystemID) async throws -> VersionID? {
+        switch attributes.followedTag.map(VersionReference.tag) ?? attributes.version {
+        case nil: nil
+        case .number(let version)?: version
+        case .tag(let name)?:
+            try await reporting(" at tag '\(name)'", missing: "create it with `atoll volume tag`") {
+                try await client.tag(name, of: id, mayBeStale: attributes.follows).version
+            }
+        }
+    }
+
+    private func checkSubPath(in session: ServerSession, creating: Bool) async throws {
+        guard !attributes.subPath.isRoot else { return }
+        do {
+            let value = try await session.perform(.stat(path: attributes.subPath, followLinks: true)).value
+            guard case .attributes(let found) = value, found.type == .directory else {
+                throw FileFailure(.notDirectory, operation: "mount", object: "", cause: "it is not a directory")
+            }
+        } catch let failure as FileFailure where failure.code == .notFound && creating {
+            try await session.perform(.makeDirectory(path: attributes.subPath, mode: 0o755, parents: true))
+            if attributes.kind == .volume { try await session.perform(.commit(CommitOptions(message: "create a pod's sub-path"))) }
+        }
+    }
+
+    private func reporting<Value>(_ detail: String, missing: String, _ body: () async throws -> Value) async throws -> Value {
+        do { return try await body() } catch let failure as FileFailure {
+            throw RPCError(failure, "cannot mount \(attributes.label)\(detail)", missing: missing)
+        }
+    }
+}

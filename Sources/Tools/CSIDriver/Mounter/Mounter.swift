@@ -1,0 +1,197 @@
+import Console
+import Foundation
+import MountHost
+import NIOCore
+
+struct MounterSettings: Sendable {
+    /// Absolute, without symbolic links.
+    let directory: String
+    /// The cache options of `atoll mount`.
+    let cacheArguments: [String]
+
+    var volumes: String { directory + "/volumes" }
+    var caFile: String { directory + "/ca.pem" }
+}
+
+/// `atoll csi mounter`: runs the mounts of one machine, and replaces those that die. It is separate from the driver, so that restarting the
+/// driver ends no mount.
+package actor Mounter {
+    private static let capacity = 4_096
+
+    private struct Entry {
+        enum Activity { case idle, request, repair }
+
+        let mount: PodMount
+        let monitor: MountMonitor
+        var activity = Activity.idle
+        var nextRepair = ContinuousClock.now
+
+        init(_ mount: PodMount) { (self.mount, monitor) = (mount, MountMonitor(mount)) }
+    }
+
+    private let settings: MounterSettings
+    /// By target.
+    private var entries: [String: Entry] = [:]
+    private var isStopping = false
+
+    private init(_ settings: MounterSettings) throws {
+        self.settings = settings
+        for mount in try PodMount.stored(settings) { entries[mount.order.target] = Entry(mount) }
+    }
+
+    /// Runs until SIGTERM, and then commits every mount.
+    package static func run(socket: String, stateDirectory: String, cacheArguments: [String]) async throws {
+        guard geteuid() == 0 else { throw CommandFailure("csi mounter", "", "it needs root", hint: "run it in a privileged container") }
+        try MountPoint.requireFUSE()
+        try LocalFiles.makeDirectory(stateDirectory + "/volumes", mode: 0o700)
+        let settings = MounterSettings(directory: MountPoint(stateDirectory).path, cacheArguments: cacheArguments)
+        let lock = open(settings.directory + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard lock >= 0 else { throw LocalFiles.failure("write", stateDirectory) }
+        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+            throw CommandFailure("csi mounter", stateDirectory, "another mounter uses it", hint: "stop that one first")
+        }
+        setenv(MountRecord.folderVariable, settings.directory + "/records", 1)
+        let (mounter, stop) = (try Mounter(settings), StopRequest())
+        let listener = try await MounterSocket.listen(at: socket) { await mounter.reply(to: $0) }
+        Terminal.error("the mounter is listening on \(socket)")
+        let supervisor = Task { while (try? await Task.sleep(for: .milliseconds(250))) != nil { await mounter.supervise() } }
+        _ = await stop.wait()
+        supervisor.cancel()
+        try? await listener.close()
+        await mounter.stopAll()
+    }
+
+    private func reply(to request: MounterRequest) async -> MounterReply {
+        do {
+            guard !isStopping else { throw RPCError(.unavailable, "the Atoll mounter on this machine is stopping") }
+            if let pem = request.authorities, (try? LocalFiles.text(settings.caFile)) != pem {
+                try LocalFiles.write(pem, to: settings.caFile)
+            }
+            switch request.action {
+            case .confirm(let target, let identity, let token): try await confirm(target, identity, token: token)
+            case .publish(let order, let token): try await publish(order, token: token)
+            case .unpublish(let target): return try await unpublish(target)
+            case .statistics(let target): return await (try entry(target)).monitor.statistics()
+            }
+            return MounterReply()
+        } catch {
+            return MounterReply(error: RPCError(error))
+        }
+    }
+
+    private func entry(_ target: String) throws -> Entry {
+        guard let entry = entries[target] else { throw RPCError(.notFound, "no Atoll volume is published at \(target)") }
+        return entry
+    }
+
+    /// Gives the caller exclusive use of a mount, until it resets the activity.
+    private func claim(_ target: String) async throws -> PodMount {
+        let end = ContinuousClock.now + .seconds(60)
+        while entries[target]?.activity == .repair, .now < end { try await Task.sleep(for: .milliseconds(50)) }
+        let entry = try entry(target)
+        guard entry.activity == .idle else { throw RPCError(.aborted, "another operation on \(entry.mount.order.label) is in progress") }
+        entries[target]?.activity = .request
+        return entry.mount
+    }
+
+    private func confirm(_ target: String, _ identity: [String: String], token: String) async throws {
+        let mount = try await claim(target)
+        defer { entries[target]?.activity = .idle }
+        guard mount.order.identity == identity else {
+            throw RPCError(.alreadyExists, "\(target) is published already, as \(mount.order.label) with other attributes")
+        }
+        // A running mount's session belongs to its token, which a last commit therefore needs.
+        guard !mount.isPublished else { return }
+        _ = await mount.stop()
+        try mount.save(token: token)
+        try await mount.publish()
+    }
+
+    private func publish(_ order: MountOrder, token: String) async throws {
+        guard entries[order.target] == nil else { return try await confirm(order.target, order.identity, token: token) }
+        guard entries.count < Self.capacity else { throw RPCError(.resourceExhausted, "this machine has \(Self.capacity) Atoll mounts") }
+        let mount = PodMount(order, settings)
+        entries[order.target] = Entry(mount)
+        entries[order.target]?.activity = .request
+        do {
+            try mount.save(token: token)
+            try await mount.publish()
+            entries[order.target]?.activity = .idle
+            Terminal.error("\(mount): mounted")
+        } catch {
+            // The kubelet does not unpublish after every error, and no pod has used the mount.
+            _ = await mount.stop()
+            forget(mount)
+            throw error
+        }
+    }
+
+    private func unpublish(_ target: String) async throws -> MounterReply {
+        guard entries[target] != nil else {
+            try PodMount.detach(MountPoint(canonical: target))
+            return MounterReply()
+        }
+        let mount = try await claim(target)
+        do {
+            try await mount.unpublish()
+            forget(mount)
+            Terminal.error("\(mount): unmounted")
+            return MounterReply()
+        } catch {
+            (entries[target]!.activity, entries[target]!.nextRepair) = (.idle, .now + .seconds(60))
+            return MounterReply(error: RPCError(error), pod: mount.order.pod)
+        }
+    }
+
+    private func forget(_ mount: PodMount) {
+        entries.removeValue(forKey: mount.order.target)?.monitor.forwardLog()
+        mount.remove()
+    }
+
+    // MARK: Supervision
+
+    private func supervise() {
+        for (target, entry) in entries where entry.activity == .idle && !isStopping {
+            entry.monitor.forwardLog()
+            guard entry.nextRepair <= .now, !entry.mount.isServing else { continue }
+            entries[target]?.activity = .repair
+            Task { await repair(entry.mount) }
+        }
+    }
+
+    private func repair(_ mount: PodMount) async {
+        var pause = Duration.seconds(1)
+        do {
+            if mount.isOrphaned {
+                try await mount.unpublish()
+                return forget(mount)
+            } else if mount.isEnding {
+                // The node drops an idle session, so the commit must not depend on the kubelet's retries.
+                _ = await mount.stop()
+                pause = .seconds(60)
+            } else {
+                Terminal.error("\(mount): the mount process has ended; committing its staged changes and mounting again")
+                try await mount.publish()
+            }
+        } catch {
+            Terminal.error("\(mount): \(RPCError(error).message)")
+            pause = .seconds(10)
+        }
+        entries[mount.order.target]?.activity = .idle
+        entries[mount.order.target]?.nextRepair = .now + pause
+    }
+
+    /// The state and the targets stay, for the next mounter.
+    private func stopAll() async {
+        isStopping = true
+        await withTaskGroup(of: Void.self) { group in
+            for target in entries.keys { group.addTask { await self.stop(target) } }
+        }
+    }
+
+    private func stop(_ target: String) async {
+        while entries[target]?.activity == .request, (try? await Task.sleep(for: .milliseconds(50))) != nil {}
+        guard let mount = try? await claim(target), let failure = await mount.stop() else { return }
+        Terminal.error("\(mount): \(failure)")
+    }
+}

@@ -1,0 +1,43 @@
+import ArgumentParser
+import CSIDriver
+import Console
+
+struct CSI: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "csi", abstract: "Run the Kubernetes CSI driver, which lets pods mount file systems.",
+        discussion: "The chart atoll-csi runs both subcommands on every machine.",
+        subcommands: [CSIDriverCommand.self, CSIMounter.self], defaultSubcommand: CSIDriverCommand.self)
+}
+
+struct CSIDriverCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "driver", abstract: "Serve the kubelet's calls. This is the default subcommand.")
+
+    @Option(help: ArgumentHelp("Socket to listen on, in the kubelet's plugins_registry.", valueName: "path")) var socket: String
+    @Option(help: ArgumentHelp("That socket as the kubelet sees it (default: the same).", valueName: "path")) var kubeletSocket: String?
+    @Option(help: ArgumentHelp("Socket of `atoll csi mounter`.", valueName: "path")) var mounterSocket: String
+    @Option(help: ArgumentHelp("Name of this Kubernetes node.", valueName: "name")) var nodeId: String
+    @Option(help: ArgumentHelp("Address of the Atoll nodes in this region.", valueName: "address")) var endpoint: String
+    @Option(help: ArgumentHelp("CA certificate for an HTTPS endpoint.", valueName: "file")) var caFile: String?
+    @Option(help: ArgumentHelp("Name of the CSIDriver object.", valueName: "name")) var driverName = "csi.atoll.storage"
+    @Flag(help: "Report a failed last commit as an event of its pod. Needs a service account that may create events.") var events = false
+
+    func run() async throws {
+        let plugin = try NodePlugin(
+            name: driverName, version: BuildVersion.text, nodeID: nodeId, endpoint: endpoint, caFile: caFile, mounterSocket: mounterSocket,
+            events: events)
+        try await plugin.run(socket: socket, kubeletSocket: kubeletSocket ?? LocalFiles.absolute(socket))
+    }
+}
+
+struct CSIMounter: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mounter", abstract: "Run the pods' mounts, so that they outlast a restart of the driver.")
+
+    @Option(help: ArgumentHelp("Socket on which to serve the driver.", valueName: "path")) var socket: String
+    @Option(help: ArgumentHelp("Directory for the mounts' state and tokens. It must outlast this process.", valueName: "dir"))
+    var stateDir: String
+    @OptionGroup var cache: CacheOptions
+
+    func run() async throws { try await Mounter.run(socket: socket, stateDirectory: stateDir, cacheArguments: cache.words) }
+}
