@@ -279,7 +279,7 @@ def test_a_load_balancer_is_retried_before_every_hidden_node_has_been(closed_por
     """A connection to a hidden node takes seconds to time out, so trying them all would use up the time for retries."""
     hidden = [Node(f"hidden-{number}:1", "us-east-1") for number in range(10)]
     transport = Transport(Nodes([Node("balancer:1", None), *hidden], None), "token", 30)
-    transport._learned_at = float("inf")
+    transport.nodes.learned_at = float("inf")
     tried = []
 
     def attempt(node):

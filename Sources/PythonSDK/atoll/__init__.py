@@ -12,7 +12,19 @@ from .cloud_bucket_mount import CloudBucketMount
 from .exception import Error
 from .functions import Function, FunctionCall
 from .network_file_system import NetworkFileSystem, SharedVolume
-from .records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version, VolumeInfo
+from .records import (
+    Change,
+    Conflict,
+    FileEntry,
+    FileEntryType,
+    ImportResult,
+    Receipt,
+    RegionInfo,
+    Version,
+    VolumeInfo,
+    VolumeRegions,
+    WarmResult,
+)
 from .retries import Retries
 from .secret import Secret
 from .volume import Volume
@@ -31,8 +43,10 @@ __all__ = [
     "FileEntryType",
     "Function",
     "FunctionCall",
+    "ImportResult",
     "NetworkFileSystem",
     "Receipt",
+    "RegionInfo",
     "Retries",
     "Secret",
     "SharedVolume",
@@ -41,6 +55,8 @@ __all__ = [
     "Volume",
     "VolumeInfo",
     "VolumeMount",
+    "VolumeRegions",
+    "WarmResult",
     "Watch",
     "enable_output",
     "exception",

@@ -105,6 +105,10 @@ class Binding:
             raise InvalidError(f"{record.label} exists but has version v{record.version}, not v{version}")
         if self.kind == "nfs" and region not in (None, record.region):
             raise InvalidError(f"{record.label} exists but its primary region is {record.region}, not {region}")
+        wanted = self.fields.get("replicate_to", []), self.fields.get("on_demand", [])
+        if any(wanted) and wanted != (sorted(record.replicate_to), sorted(record.on_demand)):
+            present = f"replicate_to={list(record.replicate_to) or 'all'!r} and on_demand={list(record.on_demand)}"
+            raise InvalidError(f"{record.label} exists but has {present}; omit the regions, or change them with set_regions()")
 
     def _create_anonymous(self) -> catalog.Record:
         what = catalog.CLASS_NAMES[self.kind]

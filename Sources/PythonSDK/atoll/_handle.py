@@ -16,7 +16,7 @@ from ._api.lease import Lease
 from ._binding import Binding, active_client
 from ._output import Progress, ProgressCallback
 from .client import Client
-from .exception import ExecutionError, InvalidError
+from .exception import ExecutionError, InvalidError, PermissionDeniedError
 from .records import VolumeInfo
 
 
@@ -178,7 +178,7 @@ class Handle:
 
     def _resolve(self, version: int | str) -> int:
         record = self._record()
-        return tags.resolve(self._binding.connect()._transport, record, version)
+        return tags.resolve(Files(self._binding.connect()._transport, record).transport, record, version)
 
     def _pinned_version(self) -> int | None:
         version = self._options.version
@@ -196,7 +196,17 @@ class Handle:
         return Files(self._binding.connect()._transport, record, self._pinned_version())
 
     def _prepare_mount(self) -> _mounts.Source:
-        source, files = _mounts.Source(self._record(), self._pinned_options()), self._files()
+        files = self._files()
+        try:
+            return self._prepare_mount_through(files)
+        except PermissionDeniedError:
+            if not files.record.restricted_to:
+                raise
+        # This client may be outside the volume's regions although the mount is inside.
+        return self._prepare_mount_through(dataclasses.replace(files, transport=files.transport.within(*files.record.restricted_to)))
+
+    def _prepare_mount_through(self, files: Files) -> _mounts.Source:
+        source = _mounts.Source(files.record, self._pinned_options())
         if isinstance(tag := self._options.follow, str):
             # A follower can start in a region that is cut off.
             files = dataclasses.replace(files, version=tags.resolve(files.transport, files.record, tag, stale=True))

@@ -3,6 +3,7 @@
 import os
 import posixpath
 import re
+from collections.abc import Sequence
 from typing import TypeAlias
 
 from .exception import InvalidError
@@ -11,6 +12,8 @@ from .records import Receipt, Version
 PathLike: TypeAlias = str | os.PathLike[str]
 # A string is a tag.
 VersionLike: TypeAlias = int | str | Receipt | Version
+# A string is one region, or "all" for `replicate_to`.
+Regions: TypeAlias = str | Sequence[str] | None
 
 _PLAIN = re.compile(r"[A-Za-z0-9_.-]{1,64}")
 _ID = re.compile(r"(sv|vo|ap)-[A-Za-z0-9]{22}")
@@ -65,6 +68,27 @@ def version_number(version: object, expected: str = "a version number") -> int:
 
 def version_or_tag(version: VersionLike) -> int | str:
     return version if isinstance(version, str) and is_tag(version) else version_number(version, "an integer, a tag")
+
+
+def region_fields(replicate_to: object, on_demand: object) -> dict[str, object]:
+    """The API's fields. It reads an empty `replicate_to` as all regions, which a list that is empty by mistake must not select."""
+    fields: dict[str, object] = {}
+    if replicate_to == "all":
+        fields["replicate_to"] = []
+    elif replicate_to is not None:
+        fields["replicate_to"] = _region_list(replicate_to, "replicate_to")
+        if not fields["replicate_to"]:
+            raise InvalidError("invalid replicate_to: name at least one region, or pass 'all'")
+    if on_demand is not None:
+        fields["on_demand"] = _region_list(on_demand, "on_demand")
+    return fields
+
+
+def _region_list(value: object, what: str) -> list[str]:
+    names = [value] if isinstance(value, str) else value
+    if not isinstance(names, Sequence) or not all(isinstance(name, str) and name and name.isprintable() for name in names):
+        raise InvalidError(f"invalid {what} {value!r:.100}: expected a region or a list of regions")
+    return sorted(set(names))
 
 
 def check_number(value: int, what: str, least: int, most: int | None = None) -> int:

@@ -32,11 +32,16 @@ class Objects(Generic[H]):
         environment_name: str | None = None,
         client: Client | None = None,
         experimental_options: Mapping[str, object] | None = None,
+        replicate_to: _names.Regions = None,
+        on_demand: _names.Regions = None,
     ) -> None:
         """Create a file system. `experimental_options` sets creation fields of the HTTP API, such as `region` or `quota_bytes`."""
         if version is not None and self._kind == "nfs":
             raise InvalidError("a NetworkFileSystem has no version; remove the argument")
-        fields = creation_fields(experimental_options, version=version)
+        regions = _names.region_fields(replicate_to, on_demand)
+        if regions and self._kind == "nfs":
+            raise InvalidError("a NetworkFileSystem is stored in its primary region only; remove replicate_to and on_demand")
+        fields = creation_fields(experimental_options, version=version) | regions
         if allow_existing:
             self._type._named(name, environment_name, True, client, fields)._record()
         else:

@@ -1,5 +1,6 @@
 """Finds and runs the `atoll` program, which provides local clusters and mounts."""
 
+import contextlib
 import functools
 import os
 import shlex
@@ -8,6 +9,7 @@ import subprocess
 import sys
 from collections.abc import Mapping, Sequence
 
+from . import _threads
 from .exception import ExecutionError, TimeoutError
 
 
@@ -53,6 +55,32 @@ def run(
         raise TimeoutError(f"cannot {purpose}: `atoll {arguments[0]}` did not finish within {timeout:g} s") from None
     except OSError as error:
         raise ExecutionError(f"cannot {purpose}: cannot execute {program}: {error.strerror}") from None
+
+
+def run_interruptibly(
+    purpose: str, arguments: Sequence[str], *, env: Mapping[str, str], stop_timeout: float
+) -> subprocess.CompletedProcess[str]:
+    """Run without a time limit. After Ctrl-C or cancellation the program gets SIGTERM, and `stop_timeout` seconds to exit."""
+    command, pipe = [find(purpose), *arguments], subprocess.PIPE
+    try:
+        # In the terminal's session it would get Ctrl-C too, and a second signal skips its clean-up.
+        process = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, errors="replace", env=env, start_new_session=True
+        )
+    except OSError as error:
+        raise ExecutionError(f"cannot {purpose}: cannot execute {command[0]}: {error.strerror}") from None
+    with process, contextlib.ExitStack() as stack:
+        stack.callback(process.kill)
+        try:
+            while True:
+                _threads.checkpoint()
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    stdout, stderr = process.communicate(timeout=0.1)
+                    return subprocess.CompletedProcess(command, process.returncode, stdout, stderr)
+        finally:
+            process.terminate()
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(stop_timeout)
 
 
 def complaint(stderr: str) -> str:

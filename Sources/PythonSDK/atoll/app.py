@@ -91,8 +91,9 @@ class App:
     ) -> _Decorator:
         """Decorator for a function that runs in worker processes, with file systems mounted at the given paths.
 
-        Without `region`, workers are spread over all regions. `timeout` limits each attempt (default 300 s). `max_containers` limits
-        the workers, and `scaledown_window` is how long an idle one is kept (default 60 s). `serialized` is accepted but never needed.
+        Without `region`, workers are spread over all regions that their volumes allow. `timeout` limits each attempt (default 300 s).
+        `max_containers` limits the workers, and `scaledown_window` is how long an idle one is kept (default 60 s).
+        `serialized` is accepted but never needed.
         """
         if _without_parentheses is not None:
             raise InvalidError("@app.function needs parentheses: write @app.function()")

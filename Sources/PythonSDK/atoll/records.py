@@ -1,6 +1,7 @@
 """Plain values that the SDK returns."""
 
 import enum
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -79,3 +80,44 @@ class Change:
     path: str
     size: int
     renamed_from: str | None = None
+
+
+@dataclass(frozen=True)
+class RegionInfo:
+    """A volume in one region. `role` is replicated, on_demand or leaving. `cached_bytes` is measured in on-demand regions only."""
+
+    role: str
+    copies: int
+    nodes: int
+    cached_bytes: int | None
+
+
+@dataclass(frozen=True)
+class VolumeRegions:
+    """Where a volume is. An empty `replicate_to` means all regions that are not on demand. While `changing`, content is still moving."""
+
+    replicate_to: tuple[str, ...]
+    on_demand: tuple[str, ...]
+    home: str
+    changing: bool
+    regions: Mapping[str, RegionInfo]
+
+
+@dataclass(frozen=True)
+class WarmResult:
+    """The files that `Volume.warm` read. `cache_bytes` is the capacity of an on-demand region's cache."""
+
+    version: int
+    files: int
+    bytes: int
+    cache_bytes: int | None
+
+
+@dataclass(frozen=True)
+class ImportResult:
+    """The result of `Volume.import_bucket`. `files` counts those that were added or replaced."""
+
+    version: int
+    files: int
+    unchanged: int
+    copied_bytes: int

@@ -1,12 +1,13 @@
-"""Volumes: replicated to every region, with changes published by commits."""
+"""Volumes: replicated across regions, with changes published by commits."""
 
 import dataclasses
+import time
 from collections.abc import Generator, Mapping, Sequence
 from typing import ClassVar
 
-from . import _mount_lookup, _mounts, _names, _unsupported, volume_mount
+from . import _bucket_import, _mount_lookup, _mounts, _names, _threads, _unsupported, volume_mount
 from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
-from ._api import decode, tags
+from ._api import decode, placement, tags
 from ._api.files import Files
 from ._api.session import CommitOptions
 from ._api.transport import JSON
@@ -18,14 +19,15 @@ from ._objects import Objects
 from ._output import ProgressCallback
 from ._watch import Watch
 from .client import Client
-from .exception import InvalidError, ResourceExhaustedError
-from .records import Change, Conflict, FileEntry, FileEntryType, Receipt, Version
+from .exception import InvalidError, ResourceExhaustedError, TimeoutError
+from .records import Change, Conflict, FileEntry, FileEntryType, ImportResult, Receipt, Version, VolumeRegions, WarmResult
+from .secret import Secret
 
 __all__ = ["BatchUpload", "FileEntry", "FileEntryType", "Volume"]
 
 
 class Volume(Handle):
-    """A file system with local reads and writes in every region.
+    """A file system with local reads and writes in each of its regions: by default, all.
 
     A mount shows a snapshot and its own changes. `commit` publishes those changes, and `reload` brings in other mounts' commits.
     """
@@ -42,9 +44,16 @@ class Volume(Handle):
         version: int | None = None,
         create_options: Mapping[str, Mapping[str, object]] | None = None,
         client: Client | None = None,
+        replicate_to: _names.Regions = None,
+        on_demand: _names.Regions = None,
     ) -> "Volume":
-        """A lazy handle. A missing volume raises `NotFoundError` at first use, unless `create_if_missing` is set."""
-        return Volume._named(name, environment_name, create_if_missing, client, _fields(version, create_options))
+        """A lazy handle. A missing volume raises `NotFoundError` at first use, unless `create_if_missing` is set.
+
+        `replicate_to` names the only regions that store it. Those in `on_demand` get its metadata, and cache the content that they read.
+        An existing volume with other regions raises `InvalidError`.
+        """
+        fields = _fields(version, create_options) | _names.region_fields(replicate_to, on_demand)
+        return Volume._named(name, environment_name, create_if_missing, client, fields)
 
     @Immediate
     @staticmethod
@@ -53,9 +62,13 @@ class Volume(Handle):
         environment_name: str | None = None,
         version: int | None = None,
         create_options: Mapping[str, Mapping[str, object]] | None = None,
+        *,
+        replicate_to: _names.Regions = None,
+        on_demand: _names.Regions = None,
     ) -> "Context[Volume]":
         """An empty volume that is deleted when the `with` block or the process ends."""
-        return Context(Volume._ephemeral(client, environment_name, _fields(version, create_options)))
+        fields = _fields(version, create_options) | _names.region_fields(replicate_to, on_demand)
+        return Context(Volume._ephemeral(client, environment_name, fields))
 
     @Blocking
     @staticmethod
@@ -228,11 +241,75 @@ class Volume(Handle):
         return Watch(self._files, _names.check_tag(tag), None if after is None else _names.check_number(after, "cursor", 0, 2**63 - 1))
 
     @blocking
-    def clone(self, name: str, *, environment_name: str | None = None) -> "Volume":
-        """A new volume with the content of the newest version, or of the one that `at` selected. History and tags are not copied."""
+    def clone(
+        self, name: str, *, environment_name: str | None = None, replicate_to: _names.Regions = None, on_demand: _names.Regions = None
+    ) -> "Volume":
+        """A new volume with the content of the newest version, or of the one that `at` selected. History and tags are not copied.
+
+        The clone inherits the regions. It may have fewer, but none that this volume excludes.
+        """
+        regions = _names.region_fields(replicate_to, on_demand)
         _names.check_name(name, "Volume")
         files, client = self._files(), self._binding.connect()
-        return Volume._hydrated(files.clone(name, client._resolve_environment(environment_name or self._binding.environment)), client)
+        environment = client._resolve_environment(environment_name or self._binding.environment)
+        return Volume._hydrated(files.clone(name, environment, regions), client)
+
+    @blocking
+    def regions(self) -> VolumeRegions:
+        """The regions that store or cache the volume. It works from any region."""
+        record = self._record()
+        return self._remember(placement.regions(self._binding.connect()._transport, record))
+
+    @blocking
+    def set_regions(
+        self,
+        *,
+        replicate_to: _names.Regions = None,
+        on_demand: _names.Regions = None,
+        home: str | None = None,
+        wait: bool = False,
+        timeout: float | None = None,
+    ) -> VolumeRegions:
+        """Change the regions while the volume is in use. None keeps a value; `replicate_to="all"` and `on_demand=[]` reset theirs.
+
+        Mounts in a removed region lose their uncommitted changes. With `wait`, the call returns once the content has moved, or raises
+        `TimeoutError` after `timeout` seconds.
+        """
+        fields = _names.region_fields(replicate_to, on_demand) | ({} if home is None else {"home": home})
+        if timeout is not None and not (wait and isinstance(timeout, (int, float)) and timeout >= 0):
+            raise InvalidError(f"invalid timeout {timeout!r:.100}: expected 0 or more seconds, together with wait=True")
+        self._check_writable()
+        record, start = self._record(), time.monotonic()
+        report = self._remember(placement.change(self._binding.connect()._transport, record, fields))
+        while wait and report.changing:
+            if timeout is not None and time.monotonic() - start >= timeout:
+                raise TimeoutError(f"the content of {record.label} has not moved within {timeout:g} s; the move continues, see regions()")
+            _threads.sleep(0.25)
+            report = self.regions()
+        return report
+
+    @blocking
+    def warm(self, path: _names.PathLike = "/", *, region: str | None = None, progress_cb: ProgressCallback | None = None) -> WarmResult:
+        """Bring a file or directory into the caches of a region, by default the client's. No content passes through this process."""
+        remote = _names.normal_path(path)
+        files = self._files()
+        if region is not None and region not in (known := self._binding.connect().regions):
+            raise InvalidError(f"unknown region {region!r}; the cluster has {', '.join(known)}")
+        return placement.warm(files.transport.within(region), files.record, remote, files.version, progress_cb)
+
+    @blocking
+    def import_bucket(self, url: str, path: _names.PathLike = "/", *, message: str = "", secret: Secret | None = None) -> ImportResult:
+        """Copy the objects below s3://BUCKET/PREFIX into a directory, as one version. Call it again to resume, or to copy changes.
+
+        It runs the `atoll` program with this process's AWS variables and profile. The `AWS_` variables of `secret` override them.
+        """
+        remote = _names.normal_path(path)
+        if not isinstance(url, str) or not url.startswith("s3://") or "\0" in url:
+            raise InvalidError(f"invalid url {url!r:.100}: expected s3://BUCKET or s3://BUCKET/PREFIX")
+        files = self._writable_files()
+        # A deleted volume or a refused client raises its own exception here. The program would report only text.
+        files.stat("/")
+        return _bucket_import.run(self._binding.connect(), files.record, url, remote, message, secret)
 
     @blocking
     def diff(self, old: _names.VersionLike, new: _names.VersionLike) -> list[Change]:
@@ -260,6 +337,11 @@ class Volume(Handle):
         """Commit a new version with the content of a past one."""
         number = self._resolve(_names.version_or_tag(version))
         return decode.receipt(self._writable_files().in_session(lambda session: session.perform("rollback", to=number), is_safe=False))
+
+    def _remember(self, report: VolumeRegions) -> VolumeRegions:
+        """Failover and the placement of workers follow the handle's record."""
+        self._binding.record = dataclasses.replace(self._record(), replicate_to=report.replicate_to, on_demand=report.on_demand)
+        return report
 
     def _check_writable(self) -> None:
         if self._refuses_writes or self._options.version is not None:

@@ -3,11 +3,11 @@
 import os
 import uuid
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal, TypeAlias
 
-from ..exception import InvalidError, NotFoundError
+from ..exception import ExecutionError, InvalidError, NotFoundError
 from . import decode, errors
 from .transport import JSON, Request, Transport
 
@@ -29,6 +29,14 @@ class Record:
     version: int | None
     created_at: datetime
     created_by: str
+    # As last read. They can change, so they are no part of a record's identity.
+    replicate_to: tuple[str, ...] = field(default=(), compare=False)
+    on_demand: tuple[str, ...] = field(default=(), compare=False)
+
+    @property
+    def restricted_to(self) -> tuple[str, ...]:
+        """The regions whose nodes serve it. Empty if all do."""
+        return self.replicate_to + self.on_demand if self.replicate_to else ()
 
     @property
     def label(self) -> str:
@@ -37,7 +45,10 @@ class Record:
     @staticmethod
     def decode(value: JSON) -> "Record":
         created = decode.moment(value["created_at_ns"])
-        return Record(value["id"], value["kind"], value["name"], value["region"], value.get("version"), created, value["created_by"])
+        regions = tuple(value.get("replicate_to", ())), tuple(value.get("on_demand", ()))
+        return Record(
+            value["id"], value["kind"], value["name"], value["region"], value.get("version"), created, value["created_by"], *regions
+        )
 
 
 def idempotency_key() -> dict[str, str]:
@@ -73,11 +84,24 @@ def by_id(transport: Transport, id: str) -> Record:
 def create(transport: Transport, kind: Kind, fields: JSON) -> Record:
     """The root directory belongs to this user, who could not write in a mount otherwise."""
     body = {"kind": kind, "root_owner": os.geteuid(), "root_group": os.getegid(), **fields}
-    if transport.nodes.region is not None:
+    region = transport.nodes.region
+    if region is not None and region in (fields.get("replicate_to") or [region]) and region not in fields.get("on_demand", ()):
         # Otherwise it would live wherever the request has failed over to.
-        body.setdefault("region", transport.nodes.region)
+        body.setdefault("region", region)
     subject = f"create {CLASS_NAMES[kind]} {fields['name']!r}" if "name" in fields else f"create an ephemeral {CLASS_NAMES[kind]}"
-    return Record.decode(transport.call(Request("POST", "/filesystems", subject, json=body, headers=idempotency_key())))
+    return confirm_regions(
+        transport, fields, transport.call(Request("POST", "/filesystems", subject, json=body, headers=idempotency_key()))
+    )
+
+
+def confirm_regions(transport: Transport, fields: JSON, report: JSON) -> Record:
+    """An older node may ignore the regions of a new volume, which would then be stored everywhere."""
+    record = Record.decode(report)
+    if (fields.get("replicate_to") or fields.get("on_demand")) and not (record.replicate_to or record.on_demand):
+        if report.get("created"):
+            delete(transport, record)
+        raise ExecutionError(f"cannot create {record.label}: the node's version cannot restrict regions; upgrade the cluster")
+    return record
 
 
 def listing(transport: Transport, kind: Kind | None, environment: str, created_before_ns: int | None = None) -> Iterator[Record]:

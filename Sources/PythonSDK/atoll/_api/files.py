@@ -57,6 +57,11 @@ class Files:
     record: catalog.Record
     version: int | None = None
 
+    def __post_init__(self) -> None:
+        # A node elsewhere would refuse an upload only after its bytes had left the volume's regions.
+        if self.record.restricted_to and self.transport.regions is None:
+            object.__setattr__(self, "transport", self.transport.within(None, *self.record.restricted_to))
+
     def walk(self, path: str, depth: int | None = None, *, session: Session | None = None) -> Generator[tuple[str, JSON], None, None]:
         """The paths and attributes below a directory, `depth` levels deep. A file, or depth 0, yields the path itself.
 
@@ -156,11 +161,12 @@ class Files:
     def make_directories(self, path: str) -> Receipt | None:
         return self.change(lambda session: session.make_directories(path), is_idempotent=True)
 
-    def clone(self, name: str, environment: str) -> catalog.Record:
-        fields = {"kind": self.record.kind, "name": name, "environment": environment, "version": self.version}
+    def clone(self, name: str, environment: str, regions: JSON) -> catalog.Record:
+        fields = {"kind": self.record.kind, "name": name, "environment": environment, "version": self.version, **regions}
         body = {key: value for key, value in fields.items() if value is not None}
         request = Request("POST", f"/filesystems/{self.record.id}/clones", f"clone {self.record.label} as {name!r}", json=body, timeout=600)
-        return catalog.Record.decode(self._retrying(lambda node: self.transport.send(node, request), is_safe=False))
+        report = self._retrying(lambda node: self.transport.send(node, request), is_safe=False)
+        return catalog.confirm_regions(self.transport, regions, report)
 
     def change(self, action: Callable[[Session], object], *, is_idempotent: bool = False) -> Receipt | None:
         """Run `action` in a session. On a volume it is one commit, made exactly once.

@@ -1,10 +1,11 @@
 """Chooses the node that gets the next request."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 from .. import _fork
+from ..exception import ServiceError
 
 _PENALTY_S = 60
 
@@ -34,17 +35,30 @@ class Nodes:
         self._failed_at: dict[str, float] = {}
         self._lock = _fork.lock()
         self.region = region
+        self.learned_at: float | None = None
         self._home = region or next(iter(self._nodes.values())).region
+
+    @property
+    def home(self) -> str | None:
+        """The client's region: the chosen one, or else that of the first node, once it is known."""
+        return self._home
 
     def known(self) -> tuple[Node, ...]:
         with self._lock.get():
             return tuple(self._nodes.values())
 
-    def best(self) -> str:
+    def best(self, regions: Collection[str | None] | None = None) -> str:
+        """With `regions`, only their nodes are candidates. None among them is the client's own region."""
         horizon = time.monotonic() - _PENALTY_S
         with self._lock.get():
+            candidates = list(self._nodes.values())
+            if regions is not None:
+                allowed = {region or self._home for region in regions}
+                candidates = [node for node in candidates if (node.region or self._home) in allowed]
+                if not candidates:
+                    raise ServiceError(f"no node of {', '.join(sorted(map(str, allowed)))} is known; see `atoll status`")
             return min(
-                self._nodes.values(),
+                candidates,
                 key=lambda node: (max(self._failed_at.get(node.address, horizon), horizon), self._is_remote(node)),
             ).address
 
@@ -69,6 +83,7 @@ class Nodes:
     def learn(self, members: Iterable[Member], answering_region: str | None) -> None:
         with self._lock.get():
             self._home = self._home or answering_region
+            self.learned_at = time.monotonic()
             for member in members:
                 self._nodes[member.address] = Node(member.address, member.region)
                 if not member.is_alive:

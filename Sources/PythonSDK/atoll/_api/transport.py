@@ -1,6 +1,7 @@
 """HTTP requests, with retries and failover between nodes."""
 
 import contextlib
+import copy
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -44,9 +45,15 @@ class Transport:
     def __init__(self, nodes: Nodes, token: str, retry_for: float, ca_file: str | None = None) -> None:
         self.nodes = nodes
         self._retry_for = retry_for
-        self._learned_at: float | None = None
+        self.regions: tuple[str | None, ...] | None = None
         self._needs_tls = nodes.known()[0].address.startswith(tls.SCHEME)
         self._connections = _fork.PerProcess(lambda: Connections(token, ca_file))
+
+    def within(self, *regions: str | None) -> "Transport":
+        """A view that fails over only among the nodes of these regions. None is the client's own region."""
+        view = copy.copy(self)
+        view.regions = regions
+        return view
 
     def call(self, request: Request) -> JSON:
         """Send a request that is safe to repeat."""
@@ -144,7 +151,6 @@ class Transport:
         if self.nodes.region is not None and self.nodes.region not in regions:
             raise InvalidError(f"unknown region {self.nodes.region!r}; the cluster has {', '.join(regions)}")
         self.nodes.learn(members, next((entry["region"] for entry in entries if entry["id"] == view["node"]), None))
-        self._learned_at = time.monotonic()
         return members
 
 
@@ -162,11 +168,11 @@ class Retry:
         self._refused: set[str] = set()
 
     def next_node(self) -> str:
-        learned_at = self._transport._learned_at
+        learned_at = self._transport.nodes.learned_at
         # The other nodes must be known before the current one fails.
         if self._deadline is None and (learned_at is None or time.monotonic() - learned_at > _MEMBERS_MAX_AGE_S):
             self._transport.members()
-        return self._transport.nodes.best()
+        return self._transport.nodes.best(self._transport.regions)
 
     def failed(self, node: str, error: Exception) -> None:
         """Wait before the next attempt, or raise if time is up."""

@@ -113,7 +113,7 @@ class AppRun:
             if self._ending is not None:
                 self._ending.unwrap()
             if key not in self._pools:
-                spread = len(self._regions.matching(settings.regions))
+                spread = len(self._regions.matching(settings.regions, (source.record for _, source in settings.mounts)))
                 size = settings.max_workers or max(spread, min(os.cpu_count() or 1, _DEFAULT_WORKERS_MAX))
                 self._pools[key] = Pool(settings, size, lambda: self._start_worker(settings), self._stop_worker)
             return self._pools[key].submit(arguments, callers)
@@ -129,7 +129,7 @@ class AppRun:
             return failed
 
     def _start_worker(self, settings: Settings) -> Worker:
-        region = self._regions.choose(settings.regions)
+        region = self._regions.choose(settings.regions, (source.record for _, source in settings.mounts))
         records = {function._tag: function._records() for function in list(self._functions)}
         setup = Setup(self.client._for_child(region, self._environment), settings, self._pickles[settings], records, sys.argv)
         variables = self.client._child_variables(region)

@@ -1,0 +1,32 @@
+"""Runs `atoll volume import`. It has no HTTP route, because nodes take no bucket credentials from clients."""
+
+import json
+
+from . import _program
+from ._api import catalog
+from .client import Client
+from .exception import ExecutionError
+from .records import ImportResult
+from .secret import Secret
+
+# An interrupted import takes up to 30 s to commit its checkpoint.
+_STOP_TIMEOUT_S = 40
+
+
+def run(client: Client, record: catalog.Record, url: str, path: str, message: str, secret: Secret | None) -> ImportResult:
+    subject = f"import {url} into {record.label}"
+    region = client._transport.nodes.home if record.restricted_to else client._region
+    variables = client._child_variables(region)
+    if secret is not None:
+        values = {name: value for name, value in secret._values().items() if name.startswith("AWS_")}
+        if "AWS_ACCESS_KEY_ID" in values:
+            # The caller's token belongs to another key.
+            variables.pop("AWS_SESSION_TOKEN", None)
+        variables.update(values)
+    options = [f"--{name}={value}" for name, value in (("region", region), ("message", message)) if value]
+    arguments = ["volume", "import", record.id, url, path, "--json", *options]
+    result = _program.run_interruptibly(subject, arguments, env=variables, stop_timeout=_STOP_TIMEOUT_S)
+    if result.returncode != 0:
+        raise ExecutionError(f"cannot {subject}: {_program.complaint(result.stderr)}")
+    report = json.loads(result.stdout)
+    return ImportResult(report["version"], report["files"], report["unchanged"], report["copied_bytes"])
