@@ -93,6 +93,9 @@ static const unsigned char fs_place_js[] = {
 static const unsigned char fs_preview_js[] = {
 #embed "static/fs-preview.js"
 };
+static const unsigned char fs_regions_js[] = {
+#embed "static/fs-regions.js"
+};
 static const unsigned char fs_replication_js[] = {
 #embed "static/fs-replication.js"
 };
@@ -128,6 +131,9 @@ static const unsigned char overview_css[] = {
 };
 static const unsigned char overview_js[] = {
 #embed "static/overview.js"
+};
+static const unsigned char region_picker_js[] = {
+#embed "static/region-picker.js"
 };
 static const unsigned char storage_create_js[] = {
 #embed "static/storage-create.js"
@@ -214,6 +220,7 @@ static const atoll_asset assets[] = {
     ASSET("static/fs-paths.js", fs_paths_js),
     ASSET("static/fs-place.js", fs_place_js),
     ASSET("static/fs-preview.js", fs_preview_js),
+    ASSET("static/fs-regions.js", fs_regions_js),
     ASSET("static/fs-replication.js", fs_replication_js),
     ASSET("static/fs-uploads.js", fs_uploads_js),
     ASSET("static/layout.js", layout_js),
@@ -226,6 +233,7 @@ static const atoll_asset assets[] = {
     ASSET("static/overview-regions.js", overview_regions_js),
     ASSET("static/overview.css", overview_css),
     ASSET("static/overview.js", overview_js),
+    ASSET("static/region-picker.js", region_picker_js),
     ASSET("static/storage-create.js", storage_create_js),
     ASSET("static/storage-lists.js", storage_lists_js),
     ASSET("static/storage.css", storage_css),

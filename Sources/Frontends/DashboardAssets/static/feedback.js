@@ -20,9 +20,10 @@ export function emptyState(symbol, title, ...children) {
 
 /**
  * Asks before a destructive action, and runs it. A failure is shown in the dialog. Resolves to whether the action succeeded.
- * @param {{title: string, text: string, label: string, typed?: string, action: () => Promise}} options The user must enter `typed`.
+ * @param {{title: string, text: string, label: string, typed?: string, fields?: Node[], action: () => Promise}} options
+ *     The user must enter `typed`. `fields` are further controls, which `action` reads.
  */
-export function confirmAction({ title, text, label, typed, action }) {
+export function confirmAction({ title, text, label, typed, fields, action }) {
   const failure = el("p", { class: "notice bad", role: "alert", hidden: true });
   const input = typed && el("input", { autocomplete: "off", spellcheck: "false", oninput: () => (submit.disabled = input.value !== typed) });
   const submit = el("button", { class: "primary danger", disabled: Boolean(typed) }, label);
@@ -32,6 +33,7 @@ export function confirmAction({ title, text, label, typed, action }) {
     { class: "stack" },
     el("h2", { id: "confirm-title", class: "name" }, title),
     el("p", { class: "muted name" }, text),
+    fields,
     input && el("label", { class: "field" }, el("span", {}, "Type ", el("code", {}, typed), " to confirm"), input),
     failure,
     el("div", { class: "dialog-actions" }, cancel, submit),

@@ -5,7 +5,7 @@ import { byId, el, update } from "./dom.js";
 import { confirmAction, emptyState } from "./feedback.js";
 import { KIND_NAMES, labelOf } from "./filesystems.js";
 import { Area, isTransient } from "./fs-area.js";
-import { isDown, isVolume, known, READ_TIMEOUT_MS, WRITE_TIMEOUT_MS } from "./fs-client.js";
+import { allowedRegions, isDown, isOutside, isVolume, known, READ_TIMEOUT_MS, WRITE_TIMEOUT_MS } from "./fs-client.js";
 import { conflictsPanel } from "./fs-conflicts.js";
 import { filesPanel } from "./fs-files.js";
 import { drawHead } from "./fs-head.js";
@@ -14,6 +14,7 @@ import { mountPanel } from "./fs-mount.js";
 import { clientsPanel } from "./fs-nfs-state.js";
 import { fromUrl, toText } from "./fs-paths.js";
 import { currentPlace, goTo, onPlace } from "./fs-place.js";
+import { regionsPanel } from "./fs-regions.js";
 import { replicationPanel } from "./fs-replication.js";
 import { onCluster } from "./live.js";
 
@@ -26,13 +27,17 @@ const PANELS = {
   mount: mountPanel,
   history: historyPanel,
   conflicts: conflictsPanel,
+  regions: regionsPanel,
   replication: replicationPanel,
   clients: clientsPanel,
 };
+/** These need no names or content, so they work on a node outside a volume's regions. */
+const TABS_OUTSIDE = ["regions-tab", "mount-tab"];
 
 const [workspace, name] = location.pathname.split("/").slice(2, 4).map((segment) => toText(fromUrl(segment)));
 const get = (path, query) => api("GET", path, { query, timeoutMs: READ_TIMEOUT_MS });
 const tabs = () => [...byId("tabs").children];
+const usableTabs = () => tabs().filter((tab) => !tab.disabled);
 let panel;
 let isGone = false;
 
@@ -71,9 +76,11 @@ function showAbsent(symbol, title, text) {
 }
 
 function showPlace() {
-  if (isGone) return;
+  // The tabs of a restricted volume depend on the node's region.
+  if (isGone || (allowedRegions() && !known.cluster)) return;
   const place = currentPlace();
-  const selected = tabs().find((tab) => tab.id === `${place.tab}-tab`) ?? tabs()[0];
+  for (const tab of tabs()) tab.disabled = isOutside() && !TABS_OUTSIDE.includes(tab.id);
+  const selected = usableTabs().find((tab) => tab.id === `${place.tab}-tab`) ?? byId(isOutside() ? "regions-tab" : "files-tab");
   for (const tab of tabs()) {
     tab.ariaSelected = tab === selected;
     tab.tabIndex = tab === selected ? 0 : -1;
@@ -86,9 +93,11 @@ function showPlace() {
 
 function setUpTabs() {
   tabs().forEach((tab) => tab.dataset.kind && tab.dataset.kind !== known.filesystem.kind && tab.remove());
-  tabs().forEach((tab, index, all) => {
+  tabs().forEach((tab) => {
     tab.addEventListener("click", () => goTo({ tab: tab.getAttribute("aria-controls") }));
     tab.addEventListener("keydown", (event) => {
+      const all = usableTabs();
+      const index = all.indexOf(tab);
       const target = { ArrowLeft: index - 1, ArrowRight: (index + 1) % all.length, Home: 0, End: -1 }[event.key];
       if (target === undefined || event.altKey || event.metaKey) return;
       event.preventDefault();
@@ -115,10 +124,10 @@ function setUpDelete() {
   });
 }
 
-/** Follows the usage and health, and notices a rename or a deletion. */
+/** Follows the usage and health, and notices a rename, a change of regions or a deletion. */
 async function poll() {
   if (document.hidden) return setTimeout(poll, POLL_MS);
-  const [before, wasDown] = [known.filesystem, isDown()];
+  const [before, wasDown, wasAllowed] = [known.filesystem, isDown(), String(allowedRegions())];
   try {
     known.filesystem = await get(`/filesystems/${before.id}`);
     known.usage = (await get("/usage", { ids: before.id })).filesystems[0] ?? null;
@@ -132,7 +141,7 @@ async function poll() {
   const isRenamed = known.filesystem.name !== before.name;
   if (isRenamed && !ID.test(name)) history.replaceState(history.state, "", `./${known.filesystem.name}${location.search}`);
   drawHead();
-  if (isRenamed || wasDown !== isDown()) showPlace();
+  if (isRenamed || wasDown !== isDown() || wasAllowed !== String(allowedRegions())) showPlace();
   setTimeout(poll, POLL_MS);
 }
 
@@ -150,11 +159,13 @@ async function start() {
   if (known.mayManage) setUpDelete();
   setUpTabs();
   drawHead();
+  onPlace(showPlace);
   onCluster((cluster) => {
+    const isFirst = !known.cluster;
     known.cluster = cluster;
     if (!isGone) drawHead();
+    if (isFirst && (allowedRegions() || panel === regionsPanel)) showPlace();
   });
-  onPlace(showPlace);
   byId("lookup").hidden = true;
   byId("filesystem").hidden = false;
   poll();

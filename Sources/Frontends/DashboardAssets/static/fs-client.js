@@ -12,6 +12,23 @@ export const isVolume = () => known.filesystem.kind === "volume";
 
 export const isDown = () => ["no_leader", "unavailable"].includes(known.usage?.health);
 
+/** The region of the node that serves the page, once it is known. */
+export const ownRegion = () => known.cluster?.nodes.find((node) => node.id === known.cluster.node)?.region;
+
+/** The only regions whose nodes serve the files, or null if all do. */
+export function allowedRegions() {
+  const { replicate_to = [], on_demand = [] } = known.filesystem;
+  return replicate_to.length > 0 ? [...replicate_to, ...on_demand] : null;
+}
+
+export const isOutside = () => ownRegion() != null && allowedRegions()?.includes(ownRegion()) === false;
+
+/** Options that let a command find the file system, through a node that serves it. */
+export function commandOptions() {
+  const { environment, region } = known.filesystem;
+  return `${environment === "main" ? "" : ` --env ${environment}`}${allowedRegions() ? ` --region ${region}` : ""}`;
+}
+
 export const nodeName = (id) => known.cluster?.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 
 /** The newest version of a volume that the serving node can read without a leader, or null. */

@@ -1,9 +1,11 @@
-// The name, health and tiles of the file system, and the notice while it has no leader.
+// The name, health and tiles of the file system, and the notices while this node cannot serve it.
 import { badge, byId, el, update } from "./dom.js";
+import { toast } from "./feedback.js";
 import { healthBadge, kindBadge, labelOf } from "./filesystems.js";
 import { formatBytes, formatCount } from "./format.js";
-import { isDown, isVolume, known, localVersion, nodeName } from "./fs-client.js";
+import { allowedRegions, isDown, isOutside, isVolume, known, localVersion, nodeName, ownRegion } from "./fs-client.js";
 import { placeLink } from "./fs-place.js";
+import { moveTo, originOf } from "./live.js";
 
 const tile = (id, value, detail) => update(byId(id), value, detail && el("small", {}, detail));
 
@@ -26,7 +28,20 @@ function outageNotice() {
   return notice(
     isLost ? "This node cannot reach a majority of the volume's voters." : "This volume has no leader.",
     "Commits and reads of the newest version wait for a leader. ",
-    version != null && placeLink({ tab: "files", version }, {}, `Browse the last local version (v${version}) read-only`),
+    version != null && !isOutside() && placeLink({ tab: "files", version }, {}, `Browse the last local version (v${version}) read-only`),
+  );
+}
+
+function outsideNotice() {
+  const allowed = allowedRegions();
+  const node = known.cluster.nodes.find((each) => allowed.includes(each.region) && each.reachable && originOf(each));
+  const move = () => moveTo(node).catch((error) => toast(error.message, "bad"));
+  return el(
+    "p",
+    { class: "notice warn" },
+    el("strong", {}, `This volume is restricted to ${allowed.join(", ")}.`),
+    ` This node is in ${ownRegion()}, so it cannot show files or history.`,
+    node && el("button", { type: "button", "data-id": node.id, onclick: move }, `Open in ${node.region}`),
   );
 }
 
@@ -43,10 +58,13 @@ export function drawHead() {
     !known.mayWrite && badge("Read-only"),
   );
   update(byId("outage"), isDown() && outageNotice());
+  update(byId("outside"), isOutside() && outsideNotice());
 
   tile("size", formatBytes(usage?.bytes));
   tile("file-count", formatCount(usage?.files));
-  const regions = filesystem.location.split(", ").flatMap((region) => [", ", el("span", { class: "nowrap" }, region)]);
+  // A line may break before "(on demand)", but not within a name.
+  const label = ([name, note]) => el("span", {}, el("span", { class: "nowrap" }, name), note);
+  const regions = filesystem.location.split(", ").flatMap((region) => [", ", label(region.split(/(?= \()/))]);
   if (isVolume()) tile("location", formatCount(regions.length / 2, "region"), regions.slice(1));
   else tile("location", filesystem.location, "Primary region");
   // "POLICY: 2 of 3 voters (REGIONS)". A network file system has no policy.

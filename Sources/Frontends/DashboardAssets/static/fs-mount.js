@@ -2,13 +2,13 @@
 import { byId, update } from "./dom.js";
 import { toast } from "./feedback.js";
 import { labelOf } from "./filesystems.js";
-import { isVolume, known } from "./fs-client.js";
+import { commandOptions, isVolume, known } from "./fs-client.js";
 
 // The catalog allows only letters, digits, "-", "_" and "." in names, so the snippets need no quoting.
 function shell(filesystem) {
-  const { kind, environment } = filesystem;
+  const { kind } = filesystem;
   const directory = `~/mnt/${labelOf(filesystem)}`;
-  const options = `${environment === "main" ? "" : ` --env ${environment}`}${known.mayWrite ? "" : " --read-only"}`;
+  const options = `${commandOptions()}${known.mayWrite ? "" : " --read-only"}`;
   return `mkdir -p ${directory}\natoll mount ${kind}/${labelOf(filesystem)} ${directory}${options}`;
 }
 

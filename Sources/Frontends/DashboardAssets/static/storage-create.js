@@ -4,14 +4,17 @@ import { byId, el, update } from "./dom.js";
 import { toast } from "./feedback.js";
 import { pageOf } from "./filesystems.js";
 import { onCluster } from "./live.js";
+import { RegionPicker } from "./region-picker.js";
 
 const dialog = byId("create-dialog");
 const form = byId("create-form");
 const fields = form.elements;
 const submit = byId("create-submit");
+const picker = new RegionPicker(byId("create-picker"), fields.region);
 /** Repeating an unchanged request after a timeout finds the file system that it created, instead of "already exists". */
 let idempotencyKey;
 let hasMajority = true;
+let regionNames = [];
 
 function showError(message) {
   update(byId("create-error"), message);
@@ -27,6 +30,10 @@ function setBusy(isBusy) {
 function edited() {
   idempotencyKey = crypto.getRandomValues(new Uint32Array(4)).join("-");
   update(byId("region-label"), fields.kind.value === "nfs" ? "Primary region" : "Home region");
+  picker.isEnabled = fields.kind.value === "volume";
+  picker.refresh();
+  byId("create-regions").hidden = !picker.isEnabled;
+  update(byId("create-regions-summary"), picker.summary);
   showError();
 }
 
@@ -34,6 +41,7 @@ function edited() {
 export function openCreateDialog(environments, { environment, kind }) {
   update(fields.environment, environments.map((name) => el("option", { value: name }, name)));
   form.reset();
+  picker.show(regionNames);
   fields.environment.value = [environment, "main", environments[0]].find((name) => environments.includes(name));
   fields.kind.value = kind || "volume";
   edited();
@@ -42,7 +50,13 @@ export function openCreateDialog(environments, { environment, kind }) {
 
 onCluster(({ regions, catalog }) => {
   hasMajority = catalog.health !== "unavailable";
+  const names = regions.map(({ name }) => name);
+  if (String(names) === String(regionNames)) return;
+  // Keep the choices in an open dialog.
+  if (regionNames.length === 0) picker.show(names);
+  regionNames = names;
   update(fields.region, regions.map(({ name, title }) => el("option", { value: name }, title ? `${name} (${title})` : name)));
+  picker.refresh();
 });
 
 form.addEventListener("input", edited);
@@ -51,13 +65,21 @@ byId("create-cancel").addEventListener("click", () => dialog.close());
 form.addEventListener("submit", async (event) => {
   event.preventDefault();
   if (submit.ariaDisabled === "true") return;
-  const json = { ...Object.fromEntries(new FormData(form)), name: fields.name.value.trim() };
+  if (picker.problem) return showError(picker.problem);
+  const regions = picker.isDefault ? null : picker.value;
+  const json = { ...Object.fromEntries(new FormData(form)), ...regions, name: fields.name.value.trim() };
   // Without a majority the request can only time out, so get the node's explanation sooner.
   const timeoutMs = hasMajority ? 30000 : 3000;
   showError();
   setBusy(true);
   try {
     const created = await api("POST", "/filesystems", { json, headers: { "idempotency-key": idempotencyKey }, timeoutMs });
+    // Behind a load balancer, an older node may have ignored the regions.
+    if (regions && !created.replicate_to) {
+      await api("DELETE", `/filesystems/${created.id}`, { timeoutMs });
+      edited();
+      throw new Error("The node's version cannot restrict regions; upgrade the cluster.");
+    }
     // Closing the dialog does not cancel a request that is in flight.
     if (dialog.open) location.assign(pageOf(created));
     else toast(`Created ${created.name}`);

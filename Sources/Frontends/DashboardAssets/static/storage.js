@@ -78,7 +78,7 @@ function emptyList() {
   return emptyState(
     "volume",
     "No file systems yet",
-    "A volume is replicated to every region. A network file system is stored in one. Create either here, or from a terminal:",
+    "A volume is replicated to the regions that you choose. A network file system is stored in one. Create either here, or from a terminal:",
     el("pre", {}, "atoll volume create data\natoll nfs create share"),
     el("button", { type: "button", onclick: create }, "Create a file system"),
   );
