@@ -229,3 +229,16 @@ def test_unpublish_without_a_majority_succeeds_on_retry(cluster, kubelet, volume
         cluster.cli("up", "--detach")
     retry(pod.unpublish)
     assert volume.published() == {"result": b"result"}
+
+
+@pytest.mark.long
+def test_unpublish_reports_a_revoked_token(kubelet, volume):
+    token = volume.api("POST", "/tokens", json={"scopes": [{"filesystem": volume.id, "write": True}]}).json()
+    pod = kubelet.publish(volume.name, token=token["token"], commitEvery=0)
+    (pod.path / "staged").write_bytes(b"staged")
+    volume.api("DELETE", f"/tokens/{token['id']}")
+    # An open connection outlasts the revocation by some seconds.
+    wait_for(lambda: pod.shell("timeout 10 dd if=/dev/zero of=result count=1 conv=fsync", user=0, group=0).returncode)
+    with fails(None, "token"):
+        pod.unpublish()
+    assert volume.published() == {}
