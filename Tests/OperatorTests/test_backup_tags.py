@@ -68,15 +68,17 @@ def test_each_tagged_tree_is_restored_exactly(cluster, tmp_path):
     assert trees(cluster, "exact-copy") == expected
 
 
-@pytest.mark.parametrize("kills", ["some", pytest.param("all", marks=pytest.mark.long)])
+@pytest.mark.parametrize("kills", ["one", pytest.param("all", marks=pytest.mark.long)])
 def test_a_killed_restore_resumes_with_every_tag(cluster, tmp_path, kills):
     name = f"killed-{kills}"
     create_releases(cluster, name)
     expected = trees(cluster, name)
     cluster.cli("backup", tmp_path, name)
-    # Within the second tree, between its two tags, and before the final rename.
-    points = [(b"op=write", 2), (b"/tags/next", 1), (f'"{name}-'.encode(), 1)]
+    # Between the two tags of the second tree.
+    points = [(b"/tags/next", 1)]
     if kills == "all":
+        # Before the final rename, and at each step of each tree.
+        points.append((f'"{name}-'.encode(), 1))
         points += [(marker, occurrence) for marker in (b"op=write", b"op=batch", b'"commit"', b"PUT /v1/") for occurrence in (1, 2, 3)]
     for number, (marker, occurrence) in enumerate(points):
         copy = f"{name}-{number}"
