@@ -158,6 +158,7 @@ def test_a_kill_loses_nothing_that_was_synced(kubelet, nodes, balancer, filesyst
     assert filesystem.published() == {**expected, "later": b"later"}
 
 
+@pytest.mark.long
 def test_a_stopped_mounter_commits_and_its_successor_restores_each_mount(kubelet, volume):
     volume.tag("prod", volume.put({"model": b"old"}))
     pods = [kubelet.publish(volume.name, **options) for options in ({"commitEvery": 0}, {"version": "prod"}, {"follow": "prod"})]

@@ -3,7 +3,10 @@
 import hashlib
 import json
 
+import pytest
 
+
+@pytest.mark.long
 def test_tagged_versions_are_kept_verified_and_restored(files, minio):
     bucket, deployment = minio.make_bucket(), files.deployment
     url, models = f"s3://{bucket}", {name: name * 2_000 for name in ("retired", "stable", "canary")}
