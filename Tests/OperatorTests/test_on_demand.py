@@ -1,0 +1,95 @@
+"""A region that has a volume's metadata, and caches the content that it reads."""
+
+import contextlib
+import os
+
+import pytest
+
+from clusters import wait_for
+from regional import MIB, Regions
+
+CACHE = 16 * MIB
+
+
+class Volume:
+    def __init__(self, world):
+        self.world, self.node = world, world.nodes[1]
+        self.home, self.edge = map(world.api, world.nodes)
+        self.url = self.home.create("data", on_demand=["edge"], durability="all")
+
+    def put(self, path, size):
+        data = os.urandom(size)
+        self.home("PUT", f"{self.url}/files/{path}", content=data)
+        wait_for(lambda: f"/{path}" in self.edge.paths(f"{self.url}/tree/"))
+        return data
+
+    def fetched_by_reading(self, path, data):
+        """Returns the bytes that crossed regions, as a fraction of the file."""
+        before = self.world.received("edge")
+        assert self.edge("GET", f"{self.url}/files/{path}").content == data
+        return (self.world.received("edge") - before) / len(data)
+
+    def cache_files(self):
+        sizes = {}
+        for path in (self.node.directory / "data" / "read-cache").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                sizes[path] = path.stat().st_size
+        return sizes
+
+
+@pytest.fixture
+def volume(tmp_path):
+    with Regions(tmp_path, ["home", "edge"], cache_bytes=CACHE, read_cache_bytes=CACHE) as world:
+        yield Volume(world)
+
+
+def test_content_is_fetched_once_and_again_if_the_cache_is_corrupt(volume):
+    world, data = volume.world, volume.put("file", 4 * MIB)
+    assert world.received("edge") < MIB and not volume.cache_files()
+    assert 1 <= volume.fetched_by_reading("file", data) < 1.05
+    [row] = [row for row in world.json("volume", "regions", "data")["regions"] if row["region"] == "edge"]
+    assert (row["role"], row["copies"]) == ("on_demand", 0) and row["cached_bytes"] == pytest.approx(len(data), rel=0.05)
+    assert world.stored() == [len(data), 0]
+    world.restart(volume.node)
+    assert volume.fetched_by_reading("file", data) < 0.05
+
+    volume.node.kill()
+    flipped, truncated, emptied, swapped, intact, *_ = volume.cache_files()
+    content = bytearray(flipped.read_bytes())
+    content[len(content) // 2] ^= 1
+    flipped.write_bytes(content)
+    os.truncate(truncated, 50)
+    os.truncate(emptied, 0)
+    swapped.write_bytes(intact.read_bytes())
+    world.restart(volume.node)
+    intact.unlink()
+    assert volume.fetched_by_reading("file", data) > 0.05
+    assert volume.fetched_by_reading("file", data) < 0.05
+
+
+def test_the_cache_is_bounded_and_ends_with_the_volume(volume):
+    old, large, new = volume.put("old", MIB), volume.put("large", 40 * MIB), volume.put("new", MIB)
+    for path, data in {"old": old, "large": large, "new": new}.items():
+        assert volume.fetched_by_reading(path, data) >= 1
+    assert CACHE / 2 < sum(volume.cache_files().values()) <= CACHE
+    assert volume.fetched_by_reading("new", new) < 0.05
+    assert volume.fetched_by_reading("old", old) >= 1
+    assert "evicted" in volume.world.cli("volume", "warm", "data", node=volume.node).stderr
+    assert volume.world.stored([volume.node]) == [0]
+    volume.world.cli("volume", "delete", "data", "--yes")
+    volume.world.collect_until(lambda: not volume.cache_files())
+
+
+def test_the_region_writes_but_never_counts_for_durability(volume):
+    world, data = volume.world, os.urandom(2 * MIB)
+    refused = world.cli("volume", "put", "data", __file__, "--wait", "edge", check=False)
+    assert refused.returncode in (1, 2) and "edge" in refused.stderr, refused
+    assert volume.home.paths(f"{volume.url}/tree/") == []
+    volume.edge("PUT", f"{volume.url}/files/collected", content=data[::-1])
+    world.collect_until(lambda: world.stored() == [len(data), 0])
+    assert volume.edge("GET", f"{volume.url}/files/collected").content == data[::-1]
+
+    volume.edge("PUT", f"{volume.url}/files/file", content=data)
+    volume.node.kill()
+    assert volume.home("GET", f"{volume.url}/files/file").content == data
+    volume.home("PUT", f"{volume.url}/files/later", content=os.urandom(MIB), wait="all")
