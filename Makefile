@@ -153,7 +153,7 @@ test-s3: python-environment
 # A rolling upgrade from the first release under writes. Builds that release unless OLD_ATOLL names its program.
 test-upgrade: python-environment
 	old=$(or $(OLD_ATOLL),$$(./Tests/CI/build-first-release.sh $(SCRATCH)/first-release)) && \
-	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py
+	    OLD_ATOLL=$$old $(PYTEST) --capture no Tests/OperatorTests/rolling_upgrade.py Tests/OperatorTests/spread_upgrade.py
 
 python-environment:
 	./Tests/CI/python-environment.sh $(SCRATCH)/sdk
