@@ -4,7 +4,6 @@ Atoll's copy is durable when the command ends, so rclone is also timed with a `s
 """
 
 import argparse
-import contextlib
 import os
 import statistics
 import tempfile
@@ -17,17 +16,17 @@ from bench_s3 import connect, run, running_node, servers, timed
 
 def measure(atoll: Path, minio: Any, bucket: str) -> tuple[float, float, float]:
     """The seconds of the import, of rclone, and of rclone with `sync`. Each round has a new node, so nothing is deduplicated."""
-    with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory):
+    with tempfile.TemporaryDirectory() as directory:
         os.environ.update(minio.variables, ATOLL_CLUSTER=f"{directory}/cluster")
         with running_node(atoll):
             run(atoll, "volume", "create", "data")
             imported = timed(atoll, "volume", "import", "data", f"s3://{bucket}")
-            copied = timed(servers.tool("rclone"), "copy", f"minio:{bucket}", "copied")
+            copied = timed(servers.tool("rclone"), "copy", f"minio:{bucket}", f"{directory}/copied")
             start = time.perf_counter()
             os.sync()
             synced = copied + time.perf_counter() - start
-            run(atoll, "volume", "get", "data", "/", "imported")
-            run("diff", "--recursive", "--exclude", ".atoll-s3", "copied", "imported")
+            run(atoll, "volume", "get", "data", "/", f"{directory}/imported")
+            run("diff", "--recursive", "--exclude", ".atoll-s3", f"{directory}/copied", f"{directory}/imported")
     return imported, copied, synced
 
 
@@ -41,7 +40,7 @@ def main() -> None:
     for name in list(os.environ):
         if name.startswith(("ATOLL_", "AWS", "RCLONE_")) or name.lower().endswith("_proxy"):
             del os.environ[name]
-    os.environ.update(servers.AWS_ISOLATION, RCLONE_CONFIG=os.devnull, S3_TOOLS=str(servers.tool("rclone").parents[1]))
+    os.environ.update(servers.AWS_ISOLATION, RCLONE_CONFIG=os.devnull)
     with tempfile.TemporaryDirectory() as directory, servers.MinIO(directory) as minio:
         client = connect("minio", minio.endpoint, minio.access_key_id, minio.secret_access_key)
         print("| Objects | Import | rclone | Ratio | rclone and sync | Ratio |\n|---|---|---|---|---|---|")
