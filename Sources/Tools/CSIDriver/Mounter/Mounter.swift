@@ -102,8 +102,7 @@ package actor Mounter {
         }
         // A running mount's session belongs to its token, which a last commit therefore needs.
         guard !mount.isPublished else { return }
-        _ = await mount.stop()
-        try mount.save(token: token)
+        if await mount.stop() == nil { try mount.save(token: token) }
         try await mount.publish()
     }
 
