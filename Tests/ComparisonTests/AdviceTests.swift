@@ -73,7 +73,7 @@ import Workloads
         #expect(abs(cheap.dollarsPerGigabyte(from: b) - 0.04) < 1e-9 && abs(cheap.dollarsPerGigabyte(from: a) - 0.14) < 1e-9)
     }
 
-    /// Straight to every copy, whatever the home; two copies where a region has two nodes.
+    /// Straight to every region, whatever the home, and once however many copies the region keeps.
     @Test func largerContentIsPaidByWhoeverCommits() throws {
         let map = try Self.map.restricted(to: ["a", "b", "c"])
         let clients = Self.mix([("a", 1)], bytes: 1 << 20)
@@ -81,7 +81,7 @@ import Workloads
             #expect(abs(try layout(home, 3, clients, map: map).dollarsPerGigabyte(from: RegionID("a")) - 0.2) < 1e-9)
         }
         let two = try layout("a", 3, clients, map: map, nodes: [RegionID("a"): 2, RegionID("b"): 2, RegionID("c"): 1])
-        #expect(abs(two.dollarsPerGigabyte(from: RegionID("a")) - 0.3) < 1e-9)
+        #expect(abs(two.dollarsPerGigabyte(from: RegionID("a")) - 0.2) < 1e-9)
         // Its commit waits for a copy elsewhere first.
         #expect(try layout("a", 3, clients, map: map).commit(from: RegionID("a")) == 20)
     }

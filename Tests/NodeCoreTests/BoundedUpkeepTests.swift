@@ -69,7 +69,7 @@ import Testing
         upkeep.markOnly(.list((0..<5_000).map { chunk($0) }[...]))
         var turns = 0
         while !upkeep.isScanned {
-            _ = upkeep.scanNext(limit: 1_024, for: NodeID(1))
+            _ = upkeep.scanNext(limit: 1_024)
             turns += 1
         }
         #expect(turns == 5)

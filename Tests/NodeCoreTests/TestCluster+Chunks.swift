@@ -8,7 +8,10 @@ extension TestCluster {
     /// False where a chunk is neither here nor there.
     func copy(_ chunks: [ChunkReference], from node: Int, to target: Int) -> Bool {
         for chunk in chunks {
-            guard let bytes = hosts[target].chunks[chunk.id] ?? hosts[node].chunks[chunk.id] else { return false }
+            guard let bytes = hosts[target].chunks[chunk.id] ?? hosts[node].readable(chunk.id) else { return false }
+            if regionOf[node] != regionOf[target], hosts[target].chunks[chunk.id] == nil {
+                crossings[regionOf[target].name, default: 0] += 1
+            }
             hosts[target].chunks[chunk.id] = bytes
             hosts[target].touched[chunk.id] = now
         }
@@ -16,7 +19,7 @@ extension TestCluster {
     }
 
     /// A lost source is noticed after a while, as a broken connection is.
-    func fetch(_ chunks: [ChunkReference], from source: Int, _ token: WaitToken, _ node: Int) {
+    func fetch(_ chunks: [ChunkReference], from source: Int, _ token: WaitToken, _ node: Int, _ order: CacheOrder) {
         let host = hosts[node]
         fetchesAsked += 1
         guard hosts[source].isUp, !cut(node, source), !isStarved(node) else {
@@ -26,12 +29,16 @@ extension TestCluster {
         var came: [FetchedChunk] = []
         var missing: [ChunkID] = []
         for chunk in chunks where host.chunks[chunk.id] == nil {
-            guard let bytes = hosts[source].chunks[chunk.id] else {
+            guard let bytes = hosts[source].readable(chunk.id) else {
                 missing.append(chunk.id)
                 continue
             }
-            host.chunks[chunk.id] = bytes
-            host.touched[chunk.id] = now
+            if regionOf[source] != regionOf[node] { crossings[regionOf[node].name, default: 0] += 1 }
+            if let group = order.chunks.first(where: { $0.id == chunk.id })?.group {
+                host.cached[chunk.id] = (group, bytes)
+            } else {
+                (host.chunks[chunk.id], host.touched[chunk.id]) = (bytes, now)
+            }
             // Half of it, as if it had been compressed.
             came.append(FetchedChunk(chunk.id, sentBytes: UInt32(bytes.count / 2)))
         }
@@ -49,6 +56,9 @@ extension TestCluster {
             guard !cut(node, target), hosts[target].isUp else { return }
             post(.chunks(.touched(chunks, group: older.contains(node) ? nil : group)), to: target, after: .zero)
             for chunk in chunks where hosts[target].chunks[chunk.id] != nil { hosts[target].touched[chunk.id] = now }
+        case .retainCached(let groups): host.cached = host.cached.filter { groups.contains($0.value.group) }
+        case .probe(let chunks, let token):
+            post(.chunks(.audited(token, missing: chunks.filter { host.readable($0.id) == nil })), to: node, after: .milliseconds(1))
         case .claim(let chunks, let token):
             for chunk in chunks where host.chunks[chunk.id] != nil { host.touched[chunk.id] = now }
             post(.chunks(.audited(token, missing: chunks.filter { host.chunks[$0.id] == nil })), to: node, after: .milliseconds(1))

@@ -134,8 +134,8 @@ extension TestCluster {
                 let isStored = ok && copy(chunks, from: node, to: target)
                 if losesAcknowledgements(target) { continue }
                 post(.chunksPushed(token, ok: isStored), to: node, after: delay(node, target) * 2)
-            case .fetchChunks(let chunks, let from, let token, _):
-                fetch(chunks, from: index(of: from), token, node)
+            case .fetchChunks(let chunks, let from, let token, _, let cached):
+                fetch(chunks, from: index(of: from), token, node, cached)
             case .chunks(let work): perform(work, node)
             case .dropBuffer(let buffer): host.buffers[buffer] = nil
             case .reply(let request, let reply):
@@ -177,7 +177,7 @@ extension TestCluster {
 
     private func read(_ extents: [Extent], _ under: [UInt8], _ offset: UInt64, _ length: UInt32, _ token: WaitToken, _ node: Int) {
         let host = hosts[node]
-        let missing = extents.filter { host.chunks[$0.chunk.id] == nil }.map(\.chunk.id)
+        let missing = extents.filter { host.readable($0.chunk.id) == nil }.map(\.chunk.id)
         guard missing.isEmpty else {
             post(.bytesMissing(token, missing, reason: ""), to: node, after: .microseconds(50))
             return
@@ -187,7 +187,7 @@ extension TestCluster {
             bytes[position - Int(offset)] = byte
         }
         for extent in extents {
-            let raw = host.chunks[extent.chunk.id]!
+            let raw = host.readable(extent.chunk.id)!
             for place in max(extent.offset, offset)..<min(extent.end, offset + UInt64(length)) {
                 bytes[Int(place - offset)] = raw[Int(place - extent.offset) + Int(extent.chunkOffset)]
             }

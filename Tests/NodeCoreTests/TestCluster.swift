@@ -17,6 +17,9 @@ final class TestCluster {
         var isUp = true
         /// Chunks that are durable here.
         var chunks: [ChunkID: [UInt8]] = [:]
+        /// The read cache.
+        var cached: [ChunkID: (group: GroupID, bytes: [UInt8])] = [:]
+        func readable(_ id: ChunkID) -> [UInt8]? { chunks[id] ?? cached[id]?.bytes }
         /// When each was stored here, or vouched for, last.
         var touched: [ChunkID: Instant] = [:]
         var stages: [StageID: [(offset: UInt64, bytes: [UInt8])]] = [:]
@@ -111,6 +114,8 @@ final class TestCluster {
     var held: [Int: [Event]] = [:]
     /// Batches of chunks that one node has asked of another.
     var fetchesAsked = 0
+    /// Chunks that were sent from one region to another, by the receiving region.
+    var crossings: [String: Int] = [:]
     /// What no run may show.
     var faults: [String] = []
 

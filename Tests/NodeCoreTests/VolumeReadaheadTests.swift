@@ -63,7 +63,8 @@ import Testing
         let writer = try cluster.open(volume, on: 0)
         // The first round over all names fetches what is missing, whoever pushes it.
         cluster.run(for: .seconds(30))
-        // Whatever comes to the last node comes by hand.
+        // Whatever comes to the last node comes by hand. Its pushes stay in flight: a failed one is retried as a fetch.
+        cluster.losesAcknowledgements = { $0 == 2 }
         cluster.isStarved = { $0 == 2 }
         let content = ClusterDriver.bytes(4 << 20, seed: 4)
         // With holes between: each piece is a chunk.

@@ -1,11 +1,14 @@
 """A volume's content spreads over all nodes of a region."""
 
+import json
 import os
+import shutil
 import subprocess
 
 import pytest
 
 from clusters import wait_for
+from deployments import atoll
 from regional import MIB, NumberedFiles, Regions
 
 pytestmark = pytest.mark.long
@@ -48,3 +51,28 @@ def test_a_joining_node_takes_its_share(tmp_path):
         world.collect_until(files.is_spread)
         world.nodes[0].kill()
         files.verify(joined)
+
+
+def test_a_check_finds_chunks_that_no_node_has(tmp_path):
+    with Regions(tmp_path, "a" * 6) as world:
+        files = NumberedFiles(world, 4 * MIB)
+        files.add(6)
+        # The catalog stores its commit index with its next entry.
+        world.cli("environment", "create", "next")
+        world.collect_until(lambda: sum(world.stored()) == 2 * files.size)
+    stores = [tmp_path / "stopped" / "nodes" / str(node.id) / "data" for node in world.nodes]
+    for node, store in zip(world.nodes, stores, strict=True):
+        shutil.copytree(node.config["data_dir"], store)
+
+    def check():
+        return atoll("check", "namespace", tmp_path / "stopped", "--json", check=False)
+
+    sound = check()
+    assert sound.returncode == 0, sound
+    replicas = {row["node"] for row in json.loads(sound.stdout)["filesystems"]}
+    for store in stores:
+        if store.parent.name not in replicas:
+            for path in list(store.rglob("*.pack")):
+                path.unlink()
+    damaged = check()
+    assert damaged.returncode != 0 and "no node has" in damaged.stdout + damaged.stderr, damaged

@@ -25,6 +25,8 @@ package enum APIHeader {
     package static let node = "atoll-node"
     /// Request: how often nodes have forwarded it.
     package static let hops = "atoll-hops"
+    /// Request: the region of each node that has forwarded it.
+    package static let via = "atoll-via-region"
     /// Request: a value that all attempts of one change share. Reply: `true` if an earlier attempt had made the change.
     package static let idempotencyKey = "idempotency-key"
     package static let replayed = "atoll-replayed"

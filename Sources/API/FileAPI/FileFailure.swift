@@ -1,3 +1,5 @@
+package import Primitives
+
 /// Why an operation failed: what was asked, of what, why, and what to do next, with a code that
 /// front ends map to their own numbers.
 package struct FileFailure: Error, Hashable, Sendable, CustomStringConvertible {
@@ -103,4 +105,14 @@ package struct FileFailure: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     package var description: String { "\(operation) \(object): \(cause)" + (hint.isEmpty ? "" : "; \(hint)") }
+}
+
+extension FileFailure {
+    /// Refuses a client in a region that a volume does not admit.
+    package static func outsideRegions(_ operation: String, volume: String, allowed: String, from region: RegionID) -> FileFailure {
+        FileFailure(
+            .notPermitted, operation: operation, object: "'\(volume)'",
+            cause: "it is restricted to \(allowed), and this client is in \(region)",
+            hint: "connect to a node in one of those regions")
+    }
 }

@@ -1,6 +1,7 @@
 internal import APISchema
 package import NIOCore
 internal import NIOHTTP1
+package import Primitives
 internal import S3Protocol
 
 /// The operations on a bucket that nodes and backups need. Keys are relative to the address's prefix. Calls block.
@@ -13,6 +14,14 @@ package struct BucketClient: Sendable {
         let attempts: Int
         /// No attempt starts after this time.
         let time: Duration
+    }
+
+    package struct Object: Sendable {
+        package let key: String
+        package let size: UInt64
+        package let etag: String?
+        /// In whole seconds.
+        package let modified: WallTime?
     }
 
     private typealias Call = BucketConnection.Call
@@ -46,8 +55,9 @@ package struct BucketClient: Sendable {
     }
 
     /// Nil if there is no such object. A range must not be empty; it is cut at the end of the object.
-    package func get(_ key: String, range: Range<UInt64>? = nil) throws(BucketFailure) -> ByteBuffer? {
+    package func get(_ key: String, range: Range<UInt64>? = nil, ifMatch: String? = nil) throws(BucketFailure) -> ByteBuffer? {
         var call = Call(method: .GET, key: key, responseLimit: max(range?.count ?? 1 << 30, 64 << 10))
+        call.headers["if-match"] = ifMatch
         call.headers["range"] = range.map { "bytes=\($0.lowerBound)-\($0.upperBound - 1)" }
         do throws(BucketFailure) { return try sendUnlessMissing(call) } catch {
             guard error.status == 416 else { throw error }
@@ -66,24 +76,40 @@ package struct BucketClient: Sendable {
     package func delete(_ key: String) throws(BucketFailure) { _ = try sendUnlessMissing(Call(method: .DELETE, key: key)) }
 
     /// In key order. Stops after the page that reaches `limit`.
-    package func list(prefix: String, limit: Int = .max) throws(BucketFailure) -> [(key: String, size: UInt64)] {
-        let invalid = BucketFailure("\(address.origin) returned an invalid listing; check that it is an S3 endpoint")
+    package func list(prefix: String, limit: Int = .max, escapesKeys: Bool = false) throws(BucketFailure) -> [(key: String, size: UInt64)] {
         var objects: [(key: String, size: UInt64)] = []
         var token: String?
-        while objects.count < limit {
-            var call = Call(method: .GET, key: nil, query: [("list-type", "2"), ("prefix", address.prefix + prefix)])
-            if let token { call.query.append(("continuation-token", token)) }
-            guard let page = XML(parsing: Array(buffer: try connection.send(call))), page.name == "ListBucketResult" else { throw invalid }
-            for entry in page.all("Contents") {
-                guard let key = entry["Key"], key.utf8.starts(with: (address.prefix + prefix).utf8), let size = UInt64(entry["Size"] ?? "")
-                else { throw invalid }
-                objects.append((String(decoding: key.utf8.dropFirst(address.prefix.utf8.count), as: UTF8.self), size))
-            }
-            guard page["IsTruncated"] == "true" else { break }
-            guard let next = page["NextContinuationToken"], next != token else { throw invalid }
-            token = next
-        }
+        repeat {
+            let page = try page(prefix: prefix, after: token, escapesKeys: escapesKeys)
+            objects += page.objects.map { ($0.key, $0.size) }
+            token = page.next
+        } while token != nil && objects.count < limit
         return objects
+    }
+
+    /// One page of a listing. `escapesKeys` is needed for keys with characters that XML cannot carry.
+    package func page(prefix: String, after token: String?, escapesKeys: Bool = false) throws(BucketFailure) -> (
+        objects: [Object], next: String?
+    ) {
+        let invalid = BucketFailure("\(address.origin) returned an invalid listing; check that it is an S3 endpoint")
+        var call = Call(method: .GET, key: nil, query: [("list-type", "2"), ("prefix", address.prefix + prefix)])
+        if let token { call.query.append(("continuation-token", token)) }
+        if escapesKeys { call.query.append(("encoding-type", "url")) }
+        guard let page = XML(parsing: Array(buffer: try connection.send(call))), page.name == "ListBucketResult" else { throw invalid }
+        var objects: [Object] = []
+        let isEscaped = page["EncodingType"] == "url"
+        for entry in page.all("Contents") {
+            guard let text = entry["Key"],
+                let key = isEscaped ? PercentCoding.decode(text.replacing("+", with: " ")[...]) : Array(text.utf8),
+                key.starts(with: (address.prefix + prefix).utf8), let size = UInt64(entry["Size"] ?? "")
+            else { throw invalid }
+            let modified = entry["LastModified"].flatMap { WallTime(amzDate: $0.prefix(19).filter { !"-:".contains($0) } + "Z") }
+            let name = String(decoding: key.dropFirst(address.prefix.utf8.count), as: UTF8.self)
+            objects.append(Object(key: name, size: size, etag: entry["ETag"], modified: modified))
+        }
+        guard page["IsTruncated"] == "true" else { return (objects, nil) }
+        guard let next = page["NextContinuationToken"], next != token else { throw invalid }
+        return (objects, next)
     }
 
     /// A 404 for a missing bucket, or from a proxy, says nothing about the object. The response to HEAD has no code.

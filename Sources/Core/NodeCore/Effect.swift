@@ -48,7 +48,7 @@ package enum Effect: Sendable {
     /// The receiver reports `group` to its core as `chunks(.touched)`. It is nil if the chunks belong to several file systems.
     case pushChunks([ChunkReference], to: NodeID, WaitToken, group: GroupID?)
     /// Parts of it come as `chunks(.arrived)`, its end as `chunksFetched`. `isBackground`: no reader waits for them.
-    case fetchChunks([ChunkReference], from: NodeID, WaitToken, isBackground: Bool)
+    case fetchChunks([ChunkReference], from: NodeID, WaitToken, isBackground: Bool, CacheOrder)
     indirect case chunks(ChunkWork)
     case dropBuffer(BufferID)
 

@@ -25,6 +25,8 @@ extension ChunkFetches {
             if let flight = flights[chunk] {
                 for transfer in flight.transfers { count(transfer, for: id) }
                 flights[chunk]?.waiters.append(id)
+                if want.cachedFor == nil { flights[chunk]?.cachedFor = nil }
+                if want.hedgesAcrossRegions { flights[chunk]?.hedgesAcrossRegions = true }
                 if flight.isBackground, !isBackground { hasten(chunk) }
                 for source in want.sources {
                     let isKnown = flights[chunk]?.sources.contains { $0.node == source.node } ?? true
@@ -34,6 +36,7 @@ extension ChunkFetches {
                 var flight = Flight(reference: want.chunk, sources: want.sources)
                 flight.waiters = [id]
                 flight.isBackground = isBackground
+                (flight.cachedFor, flight.hedgesAcrossRegions) = (want.cachedFor, want.hedgesAcrossRegions)
                 flights[chunk] = flight
                 advance(chunk, now, &effects)
                 guard waiters.contains(id) else { return }

@@ -180,7 +180,7 @@ extension ChunkFetches {
     /// Asks the next source too, where only one has been asked.
     private mutating func hedge(_ chunk: ChunkID) {
         guard let flight = flights[chunk], flight.transfers.count == 1, flight.queued == nil,
-            flight.mayTry(settings)
+            flight.mayTry(settings), flight.hedgesAcrossRegions || flight.sources.dropFirst(flight.next).first?.isWideArea == false
         else { return }
         _ = enqueueNext(chunk)
     }

@@ -20,6 +20,10 @@ package struct FetchWant: Hashable, Sendable {
     package let chunk: ChunkReference
     /// Best first; see `FetchPlan`.
     package let sources: [FetchSource]
+    /// Set if a copy in the read cache is enough: the volume for which it is cached.
+    package var cachedFor: GroupID?
+    /// False if a second transfer across regions costs more than waiting for a slow source.
+    package var hedgesAcrossRegions = true
     package init(chunk: ChunkReference, sources: [FetchSource]) {
         self.chunk = chunk
         self.sources = sources
@@ -170,6 +174,8 @@ package struct ChunkFetches: Sendable {
         var wideAreaRoundTrips = 0
         /// No reader waits for it.
         var isBackground = false
+        var cachedFor: GroupID?
+        var hedgesAcrossRegions = true
 
         func mayTry(_ settings: FetchSettings) -> Bool { attempts < max(settings.maximumAttempts, sources.count) }
     }
@@ -226,6 +232,8 @@ package struct ChunkFetches: Sendable {
     package var isIdle: Bool { waiters.isEmpty }
     package var flightCount: Int { flights.count }
     package var transferCount: Int { transfers.count }
+    /// Nil if any waiter needs a durable copy.
+    package func cachedFor(_ chunk: ChunkID) -> GroupID? { flights[chunk]?.cachedFor }
     /// What a transfer has not brought yet.
     package func pending(_ id: ChunkTransferID) -> [ChunkID] { transfers[id]?.pending.map(\.id) ?? [] }
 

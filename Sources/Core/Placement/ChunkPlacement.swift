@@ -55,11 +55,9 @@ package struct ChunkDestination: Hashable, Sendable, CustomStringConvertible {
 ///
 /// - *nfs*: the nodes of the group's voters, in the primary region; durable on a majority of them,
 ///   as the metadata is.
-/// - *volume*: `copiesPerRegion` nodes of every region, of those that have a replica of the volume and
-///   accept data, chosen by weighted rendezvous hashing of the chunk's name (see `Rendezvous`), so that load
-///   follows capacity and a node that joins takes only its share. Whoever shall hold a chunk thus knows
-///   its name from the volume's own log: it can find out what it lacks, and what nobody needs any more.
-///   A volume that is to be spread over more nodes gets more replicas a region. The default is two copies where a region
+/// - *volume*: `copiesPerRegion` nodes of every region that stores it, chosen by weighted rendezvous hashing of the chunk's name (see
+///   `Rendezvous`), so that load follows capacity and a node that joins takes only its share. All nodes that accept data are candidates;
+///   below feature level 10, only the volume's replicas are. The default is two copies where a region
 ///   has two nodes, else one. One copy makes a region count as holding the chunk; under durability `region` all copies must be
 ///   there. If the log survives the loss of a node, so must the content: a commit then waits for at least two copies.
 ///
@@ -86,8 +84,9 @@ package struct ChunkPlacement: Sendable {
 
         /// Nil for a region that holds nothing.
         init?(_ region: RegionID, plan: ReplicaPlan, policy: ReplicationPolicy, table: RegionTable) {
+            let usesAll = table.spreadsContent && (plan.voters + plan.learners).contains { $0.region == region }
             let members = table.nodes(in: region).filter {
-                plan.purpose == .nfs ? plan.isVoter($0.id) : $0.acceptsData && plan.contains($0.id)
+                plan.purpose == .nfs ? plan.isVoter($0.id) : $0.acceptsData && (usesAll || plan.contains($0.id))
             }
             guard !members.isEmpty else { return nil }
             self.region = region
@@ -137,15 +136,25 @@ package struct ChunkPlacement: Sendable {
     package let rule: PlacementRule
     /// Nearest to home first.
     let shares: [Share]
+    /// The nodes of the on-demand regions.
+    private let caches: [Share]
+    package let scope: RegionScope
+    /// Whether this is a volume at `FeatureLevel.spreadContent`.
+    package let isSpread: Bool
 
     package init(plan: ReplicaPlan, policy: ReplicationPolicy, table: RegionTable) {
         purpose = plan.purpose
-        shares = table.nearestFirst(from: plan.home).compactMap { Share($0, plan: plan, policy: policy, table: table) }
+        (scope, isSpread) = (policy.scope, table.spreadsContent && plan.purpose == .volume)
+        shares = table.nearestFirst(from: plan.home).filter(policy.scope.stores).compactMap {
+            Share($0, plan: plan, policy: policy, table: table)
+        }
+        caches = policy.scope.onDemand.compactMap { Share($0, plan: plan, policy: policy, table: table) }
         let needs = shares.map { PlacementRule.Share(region: $0.region, needed: $0.needed) }
         // Independent of liveness: a node that is cut off considers all others dead, and must not accept its own copy as enough.
         let minimumCopies = min(2, plan.majority, shares.reduce(0) { $0 + $1.copies })
         rule = PlacementRule(
-            commit: CommitRule(durability: policy.durability, plan: plan), shares: needs.sorted { $0.region < $1.region },
+            commit: CommitRule(durability: policy.durability, plan: plan, scope: policy.scope),
+            shares: needs.sorted { $0.region < $1.region },
             minimumCopies: minimumCopies)
     }
 
@@ -165,6 +174,19 @@ package struct ChunkPlacement: Sendable {
     package func holders(of chunk: ChunkID, in region: RegionID, count: Int) -> [NodeID] {
         guard let share = shares.first(where: { $0.region == region }) else { return [] }
         return share.pick(count, chunk, ignoringLiveness: false)
+    }
+
+    /// The node through which a chunk enters a region: its first target, or in an on-demand region the node that caches it.
+    package func gateway(of chunk: ChunkID, in region: RegionID) -> NodeID? {
+        let share = shares.first { $0.region == region } ?? caches.first { $0.region == region }
+        return share?.pick(1, chunk, ignoringLiveness: false).first
+    }
+
+    /// The nodes that must confirm a chunk before a node of `region` deletes its surplus copy. Empty if it must keep the copy.
+    package func guarantors(of chunk: ChunkID, in region: RegionID) -> [NodeID] {
+        if copies(in: region) > 0 { return targets(of: chunk, in: region) }
+        let all = destinations(of: chunk)
+        return rule.isSatisfied(copiesIn: all.map(\.region)) ? all.map(\.node) : []
     }
 
     /// The node of a region that is next in line after the chunk's targets, if there is one.
@@ -191,13 +213,30 @@ package struct ChunkPlacement: Sendable {
 package struct ChunkTargets: Sendable {
     private let node: NodeID
     private let share: ChunkPlacement.Share?
+    /// The region's candidates that have no replica, and so do not see the log.
+    private let contentOnly: [NodeID]
 
     package init(of node: NodeID, plan: ReplicaPlan, policy: ReplicationPolicy, table: RegionTable) {
         self.node = node
-        share = table.region(of: node).flatMap { ChunkPlacement.Share($0, plan: plan, policy: policy, table: table) }
+        share = table.region(of: node).flatMap {
+            policy.scope.stores($0) ? ChunkPlacement.Share($0, plan: plan, policy: policy, table: table) : nil
+        }
+        contentOnly = share?.candidates.filter { $0.isAlive && !plan.contains($0.node) }.map(\.node) ?? []
     }
+
+    package var hasContentOnlyNodes: Bool { !contentOnly.isEmpty }
 
     package func contains(_ chunk: ChunkID) -> Bool {
         share.map { $0.pick($0.copies, chunk, ignoringLiveness: false).contains(node) } ?? false
     }
+
+    /// The targets whose copies this replica checks: itself, and if it is the chunk's first replica, those without a replica.
+    package func checkedNodes(of chunk: ChunkID) -> [NodeID] {
+        guard let share, hasContentOnlyNodes else { return contains(chunk) ? [node] : [] }
+        let order = share.pick(share.candidates.count, chunk, ignoringLiveness: false)
+        let isFirst = order.first { !contentOnly.contains($0) } == node
+        return order.prefix(share.copies).filter { $0 == node || isFirst && contentOnly.contains($0) }
+    }
+
+    package func checks(_ chunk: ChunkID) -> Bool { hasContentOnlyNodes ? !checkedNodes(of: chunk).isEmpty : contains(chunk) }
 }

@@ -14,13 +14,13 @@ package struct CommitRule: Hashable, Sendable {
 
     package let durability: Durability
     package let home: RegionID
-    /// Every region with a replica, by name.
+    /// Every region that stores content, by name.
     package let regions: [Region]
 
-    package init(durability: Durability, plan: ReplicaPlan) {
+    package init(durability: Durability, plan: ReplicaPlan, scope: RegionScope = .everywhere) {
         self.durability = durability
         home = plan.home
-        regions = plan.regions.map { region in Region(id: region, voters: plan.voters.count { $0.region == region }) }
+        regions = plan.regions.filter(scope.stores).map { region in Region(id: region, voters: plan.voters.count { $0.region == region }) }
     }
 
     private var voters: Int { regions.reduce(0) { $0 + $1.voters } }

@@ -104,14 +104,16 @@ package struct GarbageMarks: Sendable {
 
 /// A set of evenly distributed words, in sorted buckets by their top bits. An insertion moves part of one bucket; nothing ever sorts
 /// or rehashes the whole set, which would stall the event loop.
-struct MarkSet: Sendable {
+package struct MarkSet: Sendable {
     private static let bucketBits = 10
 
     /// Empty until the first insertion.
     private var buckets: [[UInt64]] = []
     private(set) var count = 0
 
-    mutating func insert(_ word: UInt64) {
+    package init() {}
+
+    package mutating func insert(_ word: UInt64) {
         if buckets.isEmpty { buckets = Array(repeating: [], count: 1 << Self.bucketBits) }
         let place = find(word)
         guard !place.isPresent else { return }
@@ -119,7 +121,7 @@ struct MarkSet: Sendable {
         count += 1
     }
 
-    func contains(_ word: UInt64) -> Bool { !buckets.isEmpty && find(word).isPresent }
+    package func contains(_ word: UInt64) -> Bool { !buckets.isEmpty && find(word).isPresent }
 
     private func find(_ word: UInt64) -> (bucket: Int, slot: Int, isPresent: Bool) {
         let bucket = Int(word >> (64 - Self.bucketBits))

@@ -65,7 +65,9 @@ package struct ReplicaPlanner {
     /// The plan; `home` is needed for file systems. With `keeping`, nil keeps the home.
     package func plan(home wanted: RegionID?) throws(PlanError) -> ReplicaPlan {
         if let wanted, !table.regions.contains(wanted) { throw .unknownRegion(wanted, known: table.regions) }
-        let ranked = table.regions.map { (region: $0, nodes: candidates(in: $0)) }.filter { !$0.nodes.isEmpty }
+        let admitted = table.regions.filter(policy.scope.admits).map { (region: $0, nodes: candidates(in: $0)) }
+        // Only regions that store content vote.
+        let ranked = admitted.filter { !$0.nodes.isEmpty && policy.scope.stores($0.region) }
         guard !ranked.isEmpty else { throw .noNode(purpose == .nfs ? wanted ?? keeping?.home : nil) }
         guard let home = wanted ?? keeping?.home ?? central(ranked.map(\.region)) else { throw .noNode(nil) }
         if purpose == .nfs || policy.durability == .region || policy.voterRegions == 1 {
@@ -77,7 +79,7 @@ package struct ReplicaPlanner {
             voters += (ranked.first { $0.region == region }?.nodes ?? []).prefix(count)
         }
         return ReplicaPlan(
-            purpose: purpose, home: home, voters: voters.sorted().map(replica), learners: learners(besides: voters, ranked).map(replica))
+            purpose: purpose, home: home, voters: voters.sorted().map(replica), learners: learners(besides: voters, admitted).map(replica))
     }
 
     private func replica(_ node: NodeID) -> ReplicaPlan.Replica {

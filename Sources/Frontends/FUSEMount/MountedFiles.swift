@@ -101,6 +101,7 @@ package final class MountedFiles: Sendable {
     let contents = ContentCache()
     /// On this machine's disk, where the mount keeps something there.
     let chunks: ChunkCache?
+    package var hasDiskCache: Bool { chunks != nil }
     let lists = ExtentLists()
     let volumeLocks = VolumeLocks()
     /// Tells the kernel that what it keeps of an object is old; set while the mount is served.

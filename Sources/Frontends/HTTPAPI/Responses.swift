@@ -7,6 +7,7 @@ internal import NIOCore
 extension HTTPField.Name {
     static let atollTimeout = Self(APIHeader.timeout)!
     static let atollNode = Self(APIHeader.node)!
+    static let atollVia = Self(APIHeader.via)!
     static let atollHops = Self(APIHeader.hops)!
     /// The code of an error, so that a node which relays the response need not read its body.
     static let atollError = Self("atoll-error")!

@@ -24,6 +24,7 @@ final class S3Forwarder: Sendable {
 
     private let service: any NodeService
     private let node: NodeID
+    private let region: RegionID
     private let scheme: String
     private let client: APIClient
     private let shaper: LinkShaper
@@ -33,6 +34,7 @@ final class S3Forwarder: Sendable {
     init(service: any NodeService, config: NodeConfig, shaper: LinkShaper) {
         (self.service, self.shaper) = (service, shaper)
         node = NodeID(config.node.id)
+        region = RegionID(config.node.region)
         scheme = config.s3?.tls == true ? "https://" : "http://"
         var options = APIClientOptions(connectTimeout: .seconds(2), retryFor: .zero, connectionLimit: config.http.requestLimit)
         options.writeTimeout = Duration(S3Server.idleTimeout)
@@ -44,6 +46,11 @@ final class S3Forwarder: Sendable {
 
     /// The nodes that can serve all the buckets. Nil if this node can.
     func destinations(for buckets: [FilesystemRecord]) throws -> [NodeID]? {
+        for bucket in buckets { try bucket.requireAdmission(of: region, "use") }
+        // The destination comes first. A copy on the server must not carry content out of its source's regions.
+        if let source = buckets.dropFirst().first, !buckets[0].policy.scope.isWithin(source.policy.scope) {
+            throw S3Error(.accessDenied, "The source is restricted to \(source.policy.scope.names), and the destination is not.")
+        }
         let plans = buckets.filter { $0.kind == .volume }.map(\.plan)
         guard plans.contains(where: { !$0.contains(node) }) else { return nil }
         let common = plans[0].replicas.map(\.node).filter { node in plans.allSatisfy { $0.contains(node) } }

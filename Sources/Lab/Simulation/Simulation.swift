@@ -42,6 +42,11 @@ struct ClusterRun {
         self.scenario = scenario
         self.seed = seed
         world = World(scenario.options, seed: seed, mutant: mutant, storage: storage, sink: sink)
+        world.residency = scenario.regions.map {
+            Residency(
+                place: $0.filesystem, replicasPerRegion: $0.replicasPerRegion,
+                scopes: [RegionScope(stored: $0.stored, onDemand: $0.onDemand)])
+        }
         // What is expected of gaps is read from it.
         if keepsTimeline || !scenario.expectations.gaps.isEmpty { world.timeline = RunTimeline(scenario.options) }
     }
@@ -50,6 +55,7 @@ struct ClusterRun {
         if begin() {
             load()
             heal()
+            completeMove()
             verify()
         }
         if wasStopped {
@@ -164,6 +170,17 @@ struct ClusterRun {
         return doAgree
     }
 
+    /// Waits until a volume with regions is in its last ones only.
+    private mutating func completeMove() {
+        guard world.residency != nil else { return }
+        for _ in 0..<300 where !wasStopped {
+            guard world.unfinishedMove() != nil else { break }
+            _ = run("move", for: .seconds(2))
+        }
+        if !wasStopped, let problem = world.unfinishedMove() { world.violate(.liveness, "ten minutes after the faults, \(problem)") }
+        if let scope = world.residentRecord?.policy.scope { world.residency?.scopes = [scope] }
+    }
+
     /// A client in every region reads everything, and changes something; another one reads a volume as it was at an older version.
     private mutating func verify() {
         guard !wasStopped else { return }
@@ -175,6 +192,7 @@ struct ClusterRun {
             // A region whose only machine has lost its disk is gone.
             let regions = scenario.options.machines.map(\.region).filter { region in
                 world.hosts.contains { $0.region == region && $0.isUp && !$0.isLeftOut }
+                    && (world.residency?.place != place || world.residency?.allows(region) == true)
             }
             for region in regions { addVerifier(place, files, region) }
             guard files > 0 else { continue }

@@ -3,6 +3,8 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     /// Bytes of chunks kept in memory. Default 256 MiB, range 16 MiB to 1 TiB. Advice: a quarter of
     /// the memory on a machine of its own.
     package var cacheBytes: UInt64 = 256 << 20
+    /// Bytes on the disk for chunks that were read here and are stored elsewhere. Default (nil) a tenth of the disk, range 16 MiB to 1 PiB.
+    package var readCacheBytes: UInt64?
     /// Bytes of the disk that stay free: writes are refused with ENOSPC before that, reads go on.
     /// Default 1 GiB, range 64 MiB to 1 PiB. Advice: enough for a day of logs and a compaction.
     package var diskReserveBytes: UInt64 = 1 << 30
@@ -41,6 +43,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
         case files, sessions, weight
         case replicaGraceSeconds = "replica_grace_s"
         case cacheBytes = "cache_bytes"
+        case readCacheBytes = "read_cache_bytes"
         case diskReserveBytes = "disk_reserve_bytes"
         case directWrites = "direct_writes"
         case scrubBytesPerSecond = "scrub_bytes_per_s"
@@ -52,6 +55,7 @@ package struct NodeLimits: Sendable, Hashable, Codable {
     package init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
         cacheBytes = try values.decodeIfPresent(UInt64.self, forKey: .cacheBytes) ?? cacheBytes
+        readCacheBytes = try values.decodeIfPresent(UInt64.self, forKey: .readCacheBytes)
         diskReserveBytes = try values.decodeIfPresent(UInt64.self, forKey: .diskReserveBytes) ?? diskReserveBytes
         directWrites = try values.decodeIfPresent(Bool.self, forKey: .directWrites) ?? directWrites
         files = try values.decodeIfPresent(UInt64.self, forKey: .files)

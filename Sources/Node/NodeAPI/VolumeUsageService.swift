@@ -9,6 +9,9 @@ package protocol VolumeUsageService: Sendable {
     func quota(of filesystem: FilesystemID) async -> Quota?
     /// Scans all metadata of the file system.
     func space(of filesystem: FilesystemID) async -> FilesystemSpace?
+    /// The bytes of a volume in this node's read cache, and its capacity for chunks from other regions. It needs no replica.
+    func readCache(of group: GroupID) -> (bytes: UInt64, capacity: UInt64)
+    func filesystem(ofSession session: SessionID) async -> FilesystemID?
 }
 
 /// For nodes of tests, which have no replicas.
@@ -17,4 +20,6 @@ extension VolumeUsageService {
     package func estimate(_ rule: PruneRule, of volume: FilesystemID, at time: WallTime) async -> PruneEstimate? { nil }
     package func quota(of filesystem: FilesystemID) async -> Quota? { nil }
     package func space(of filesystem: FilesystemID) async -> FilesystemSpace? { nil }
+    package func readCache(of group: GroupID) -> (bytes: UInt64, capacity: UInt64) { (0, 0) }
+    package func filesystem(ofSession session: SessionID) async -> FilesystemID? { nil }
 }

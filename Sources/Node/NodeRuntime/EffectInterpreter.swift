@@ -77,8 +77,8 @@ final class EffectInterpreter: Sendable {
         case .makeBuffer(let bytes, let token): data.makeBuffer(bytes, token)
         case .sliceBuffer(let buffer, let offset, let length, let token): data.slice(buffer, offset: offset, length: length, token)
         case .pushChunks(let chunks, let to, let token, let group): data.exchange.push(chunks, to: to, token, group: group)
-        case .fetchChunks(let chunks, let from, let token, let isBackground):
-            data.exchange.fetch(chunks, from: from, token, isBackground: isBackground)
+        case .fetchChunks(let chunks, let from, let token, let isBackground, let cached):
+            data.exchange.fetch(chunks, from: from, token, isBackground: isBackground, cached: cached)
         case .chunks(let work): data.perform(work)
         case .dropBuffer(let buffer): data.buffers.drop(buffer)
         case .reply(let request, let reply): answer(request, reply)

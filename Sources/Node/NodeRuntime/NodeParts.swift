@@ -47,6 +47,7 @@ struct NodeParts {
         options.cacheBytes = Int(clamping: config.limits.cacheBytes)
         options.reserveBytes = config.limits.diskReserveBytes
         if !config.limits.directWrites { options.directBytes = nil }
+        options.readCache = try ReadCache(config.dataDirectory + "/read-cache", capacity: config.limits.readCacheBytes)
         options.touchSpan = config.limits.touchSpan
         if let objects { BucketMaintenance.configure(&options, config, objects: objects, directory: directory.store) }
         let store = try ChunkStore(directory.chunks, options: options)

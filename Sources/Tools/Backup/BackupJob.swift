@@ -105,7 +105,7 @@ package struct BackupJob: Sendable {
         guard try await DeletionNotice.read(store) == notice else {
             throw CommandFailure(operation, directory, cause, hint: "no backup was recorded; run the same command again")
         }
-        if manifest.filesystems.contains(where: { !$0.tagged.isEmpty }) {
+        if manifest.filesystems.contains(where: { !$0.tagged.isEmpty || $0.settings.hasRegions }) {
             try await store.write(StoreMarker.make(version: StoreMarker.version, id: store.id), to: .marker)
         }
         try await store.write(manifest.encoded, to: .manifest(manifest.id))

@@ -115,6 +115,12 @@ struct BucketStore: BackupStore {
 
     /// Returns at once if the task is cancelled; the request then ends with the process.
     private func call<Value: Sendable>(_ body: @escaping @Sendable (BucketClient) throws -> Value) async throws -> Value {
+        try await Self.call(client, operation, location, body)
+    }
+
+    static func call<Value: Sendable>(
+        _ client: BucketClient, _ operation: String, _ location: String, _ body: @escaping @Sendable (BucketClient) throws -> Value
+    ) async throws -> Value {
         let (results, sink) = AsyncThrowingStream.makeStream(of: Value.self)
         Self.threads.submit { [client] _ in sink.yield(with: Result { try body(client) }) }
         do {

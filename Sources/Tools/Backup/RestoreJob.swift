@@ -17,6 +17,9 @@ package struct RestoreJob: Sendable {
     let backup: UInt64?
     let newName: String?
     let json: Bool
+    /// Replace the saved regions of the volumes.
+    package var replicateTo: [String]?
+    package var onDemand: [String]?
 
     package init(directory: String, selection: BackupSelection, backup: UInt64?, newName: String?, json: Bool) {
         self.directory = directory
@@ -86,6 +89,11 @@ package struct RestoreJob: Sendable {
             throw CommandFailure.usage(operation, directory, "--as renames one file system, not \(chosen.count)", hint: "name exactly one")
         }
         return try chosen.map { saved in
+            var saved = saved
+            if saved.kind == .volume, replicateTo != nil || onDemand != nil {
+                (saved.settings.replicateTo, saved.settings.onDemand) = (replicateTo ?? saved.settings.replicateTo, onDemand ?? [])
+            }
+            let regions = saved.settings.hasRegions ? " \(saved.settings.replicateTo) \(saved.settings.onDemand)" : ""
             let name = newName.map { QualifiedName($0, in: saved.name.environment) } ?? saved.name
             guard CatalogName.isValid(name.name) else {
                 throw CommandFailure.usage(
@@ -93,7 +101,7 @@ package struct RestoreJob: Sendable {
                     hint: CatalogName.rule)
             }
             let tagged = saved.tagged.map { " \($0.tags.joined(separator: ","))=\($0.tree.digest.hex)" }.joined()
-            let identity = SHA256.hash(saved.tree.digest.bytes + Array("\(saved.kind.word) \(name)\(tagged)".utf8))
+            let identity = SHA256.hash(saved.tree.digest.bytes + Array("\(saved.kind.word) \(name)\(tagged)\(regions)".utf8))
             let staging = QualifiedName(environment: name.environment, name: Self.stagingPrefix + identity.hex.prefix(32))
             return Item(saved: saved, name: name, staging: staging)
         }
@@ -114,6 +122,7 @@ package struct RestoreJob: Sendable {
                 exitCode: 2)
         }
         let pending = items.filter { existing[$0.name] == nil }
+        try await requireRegions(of: pending, client)
         var check = BackupCheck(store, operation)
         try await check.verify(pending.map(\.saved), of: backup)
 
@@ -152,6 +161,23 @@ package struct RestoreJob: Sendable {
         }
     }
 
+    /// A volume is never restored to other regions unless the user says so.
+    private func requireRegions(of items: [Item], _ client: APIClient) async throws {
+        for item in items where item.saved.settings.hasRegions {
+            let (settings, known) = (item.saved.settings, try await client.nodes().filter { $0.state == "active" }.map(\.region.name))
+            let named = settings.replicateTo + settings.onDemand
+            if let unknown = named.first(where: { !known.contains($0) }) {
+                throw CommandFailure(
+                    operation, "'\(item.name)'", "this cluster lacks its region \(unknown)", hint: "choose its regions with --replicate-to")
+            }
+            if !settings.replicateTo.isEmpty, !named.contains(try await client.status().region.name) {
+                throw CommandFailure(
+                    operation, "'\(item.name)'", "it is restricted to \(named.joined(separator: ", "))",
+                    hint: "restore it through a node there")
+            }
+        }
+    }
+
     /// Reports a failure of the cluster under the name that the user knows.
     private func naming(_ item: Item, _ body: () async throws -> FilesystemReport) async throws -> FilesystemReport {
         do {
@@ -174,7 +200,7 @@ package struct RestoreJob: Sendable {
         } else {
             staging = try await create(item, client, limits)
         }
-        if staging.region.name != item.saved.region {
+        if staging.region.name != item.saved.region, replicateTo == nil, onDemand == nil {
             Terminal.error("warning: this cluster has no region \(item.saved.region); '\(item.name)' goes to \(staging.region.name)")
         }
         try await TaggedVersions(client, staging.id).restore(item.saved) { tree in
@@ -208,9 +234,11 @@ package struct RestoreJob: Sendable {
     private func create(_ item: Item, _ client: APIClient, _ limits: RestoredLimits) async throws -> FilesystemReport {
         let saved = item.saved
         let hasRegion = try await client.nodes().contains { $0.state == "active" && $0.region.name == saved.region }
+        let stored = saved.settings.replicateTo
+        let mayBeHome = stored.isEmpty ? !saved.settings.onDemand.contains(saved.region) : stored.contains(saved.region)
         var new = NewFilesystem(
             kind: saved.kind, name: item.staging.name, environment: item.staging.environment,
-            region: hasRegion ? RegionID(saved.region) : nil, mode: .createIfMissing, durability: saved.durability?.word,
+            region: hasRegion && mayBeHome ? RegionID(saved.region) : nil, mode: .createIfMissing, durability: saved.durability?.word,
             version: saved.modalVersion)
         new.maximumLag = saved.durability?.lagSeconds
         new.maximumLagBytes = saved.durability?.lagBytes

@@ -4,7 +4,8 @@ import Console
 /// The file that identifies a backup store and its format.
 enum StoreMarker {
     static let name = "atoll-backup.json"
-    /// A store keeps version 1 until it holds tagged versions, whose objects an older program would delete as unused.
+    /// A store keeps version 1 until it holds tagged versions, whose objects an older program would delete as unused, or a volume
+    /// with regions, which it would restore everywhere.
     static let version: UInt64 = 2
 
     static func make(version: UInt64 = 1, id: String = DirectoryStore.randomName()) -> [UInt8] {

@@ -2,6 +2,7 @@ import APIClient
 import Console
 import FileAPI
 import FileService
+import Glibc
 import NIOCore
 import Primitives
 
@@ -14,12 +15,14 @@ struct TreeSession: Sendable {
     let id: SessionID
 
     /// Runs `body` in a new session that caches nothing. On a volume, the session sees `version`, by default the newest.
+    /// New files belong to root, or with `asCaller` to this process's user.
     static func with<Result>(
-        _ client: APIClient, _ filesystem: FilesystemID, readOnly: Bool, version: VersionID? = nil,
+        _ client: APIClient, _ filesystem: FilesystemID, readOnly: Bool, version: VersionID? = nil, asCaller: Bool = false,
         _ body: (TreeSession) async throws -> Result
     ) async throws -> Result {
-        let id = try await client.openSession(
-            filesystem, options: SessionOptions(readOnly: readOnly, version: version, attributeCache: .zero))
+        var options = SessionOptions(readOnly: readOnly, version: version, attributeCache: .zero)
+        if asCaller { (options.userID, options.groupID) = (geteuid(), getegid()) }
+        let id = try await client.openSession(filesystem, options: options)
         let session = TreeSession(client: client, id: id)
         do {
             if filesystem.kind == .volume, version == nil { try await session.perform(.reload(.latest, discard: false)) }

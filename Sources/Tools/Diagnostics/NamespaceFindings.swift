@@ -53,10 +53,14 @@ package struct NamespaceFindings {
     /// One sentence for each problem.
     package private(set) var wrong: [String] = []
     package private(set) var nodes = 0
+    private var soundChunks: Set<ChunkID> = []
+    private var checkedNodes: Set<NodeID> = []
+    private var members: Set<NodeID> = []
 
     package init(checking targets: [(name: String, path: String)]) throws {
         for (name, path) in targets { try check(name, path) }
         compare()
+        if checkedNodes.isSuperset(of: members) { findChunksOnNoNode() }
     }
 
     /// Names and data directories.
@@ -89,6 +93,9 @@ package struct NamespaceFindings {
         }
         progress.end()
         nodes += 1
+        soundChunks.formUnion(sound.chunks)
+        checkedNodes.insert(node.node)
+        members.formUnion(node.machines.catalog.nodes.values.filter { $0.state != .removed }.map(\.id))
         wrong += sound.findings.map { "\(name): \($0)" }
         for group in node.machines.groups {
             guard let check = NamespaceCheck(group, of: node.machines, on: node.node, holds: { sound.chunks.contains($0) }) else {
@@ -116,6 +123,18 @@ package struct NamespaceFindings {
         }
         let more = row.check.lost - row.check.absent.count { $0.isLost }
         if more > 0 { wrong.append("\(what): \(more) more chunks are lost here") }
+    }
+
+    /// Covers the chunks whose holders have no replica. Only the newest replicas count: an older one may reference collected chunks.
+    private mutating func findChunksOnNoNode() {
+        for (id, replicas) in Dictionary(grouping: rows, by: \.id).sorted(by: { $0.key < $1.key }) {
+            guard let newest = replicas.max(by: { $0.group.applied < $1.group.applied }),
+                replicas.allSatisfy({ $0.group.record?.isActive == true })
+            else { continue }
+            let lost = newest.check.elsewhere.subtracting(soundChunks)
+            guard let first = lost.map(\.hex).min() else { continue }
+            wrong.append("\(id) ('\(newest.name)'): no node has \(lost.count) of its chunks, such as \(first)")
+        }
     }
 
     /// Replicas that have applied the same must hold the same.

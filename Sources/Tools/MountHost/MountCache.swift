@@ -6,7 +6,7 @@ import Foundation
 /// A mount's local disk storage: the chunk cache and the spool of staged changes.
 package struct MountCache: Sendable {
     private let cacheDir: String?
-    private let limit: UInt64?
+    let limit: UInt64?
     private let spoolLimit: UInt64
 
     /// Limits are in bytes. A nil `directory` selects the default. A nil `limit` disables the cache, a `spoolLimit` of 0 the spool.

@@ -4,6 +4,11 @@ package struct CreationSettings: Hashable, Sendable {
     package var voterRegions: UInt32?
     package var copiesPerRegion: UInt32?
     package var backgroundCommitSeconds: UInt32?
+    /// The regions that store a volume; empty for all that are not `onDemand`.
+    package var replicateTo: [String] = []
+    package var onDemand: [String] = []
+
+    package var hasRegions: Bool { !replicateTo.isEmpty || !onDemand.isEmpty }
 
     package init(
         replicasPerRegion: UInt32? = nil, voterRegions: UInt32? = nil, copiesPerRegion: UInt32? = nil,
@@ -18,9 +23,15 @@ package struct CreationSettings: Hashable, Sendable {
         self.init(
             replicasPerRegion: field("replicas_per_region"), voterRegions: field("voter_regions"),
             copiesPerRegion: field("copies_per_region"), backgroundCommitSeconds: field("background_commit_s"))
+        replicateTo = json["replicate_to"]?.list?.compactMap(\.text) ?? []
+        onDemand = json["on_demand"]?.list?.compactMap(\.text) ?? []
     }
 
     package func writeFields(to writer: inout JSONWriter) {
+        if hasRegions {
+            writer.field("replicate_to", strings: replicateTo)
+            writer.field("on_demand", strings: onDemand)
+        }
         if let replicasPerRegion { writer.field("replicas_per_region", replicasPerRegion) }
         if let voterRegions { writer.field("voter_regions", voterRegions) }
         if let copiesPerRegion { writer.field("copies_per_region", copiesPerRegion) }

@@ -182,6 +182,11 @@ extension CatalogAction: XDRCodable {
             writer.write(number: 22, group)
             writer.write(plan)
             writer.write(nodes)
+        case .setRegions(let group, let scope, let plan, let revision):
+            writer.write(number: 24, group)
+            writer.write(scope)
+            writer.write(plan)
+            writer.write(revision)
         case .noteWriters(let group, let region):
             writer.write(number: 23, group)
             writer.write(region)
@@ -189,7 +194,7 @@ extension CatalogAction: XDRCodable {
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
-        let number = try reader.uint32("catalog command", in: 1...23)
+        let number = try reader.uint32("catalog command", in: 1...24)
         switch number {
         case 1...6: self = try Self.node(number, &reader)
         case 7: self = .createEnvironment(try reader.value())
@@ -210,6 +215,7 @@ extension CatalogAction: XDRCodable {
         case 20: self = .revokeToken(try reader.value())
         case 21: self = .nothing
         case 22: self = .settlePlacement(try reader.value(), plan: try reader.uint64(), nodes: try reader.uint64())
+        case 24: self = .setRegions(try reader.value(), try reader.value(), try reader.value(), expectedRevision: try reader.uint64())
         default: self = .noteWriters(try reader.value(), try reader.value())
         }
     }

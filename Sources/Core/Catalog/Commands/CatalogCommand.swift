@@ -124,6 +124,8 @@ package enum CatalogAction: Hashable, Sendable {
     case settlePlacement(GroupID, plan: UInt64, nodes: UInt64)
     /// The leader of a volume's group tells which region writes most: there a leader is preferred, and a voter wanted.
     case noteWriters(GroupID, RegionID)
+    /// Changes the regions of a volume together with its plan. Requires feature level 10.
+    case setRegions(GroupID, RegionScope, ReplicaPlan, expectedRevision: UInt64)
 
     case createApp(
         high: UInt64, low: UInt64, name: String, about: String, environment: EnvironmentName, leaseSeconds: UInt32, tasks: UInt32)

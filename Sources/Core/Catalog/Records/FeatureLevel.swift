@@ -44,10 +44,15 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Placement that spreads replicas and chunks over zones. All nodes must compute the same placement.
     package static let zones = FeatureLevel(9)
 
+    /// Volumes that are limited to some regions, or on demand in some.
+    package static let regionScopes = FeatureLevel(10)
+    /// A volume's content on all nodes of a region, with the calls that relay, list and confirm it.
+    package static let spreadContent = FeatureLevel(10)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(9)
+    package static let newest = FeatureLevel(10)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

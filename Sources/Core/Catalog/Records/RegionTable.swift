@@ -60,10 +60,13 @@ package struct RegionTable: Sendable, Equatable {
     package private(set) var nodes: [Node]
     /// By name; every region with a node.
     package let regions: [RegionID]
+    /// Whether the cluster is at `FeatureLevel.spreadContent`.
+    package let spreadsContent: Bool
     /// Row by row, `regions.count` squared; nil where nobody measured.
     private var links: [RegionLink?]
 
-    package init(nodes: [Node]) {
+    package init(nodes: [Node], spreadsContent: Bool = false) {
+        self.spreadsContent = spreadsContent
         self.nodes = nodes.sorted { $0.id < $1.id }
         var names: [RegionID] = []
         for region in nodes.map(\.region).sorted() where names.last != region { names.append(region) }
@@ -81,7 +84,7 @@ package struct RegionTable: Sendable, Equatable {
 
     /// The same map with these nodes, of the same regions, in place of its own.
     package func replacingNodes(_ nodes: [Node]) -> RegionTable {
-        var copy = RegionTable(nodes: nodes)
+        var copy = RegionTable(nodes: nodes, spreadsContent: spreadsContent)
         precondition(copy.regions == regions, "the nodes are of other regions")
         copy.links = links
         return copy

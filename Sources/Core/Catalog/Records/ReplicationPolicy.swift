@@ -73,6 +73,8 @@ package struct ReplicationPolicy: Hashable, Sendable, XDRCodable {
     /// Copies of each chunk in one region; 0 (default) for 2 where the region has two nodes (volume),
     /// or one on each voter's node (network file system). Range 0...7.
     package var copiesPerRegion: UInt32 = 0
+    /// Volumes only; requires feature level 10.
+    package var scope = RegionScope.everywhere
 
     package init(durability: Durability) { self.durability = durability }
 
@@ -95,11 +97,19 @@ package struct ReplicationPolicy: Hashable, Sendable, XDRCodable {
             if lag == nil && bytes == nil { return "durability bounded needs a bound of the lag, in seconds or bytes" }
             if let lag, lag < .milliseconds(100) || lag > .seconds(86_400) { return "the bound of the lag must be 100 ms to one day" }
         }
+        if kind == .nfs, scope != .everywhere { return "a network file system is stored in its primary region only" }
         if kind == .nfs, durability != .region { return "a network file system is durable in its primary region only, not '\(durability)'" }
         return nil
     }
 
+    /// Precedes a scope, which precedes the durability. No durability has this tag.
+    private static let scopeTag: UInt32 = 0x100
+
     package func encode(to writer: inout XDRWriter) {
+        if scope != .everywhere {
+            writer.write(Self.scopeTag)
+            writer.write(scope)
+        }
         writer.write(durability)
         writer.write(voterRegions)
         writer.write(replicasPerRegion)
@@ -107,6 +117,11 @@ package struct ReplicationPolicy: Hashable, Sendable, XDRCodable {
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
+        var ahead = reader
+        if try ahead.uint32() == Self.scopeTag {
+            reader = ahead
+            scope = try reader.value()
+        }
         durability = try reader.value()
         voterRegions = try reader.uint32()
         replicasPerRegion = try reader.uint32()

@@ -37,6 +37,11 @@ extension CatalogState {
                 "it exists but has version v\(found.options.version), not v\(request.expectedVersion)",
                 hint: "leave the version out to use it as it is")
         }
+        guard request.policy.scope == .everywhere || request.policy.scope == found.policy.scope.target else {
+            throw CatalogError(
+                .invalidArgument, operation, selector.description, "it exists with other regions",
+                hint: "leave the regions out to use it as it is, or change them with `atoll volume regions`")
+        }
         return found
     }
 
@@ -83,6 +88,7 @@ extension CatalogState {
             throw CatalogError(.conflict, operation, object, "the id \(id) is taken", hint: "ask again")
         }
         try check(request.plan, for: GroupPurpose(request.kind), region: request.region, operation, object)
+        if let fault = request.policy.scope.fault(of: request.plan) { throw CatalogError(.invalidArgument, operation, object, fault) }
         let record = FilesystemRecord(
             id: id, group: GroupID(nextGroup), name: name, environment: request.environment, region: request.region,
             policy: request.policy, plan: request.plan, planRevision: 1, options: request.options, created: command.at,
@@ -171,6 +177,7 @@ extension CatalogState {
             record.options.root = before.options.root
         }
         if let policy { record.policy = policy }
+        record.policy.scope = before.policy.scope
         guard record != before else { return .filesystem(record, created: false) }
         put(record)
         note(.configured, record.id, command)
@@ -209,6 +216,31 @@ extension CatalogState {
         return .filesystem(record, created: false)
     }
 
+    mutating func setRegions(
+        _ group: GroupID, _ wanted: RegionScope, _ plan: ReplicaPlan, expectedRevision: UInt64, _ command: CatalogCommand
+    ) throws(CatalogError) -> CatalogOutcome {
+        let operation = command.action.operation
+        guard let before = filesystem(of: group), before.isActive, before.kind == .volume else {
+            throw CatalogError(.notFound, operation, group.description, "no volume has that group")
+        }
+        if let fault = wanted.fault(of: plan) { throw CatalogError(.invalidArgument, operation, "'\(before.label)'", fault) }
+        // New replicas learn the group's first voters from its log.
+        guard before.settledPlan > 0 else {
+            throw CatalogError(.conflict, operation, "'\(before.label)'", "its replicas are still starting", hint: "try again")
+        }
+        _ = try changePlacement(group, plan, expectedRevision: expectedRevision, command)
+        var (record, scope) = (filesystem(of: group) ?? before, wanted)
+        let old = before.policy.scope
+        scope.isChanging = true
+        scope.former = regions.keys.filter {
+            !wanted.stores($0) && (old.stores($0) || old.former.contains($0) || old.admits($0) && !wanted.admits($0))
+        }
+        record.policy.scope = scope
+        if record.writers.map(wanted.stores) == false { record.writers = nil }
+        put(record)
+        return .filesystem(record, created: false)
+    }
+
     /// A settlement of a plan or of a set of nodes that is past changes nothing.
     mutating func settlePlacement(_ group: GroupID, plan: UInt64, nodes: UInt64, _ command: CatalogCommand) throws(CatalogError)
         -> CatalogOutcome
@@ -224,6 +256,7 @@ extension CatalogState {
         touches.note(group)
         _ = filesystems.update(id) { record in
             guard plan == record.planRevision, nodes <= newest else { return }
+            if record.isSettled, nodes == newest { record.policy.scope = record.policy.scope.target }
             record.settledPlan = plan
             record.settledNodes = max(record.settledNodes, nodes)
         }

@@ -8,6 +8,7 @@ extension CatalogState {
         let table = makeRegionTable()
         // Content must move when a zone changes or comes into effect.
         if table.nodes.contains(where: { node in (regionTable.node(node.id) ?? node).zone != node.zone }) { nodesRevision += 1 }
+        if table.spreadsContent, !regionTable.spreadsContent, !regionTable.nodes.isEmpty { nodesRevision += 1 }
         regionTable = table
         featureLevel = lowestDeclaredLevel
         return outcome

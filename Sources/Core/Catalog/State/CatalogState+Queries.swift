@@ -140,7 +140,7 @@ extension CatalogState {
             nodes: nodes.values.filter { $0.state != .removed }.map {
                 RegionTable.Node(
                     id: $0.id, region: $0.region, weight: $0.weight, acceptsData: $0.state == .active, zone: usesZones ? $0.zone : nil)
-            })
+            }, spreadsContent: lowestDeclaredLevel >= .spreadContent)
     }
 
     package func node(named name: String) -> NodeRecord? { nodes.values.first { $0.name == name && $0.state != .removed } }

@@ -155,6 +155,8 @@ package struct CatalogState: Sendable, Equatable {
         case .changePlacement(let group, let plan, let revision):
             return try changePlacement(group, plan, expectedRevision: revision, command)
         case .settlePlacement(let group, let plan, let nodes): return try settlePlacement(group, plan: plan, nodes: nodes, command)
+        case .setRegions(let group, let scope, let plan, let revision):
+            return try setRegions(group, scope, plan, expectedRevision: revision, command)
         case .noteWriters(let group, let region): return try noteWriters(group, region, command)
         case .createApp, .heartbeatApp, .stopApp, .expire: return try runApp(command)
         case .createToken(let hash, let scopes, let about, let expiry): return try createToken(hash, scopes, about, expiry, command)
@@ -194,6 +196,7 @@ extension CatalogAction {
         case .setOptions(let selector, _, _): "\(selector.word) configure"
         case .changePlacement: "placement change"
         case .settlePlacement: "placement settlement"
+        case .setRegions: "volume regions"
         case .noteWriters: "leader preference"
         case .createApp: "app create"
         case .heartbeatApp: "app heartbeat"

@@ -11,6 +11,7 @@ struct OutgoingCall {
         case compound(Compound, ClientStamp?, Payload?)
         case awaitApplied(index: UInt64)
         case bring([ChunkReference])
+        case content(ContentRequest)
         case clone(CloneOrder)
     }
     let group: GroupID
@@ -93,6 +94,16 @@ struct CallTable {
         for (id, call) in pending where call.destination == peer {
             doubtLeader(peer, of: call.group)
             reschedule(id, at: now + .milliseconds(100))
+        }
+    }
+
+    /// Calls that were sent while there was no connection are lost, and relayed pushes among them would block all later pushes.
+    mutating func resendTransfers(to peer: NodeID) {
+        for (id, call) in pending where call.destination == peer {
+            switch call.body {
+            case .bring, .content: unsent.append(id)
+            default: continue
+            }
         }
     }
 

@@ -100,6 +100,10 @@ extension Call: XDRCodable {
         case .leader(let group):
             writer.write(UInt32(8))
             writer.write(group)
+        case .content(let group, let request):
+            writer.write(UInt32(9))
+            writer.write(group)
+            writer.write(request)
         case .bring(let group, let chunks):
             writer.write(UInt32(6))
             writer.write(group)
@@ -117,6 +121,7 @@ extension Call: XDRCodable {
         case 6: self = .bring(try reader.value(), try reader.array(limit: 1_024))
         case 7: self = .clone(try reader.value())
         case 8: self = .leader(try reader.value())
+        case 9: self = .content(try reader.value(), try reader.value())
         case let other: throw .badValue(what: "call", value: UInt64(other))
         }
     }
@@ -140,6 +145,12 @@ extension Answer: XDRCodable {
         case .failed(let failure):
             writer.write(UInt32(5))
             writer.write(failure)
+        case .gathered(let bytes):
+            writer.write(UInt32(7))
+            writer.write(bytes)
+        case .references(let page):
+            writer.write(UInt32(8))
+            writer.write(page)
         case .lacking(let chunks):
             writer.write(UInt32(6))
             writer.write(chunks)
@@ -153,7 +164,9 @@ extension Answer: XDRCodable {
         case 3: self = .done
         case 4: self = .notLeader(try reader.optional())
         case 5: self = .failed(try reader.value())
-        case 6: self = .lacking(try reader.array(limit: 1_024))
+        case 6: self = .lacking(try reader.array(limit: ContentRequest.chunkLimit))
+        case 7: self = .gathered(wideAreaBytes: try reader.uint64())
+        case 8: self = .references(try reader.value())
         case let other: throw .badValue(what: "answer", value: UInt64(other))
         }
     }

@@ -45,6 +45,7 @@ package enum Call: Sendable {
     package static let progressLimit = 4_096
     /// Answered when this node holds all of these chunks of the group's file system: it fetches what it has not.
     case bring(GroupID, [ChunkReference])
+    case content(GroupID, ContentRequest)
 }
 
 /// Sessions of one group that a client node vouches for.
@@ -64,6 +65,9 @@ package enum Answer: Sendable {
     case done
     /// To `bring`: these are on no node that could be asked; the others are here.
     case lacking([ChunkID])
+    /// From a gateway: it has the chunks, and fetched this many bytes of them from other regions.
+    case gathered(wideAreaBytes: UInt64)
+    case references(ReferencePage)
     /// Ask the other one; nil where nobody is known to lead.
     case notLeader(NodeID?)
     case failed(FileFailure)

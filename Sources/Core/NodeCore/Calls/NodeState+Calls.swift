@@ -1,3 +1,4 @@
+import Catalog
 import Consensus
 import FileAPI
 import FileServer
@@ -65,6 +66,7 @@ extension NodeState {
         case .propose(let envelope): body = .propose(call.group, envelope: envelope)
         case .awaitApplied(let index): (body, isTold) = (.awaitApplied(call.group, index: index), false)
         case .bring(let chunks): (body, isTold) = (.bring(call.group, chunks), false)
+        case .content(let request): (body, isTold) = (.content(call.group, request), false)
         case .clone(let order): (body, isTold) = (.clone(order), false)
         case .compound(let compound, let stamp, let payload):
             body = .compound(compound, stamp)
@@ -93,7 +95,9 @@ extension NodeState {
         let roundTrip = swim.roundTrip(to: destination)?.median ?? .milliseconds(300)
         switch call.body {
         case .propose: return .milliseconds(1_500) + roundTrip * 4
-        case .awaitApplied, .bring: return .seconds(60)
+        // A commit may wait for a relayed push. A duplicate joins the transfers of the first call.
+        case .bring where supports(.spreadContent): return .seconds(1 << min(call.attempts, 6)) + roundTrip * 4
+        case .awaitApplied, .bring, .content: return .seconds(60)
         case .clone: return .seconds(600)
         case .compound: return .seconds(5) + roundTrip * 8
         }
@@ -116,6 +120,7 @@ extension NodeState {
     mutating func peerConnected(_ peer: NodeID, into effects: inout [Effect]) {
         driveRaft(.reachable(peer), into: &effects)
         rebalancer.hastenFills(now: now)
+        if supports(.spreadContent) { calls.resendTransfers(to: peer) }
         tellProgress(to: peer, into: &effects)
     }
 
@@ -150,7 +155,7 @@ extension NodeState {
             }
             if calls.refused(id, by: from, leader: leader, now: now) { transmit(id, into: &effects) }
             return
-        case .compound, .applied, .done, .lacking, .failed: break
+        case .compound, .applied, .done, .lacking, .gathered, .references, .failed: break
         }
         calls.remove(id)
         if !groups.contains(call.group), from != settings.id { calls.noteLeader(from, of: call.group) }
@@ -167,6 +172,8 @@ extension NodeState {
             }
         case .applied(let index, let result): resolve(call.token, .applied(index: index, result: result), cost: cost, wait: wait)
         case .done: resolve(call.token, .done, cost: cost, wait: wait)
+        case .gathered(let bytes): resolve(call.token, .computed(bytes), cost: cost, wait: wait)
+        case .references(let page): resolve(call.token, .computed(page), cost: cost, wait: wait)
         case .lacking(let chunks): resolve(call.token, .missing(chunks), cost: cost, wait: wait)
         case .failed(let failure): resolve(call.token, .failed(failure), cost: cost, wait: wait)
         case .notLeader: break
@@ -196,6 +203,7 @@ extension NodeState {
         case .clone(let order): serve(id, .clone(order), from: settings.id, attachment: nil, into: &effects)
         case .compound(let compound, let stamp, let payload):
             serve(id, .compound(compound, stamp), from: settings.id, attachment: payload, isTold: call.isTold, into: &effects)
+        case .content(let request): serve(id, .content(call.group, request), from: settings.id, attachment: nil, into: &effects)
         case .bring(let chunks): serve(id, .bring(call.group, chunks), from: settings.id, attachment: nil, into: &effects)
         }
     }
@@ -244,6 +252,8 @@ extension NodeState {
             }
         case .bring(let group, let chunks):
             begin(.background(.brought(from: from, id, group, chunks)), deadline: now + .seconds(50), into: &effects)
+        case .content(let group, let request):
+            begin(.background(.content(from: from, id, group, request)), deadline: now + .seconds(50), into: &effects)
         case .renew(let renewed):
             for lease in renewed {
                 for session in lease.sessions {

@@ -28,6 +28,17 @@ struct AdoptionQueue {
     /// The adoptions for which chunks have arrived within the last three pauses.
     private var arrivals: [(number: UInt64, at: Instant)] = []
 
+    /// For each group without a replica here, when a replica's query last led to an adoption.
+    private var prompted = OrderedTable<GroupID, Instant>()
+
+    /// Returns true at most once in each pause for a group. Replicas repeat their queries much more often.
+    mutating func acceptsPrompt(for group: GroupID, now: Instant) -> Bool {
+        for old in prompted.keys(where: { $0 + Self.pause <= now }) { prompted[old] = nil }
+        guard !prompted.contains(group) else { return false }
+        prompted[group] = now
+        return true
+    }
+
     /// Returns false if the queue is full.
     mutating func add(_ chunks: [ChunkReference], of group: GroupID, now: Instant) -> Bool {
         lastNumber += 1

@@ -7,6 +7,13 @@ struct BackgroundScratch {
     /// The number of groups that a maintenance round has queried; nil until the catalog is confirmed.
     private(set) var groupsQueried: Int?
 
+    /// The request serves as a gateway, and so asks no other.
+    var isGateway = false
+    /// The answer to a `ContentRequest`.
+    var answer = Answer.done
+    /// Surplus copies that must stay.
+    var kept: [ChunkReference] = []
+
     mutating func endFetch(unavailable: [ChunkID]) { unavailableChunks = unavailable }
 
     /// Returns true the first time that it is called.

@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import Placement
 import Primitives
@@ -11,6 +12,8 @@ struct ChunkPusher {
     private(set) var outboxes = OrderedTable<NodeID, PushOutbox>()
     private var retries: [(at: Instant, push: ChunkPush)] = []
     private var nextPlacement: UInt64 = 1
+    /// To be begun before the current event ends.
+    var relays: [ChunkRelay] = []
     var pins = SessionPins()
 
     init(node: NodeID, region: RegionID) {
@@ -41,6 +44,10 @@ struct ChunkPusher {
         }
     }
 
+    mutating func restrict(_ group: GroupID, to scope: RegionScope) {
+        for id in placements.keys(where: { $0.group == group }) { _ = placements.update(id) { $0.scope = scope } }
+    }
+
     // MARK: Pushes
 
     /// Begins to copy chunks that are durable here. Returns the number of the placement.
@@ -52,8 +59,11 @@ struct ChunkPusher {
         nextPlacement += 1
         var entry = Placement(chunks: chunks, group: group, targets: wanted, home: region, now: now)
         var byNode = OrderedTable<NodeID, (region: RegionID, indices: [Int])>()
+        let isRelayed = entry.relays(from: region)
         for (index, chunk) in chunks.enumerated() {
+            var previous: RegionID?
             for destination in wanted.destinations(of: chunk.id) where destination.node != localNode {
+                if exchange(&previous, with: destination.region) == destination.region, isRelayed, destination.region != region { continue }
                 var share = byNode[destination.node] ?? (destination.region, [])
                 share.indices.append(index)
                 byNode[destination.node] = share
@@ -62,14 +72,21 @@ struct ChunkPusher {
         let shares = byNode.flatMap { entry.pushes(id, of: $0.value.indices, to: $0.key, in: $0.value.region) }
         entry.pushesLeft = shares.count
         placements[id] = entry
-        for share in shares { push(share, now: now, &requests, into: &effects) }
+        for var share in shares {
+            share.hasFollowers = isRelayed && share.region != region && wanted.copies(in: share.region) > 1
+            push(share, now: now, &requests, into: &effects)
+        }
         return id
     }
 
-    /// A target has failed. Where one more copy in this region is enough for the commit, the next node in line takes it.
+    /// A target has failed. Where one more copy in this region (for an on-demand writer, the home) is enough,
+    /// the next node in line takes it.
     private mutating func pushToSpares(_ id: UInt64, now: Instant, _ requests: inout RequestScheduler, into effects: inout [Effect]) {
         guard let entry = placements[id], !entry.isSatisfied, !entry.hasUsedSpares else { return }
-        let spares = entry.spareCopies(in: region, excluding: localNode)
+        let isStored = entry.targets.scope.stores(region)
+        let region = isStored ? region : entry.targets.regions.first ?? region
+        // Without a copy here that counts, the other target may not have answered yet either.
+        let spares = entry.spareCopies(in: region, count: isStored ? 1 : 2, excluding: localNode)
         let extra = spares.flatMap { entry.pushes(id, of: $0.value, to: $0.key, in: region) }
         _ = placements.update(id) {
             $0.hasUsedSpares = true
@@ -101,6 +118,12 @@ struct ChunkPusher {
                     _ = outbox.waiting.pop()
                     continue
                 }
+                guard entry.scope.mayHold(next.region) else {
+                    _ = outbox.waiting.pop()
+                    endPush(next, now: now, &requests)
+                    continue
+                }
+                if let first = parts.first, first.isRelay != next.isRelay || first.isRelay && first.group != next.group { break }
                 let together = next.indices.reduce(bytes) { $0 + UInt64(entry.chunks[$1].length) }
                 guard parts.isEmpty || chunks.count + next.indices.count <= ChunkPush.chunkLimit && together <= ChunkPush.byteLimit else {
                     break
@@ -122,6 +145,10 @@ struct ChunkPusher {
             let timeout = Duration.seconds(30) + .milliseconds(Int64(outbox.bytesUnderWay / 262))
             pushes[token] = PushFlight(node: node, parts: parts, bytes: bytes, timeoutAt: now + timeout)
             let first: GroupID = parts[0].group
+            if parts[0].isRelay {
+                relays.append(ChunkRelay(token: token, node: node, group: first, chunks: chunks))
+                continue
+            }
             let isOneGroup = parts.allSatisfy { $0.group == first }
             effects.append(.pushChunks(chunks, to: node, token, group: isOneGroup ? first : nil))
         }
@@ -134,6 +161,11 @@ struct ChunkPusher {
             $0.bytesUnderWay -= flight.bytes
         }
         for var push in flight.parts {
+            // After a failure the followers do not wait for a retry: they get their copies directly.
+            if exchange(&push.hasFollowers, with: false), let followers = placements[push.placement]?.followers(of: push, isRelay: ok) {
+                _ = placements.update(push.placement) { $0.pushesLeft += followers.count }
+                for follower in followers { self.push(follower, now: now, &requests, into: &effects) }
+            }
             if ok {
                 _ = placements.update(push.placement) { $0.hold(push.indices, in: push.region) }
                 endPush(push, now: now, &requests)
@@ -142,6 +174,8 @@ struct ChunkPusher {
             // A placement that a commit may wait for is never given up; one whose rule is kept already is,
             // after some minutes: the regions fetch what they lack when they apply the commit.
             push.attempts += 1
+            // Retries alternate: by now the target's region may have the chunks, or this node may not, as for a copied file.
+            if placements.with(push.placement, { $0.targets.isSpread }) == true { push.isRelay.toggle() }
             pushToSpares(push.placement, now: now, &requests, into: &effects)
             guard placements[push.placement]?.isSatisfied == false || push.attempts <= 60 else {
                 endPush(push, now: now, &requests)

@@ -65,7 +65,7 @@ struct ChunkUpkeep {
     /// Look-ups in the store at one time.
     private static let auditLimit = 4
 
-    private let grace: Duration
+    private var grace: Duration { marks.settings.grace }
     private(set) var phase = Phase.idle
     /// When the next round begins; nil until the node knows the cluster.
     private(set) var due: Instant?
@@ -96,6 +96,7 @@ struct ChunkUpkeep {
     private(set) var lastOutcome: CollectionOutcome?
     private var scans: [Scan] = []
     private var audits = OrderedTable<WaitToken, GroupID>()
+    var remote = RemoteReferences()
     var repairs = RepairQueue()
     private var foundMissing = false
     private var sweep = SweepCursor()
@@ -107,7 +108,6 @@ struct ChunkUpkeep {
     private var isTicking = false
 
     init(_ settings: GarbageSettings) {
-        grace = settings.grace
         marks = GarbageMarks(settings: settings)
     }
 
@@ -165,6 +165,8 @@ struct ChunkUpkeep {
     /// The groups of this round; empty until the catalog is confirmed.
     var groups: [GroupID] { confirmation?.groups ?? [] }
 
+    var hasConfirmedCatalog: Bool { confirmation != nil }
+
     mutating func confirmCatalog(groups: [GroupID], now: Instant) {
         confirmation = (groups, now)
         marks.begin(ranges: ranges, groups: groups, now: now)
@@ -201,6 +203,7 @@ struct ChunkUpkeep {
         maySweep = chooseHorizon(stale, startedAt: startedAt, now: now)
         phase = .scanning
         scans = []
+        if hasConfirmedCatalog { remote.beginRound(isRequested: isRequested) }
     }
 
     mutating func forbidSweep() { maySweep = false }
@@ -209,6 +212,25 @@ struct ChunkUpkeep {
     mutating func addScan(_ names: ChunkScan, of group: GroupID, _ state: NamespaceState, placement: ChunkPlacement?) {
         scans.append(Scan(finishes: group, repairs: group, placement: placement, names: .scan(names)))
         if let before = earlier[group] { markOnly(.scan(ChunkScan(before, besides: state))) }
+    }
+
+    mutating func addScan(_ scan: RemoteScan) {
+        remote.waiting.append(scan)
+        if let before = earlier[scan.group] { markOnly(.scan(ChunkScan(before))) }
+    }
+
+    /// Any chunk here may belong to a volume whose references are unknown.
+    mutating func failListing(of name: String?) {
+        maySweep = false
+        remote.fail()
+        if let name { serving?.outcome.unconfirmed.append(name) }
+    }
+
+    mutating func beginCheck() { remote.checks += 1 }
+
+    mutating func endCheck(keeping chunks: [ChunkReference], of group: GroupID) {
+        remote.checks -= 1
+        mark(chunks, of: group)
     }
 
     mutating func markOnly(_ names: Scan.Names) { scans.append(Scan(finishes: nil, repairs: nil, placement: nil, names: names)) }
@@ -227,11 +249,11 @@ struct ChunkUpkeep {
         lastRequested = (states: states, at: now)
     }
 
-    var mayAudit: Bool { audits.count < Self.auditLimit }
-    var isScanned: Bool { scans.isEmpty && audits.isEmpty }
+    var mayAudit: Bool { audits.count < Self.auditLimit && remote.checks < Self.auditLimit * 4 }
+    var isScanned: Bool { scans.isEmpty && audits.isEmpty && remote.checks == 0 && remote.waiting.isEmpty }
 
-    /// Marks the chunks of up to `limit` records. Returns those that `node` must hold, if there are any.
-    mutating func scanNext(limit: Int, for node: NodeID) -> (group: GroupID, chunks: [ChunkReference])? {
+    /// Visits up to `limit` records. Returns their chunks if the caller must sort them by placement, and otherwise marks them.
+    mutating func scanNext(limit: Int) -> (group: GroupID, chunks: [ChunkReference], placement: ChunkPlacement)? {
         guard var current = scans.popLast() else { return nil }
         var names: [ChunkReference] = []
         switch current.names {
@@ -248,15 +270,18 @@ struct ChunkUpkeep {
             }
         }
         names.removeRepeatedChunks()
-        if marks.isMarking {
-            do { try marks.mark(names) } catch {
-                maySweep = false
-                narrowRanges()
-            }
+        if let group = current.repairs, let placement = current.placement { return (group, names, placement) }
+        mark(names, of: nil)
+        return nil
+    }
+
+    mutating func mark(_ chunks: [ChunkReference], of group: GroupID?) {
+        if let group, remote.unreplicated.contains(group) { remote.keep(chunks) }
+        guard marks.isMarking else { return }
+        do { try marks.mark(chunks) } catch {
+            maySweep = false
+            narrowRanges()
         }
-        guard let group = current.repairs, let placement = current.placement else { return nil }
-        let mine = names.filter { placement.isTarget(node, of: $0.id) }
-        return mine.isEmpty ? nil : (group, mine)
     }
 
     mutating func beginAudit(_ chunks: [ChunkReference], of group: GroupID, token: WaitToken, into effects: inout [Effect]) {
@@ -301,7 +326,7 @@ struct ChunkUpkeep {
     mutating func listed(_ ids: [ChunkID], next: ChunkID?, token: WaitToken) {
         guard sweep.pending == token else { return }
         let unreferenced = (try? marks.sweepable(ids)) ?? []
-        sweep.listed(unreferenced, next: next)
+        sweep.listed(unreferenced.filter { !remote.wasKept($0) }, next: next)
     }
 
     mutating func deleted(_ token: WaitToken) { sweep.deleted(token) }

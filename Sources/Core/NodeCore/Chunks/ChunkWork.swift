@@ -7,6 +7,10 @@ package enum ChunkWork: Sendable {
     case audit([ChunkReference], WaitToken)
     /// The same, and those that can be read are kept for another grace: somebody counts on them.
     case claim([ChunkReference], WaitToken)
+    /// As `audit`, but a copy in the read cache counts too.
+    case probe([ChunkReference], WaitToken)
+    /// Empties the read cache of all volumes but these.
+    case retainCached([GroupID])
     /// Nobody needs the rest of this fetch any more; no event about it is needed.
     case cancelFetch(WaitToken)
     /// Tells a peer that these are in use, so that it keeps them for another grace. Nothing is answered,

@@ -26,6 +26,10 @@ extension NodeState {
         pusher.failOverdue(now: now, &requests, into: &effects)
         // A push to a node that hangs fails only at its timeout; gossip notices sooner.
         let isStalled = pusher.pushes.contains { swim.member($0.value.node)?.status != .alive }
+        for (token, flight) in pusher.pushes where isStalled && swim.member(flight.node)?.status != .alive {
+            // The other copies of its region wait for this one.
+            if flight.parts.contains(where: \.hasFollowers) { pusher.pushed(token, ok: false, now: now, &requests, into: &effects) }
+        }
         pusher.retry(usingSpares: isStalled, now: now, &requests, into: &effects)
     }
 
@@ -63,7 +67,7 @@ extension NodeState {
     mutating func freshPlacements(_ session: SessionContext, _ volume: VolumeSession, into effects: inout [Effect]) -> [UInt64] {
         let isFresh =
             !volume.placements.isEmpty
-            && volume.placements.allSatisfy { id in pusher.placements[id].map { $0.started + vouchInterval > now } ?? false }
+            && volume.placements.allSatisfy { id in pusher.placements[id].map { isCurrent($0, within: vouchInterval) } ?? false }
         guard !isFresh, settings.mutant != .copiesTakenForFresh || volume.placements.isEmpty else { return volume.placements }
         let chunks = volume.chunks(publishing: volume.staged.tree, latest: latestTree(session))
         guard let placement = place(chunks, of: session.group, into: &effects) else { return [] }
@@ -75,7 +79,7 @@ extension NodeState {
     /// have: it is asked again when the wait is over.
     func haveAged(_ placed: [UInt64]) -> Bool {
         guard settings.mutant != .copiesTakenForFresh else { return false }
-        return placed.contains { id in pusher.placements[id].map { $0.started + vouchInterval * 2 <= now } ?? false }
+        return placed.contains { id in pusher.placements[id].map { !isCurrent($0, within: vouchInterval * 2) } ?? false }
     }
 
     /// Tells the holders what the sessions here see or have staged and the file system's present state
@@ -102,13 +106,10 @@ extension NodeState {
 
     private func pinOnHolders(_ pinned: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
         guard let wanted = placement(of: group) else { return }
-        var byNode = OrderedTable<NodeID, [ChunkReference]>()
-        for chunk in pinned {
-            for destination in wanted.destinations(of: chunk.id) where destination.node != settings.id {
-                if byNode.update(destination.node, { $0.append(chunk) }) == nil { byNode[destination.node] = [chunk] }
-            }
-        }
-        for (node, chunks) in byNode {
+        // Fills move only what the volume references, so these chunks may still be on the holders of an earlier placement.
+        let everyone = catalog.nodes.values.filter { swim.isPresent($0.id) && wanted.scope.mayHold($0.region) }.map(\.id)
+        let byNode = pinned.byNode { wanted.isSpread ? everyone : wanted.destinations(of: $0).map(\.node) }
+        for (node, chunks) in byNode where node != settings.id {
             for start in stride(from: 0, to: chunks.count, by: 4_096) {
                 effects.append(.chunks(.vouch(Array(chunks[start..<min(start + 4_096, chunks.count)]), to: node, group: group)))
             }

@@ -43,8 +43,11 @@ extension NodeState {
         }
     }
 
-    /// The applied index of every replica here.
-    package var appliedPositions: [LogPosition] { groups.map { LogPosition(group: $0.key, index: $0.value.applied) } }
+    /// The applied index of every replica here, and the index of each listing from another node.
+    package var appliedPositions: [LogPosition] {
+        groups.map { LogPosition(group: $0.key, index: $0.value.applied) }
+            + upkeep.remote.positions.map { LogPosition(group: $0.key, index: $0.value) }
+    }
 
     /// The end of every log here. A proposal whose request timed out can still be committed.
     package var logEnds: [LogPosition] { groups.keys.map { LogPosition(group: $0, index: raft.lastIndex(of: $0) ?? 0) } }

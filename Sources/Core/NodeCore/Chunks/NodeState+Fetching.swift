@@ -44,13 +44,21 @@ extension NodeState {
         }
     }
 
-    /// Waits until these chunks are here. `isBackground`: no reader does.
+    /// Waits until these chunks are here. `isBackground`: no reader does. For a reader, chunks that belong elsewhere are only cached.
     mutating func fetch(
         _ chunks: [ChunkReference], of group: GroupID, number: Int, attempt: Int = 0, isBackground: Bool = false,
         _ progress: inout RequestProgress
     ) throws(Interrupt) {
-        _ = try step(Step(.fetch, number, attempt: attempt), &progress) { node, token in
-            let wants = node.wants(chunks, of: group)
+        let place = Step(.fetch, number, attempt: attempt)
+        if !progress.hasBegun(place) {
+            guard scope(of: group).mayHold(settings.region) else { throw .failure(refusalOfRegion(group, "read")) }
+            if attempt == 0, !isBackground || number == 0 {
+                try awaitGateways(chunks, of: group, number: number, isBackground: isBackground, &progress)
+            }
+        }
+        let mayCache = !isBackground || progress.background.isGateway
+        _ = try step(place, &progress) { node, token in
+            let wants = node.wants(chunks, of: group, mayCache: mayCache, isBackground: isBackground)
             // The request that asks is being run; what ends at once ends after it.
             let request = FetchEvent.request(
                 ChunkWaiterID(token.rawValue), wants, deadline: node.requests.current.deadline, isBackground: isBackground)
@@ -61,7 +69,7 @@ extension NodeState {
     /// Where each chunk may be had: nodes that placement wants it on, nearest first, then the other
     /// replicas of the file system, which may have kept what they read, and the nodes beside them: all
     /// members in the end, each once.
-    private func wants(_ chunks: [ChunkReference], of group: GroupID) -> [FetchWant] {
+    private func wants(_ chunks: [ChunkReference], of group: GroupID, mayCache: Bool, isBackground: Bool) -> [FetchWant] {
         guard let record = catalog.filesystem(of: group) else { return chunks.map { FetchWant(chunk: $0, sources: []) } }
         var table = regionTable()
         let here = settings.region
@@ -74,7 +82,7 @@ extension NodeState {
         let placement = ChunkPlacement(plan: record.plan, policy: record.policy, table: table)
         let plan = FetchPlan(reader: settings.id, placement: placement, table: table)
         var others: [FetchSource] = []
-        for region in table.nearestFirst(from: here) {
+        for region in table.nearestFirst(from: here) where record.policy.scope.mayHold(region) {
             // One that drains, or had a replica under an earlier plan, may still hold it.
             let replicas = record.plan.replicas.filter { $0.region == region }.map(\.node)
             let rest = table.nodes(in: region).map(\.id).filter { !replicas.contains($0) }
@@ -82,10 +90,26 @@ extension NodeState {
                 others.append(FetchSource(node: node, link: table.link(here, region), isWideArea: region != here))
             }
         }
+        let isStored = record.policy.scope.stores(here)
+        // While content moves within the region, replicas and draining nodes may still have it.
+        let earlier = others.filter {
+            !$0.isWideArea && isStored && (record.plan.contains($0.node) || table.node($0.node)?.acceptsData == false)
+        }
         return chunks.map { chunk in
             var sources = plan.sources(of: chunk.id)
+            if placement.isSpread {
+                let gateway = placement.gateway(of: chunk.id, in: here)
+                let near = (isStored ? earlier : others.filter { $0.node == gateway }).filter { source in
+                    table.isAlive(source.node) && !sources.contains { $0.node == source.node }
+                }
+                sources.insert(contentsOf: near, at: sources.firstIndex { $0.isWideArea || !table.isAlive($0.node) } ?? sources.count)
+            }
             sources += others.filter { other in !sources.contains { $0.node == other.node } }
-            return FetchWant(chunk: chunk, sources: sources)
+            var want = FetchWant(chunk: chunk, sources: sources)
+            guard placement.isSpread else { return want }
+            if mayCache, !placement.isTarget(settings.id, of: chunk.id) { want.cachedFor = group }
+            want.hedgesAcrossRegions = isStored && !isBackground
+            return want
         }
     }
 
@@ -104,7 +128,10 @@ extension NodeState {
             case .fetch(let id, let node, let chunks, let isBackground):
                 let token = requests.makeToken()
                 fetcher.beginTransfer(id, token: token)
-                deferred.append(.fetchChunks(chunks, from: node, token, isBackground: isBackground))
+                var cached = CacheOrder()
+                cached.chunks = chunks.compactMap { chunk in fetcher.fetches.cachedFor(chunk.id).map { (chunk.id, $0) } }
+                cached.isNear = !isWideArea(node)
+                deferred.append(.fetchChunks(chunks, from: node, token, isBackground: isBackground, cached))
             case .cancel(let id):
                 guard let token = fetcher.cancelTransfer(id) else { continue }
                 deferred.append(.chunks(.cancelFetch(token)))

@@ -11,6 +11,7 @@ extension NodeState {
     /// Every second: whether a round is due.
     mutating func upkeepDue(into effects: inout [Effect]) {
         upkeep.noteAbsences(swim, now: now)
+        upkeep.remote.served.expire(now: now)
         refreshFileCount()
         vouchForSessions(into: &effects)
         purgeDeleted(into: &effects)
@@ -96,6 +97,7 @@ extension NodeState {
             let wanted = placement(of: group, by: table)
             upkeep.addScan(names, of: group, state, placement: wanted)
         }
+        if table.spreadsContent, upkeep.hasConfirmedCatalog { addRemoteScans(by: table, into: &effects) }
         upkeep.keepMarked(states, now: now)
         for (_, session) in sessions {
             guard session.volume != nil, !session.isDeleted else { continue }
@@ -140,8 +142,8 @@ extension NodeState {
     private mutating func scan(into effects: inout [Effect]) {
         guard !upkeep.isScanned else { return endScan() }
         let records = settings.upkeep.slice * (upkeep.isAwaited ? 8 : 1)
-        guard let (group, mine) = upkeep.scanNext(limit: records, for: settings.id) else { return }
-        upkeep.beginAudit(mine, of: group, token: requests.makeToken(), into: &effects)
+        if let (group, chunks, placement) = upkeep.scanNext(limit: records) { maintain(chunks, of: group, placement, into: &effects) }
+        beginListings(into: &effects)
     }
 
     private mutating func endScan() {
@@ -161,7 +163,9 @@ extension NodeState {
     /// The first chunks of an adoption: what is missing is waited for while pushes move, and fetched when they do not.
     private mutating func looked(_ adoption: AdoptionQueue.Adoption, _ missing: [ChunkReference], into effects: inout [Effect]) {
         // What is missing of a file system that was deleted meanwhile has been swept.
-        guard groups.contains(adoption.group) else { return }
+        guard groups.contains(adoption.group) || isSpread(adoption.group) && withRecord(of: adoption.group, { $0.isActive }) == true else {
+            return
+        }
         var rest = adoption
         rest.chunks = Array(adoption.chunks.dropFirst(AdoptionQueue.auditSize))
         if missing.count < adoption.chunks.count - rest.chunks.count { upkeep.adoptions.noteArrival(for: adoption, now: now) }

@@ -1,3 +1,4 @@
+import Catalog
 import Placement
 import Primitives
 
@@ -9,6 +10,8 @@ struct Placement {
     /// The targets as they were chosen at the start.
     let targets: ChunkPlacement
     var rule: PlacementRule { targets.rule }
+    /// The volume's regions as they are now.
+    var scope: RegionScope
     /// Set once the chunks have been offered to spare nodes, so that no node is counted twice.
     var hasUsedSpares = false
     /// For each chunk, the region of every durable copy.
@@ -25,12 +28,15 @@ struct Placement {
         self.chunks = chunks
         self.group = group
         self.targets = targets
-        copies = chunks.map { _ in [home] }
+        scope = targets.scope
+        // The writer's copy does not count in an on-demand region.
+        let own = scope.stores(home) ? [home] : []
+        copies = chunks.map { _ in own }
         unsatisfied = chunks.count
         pushesLeft = 0
         started = now
-        if rule.isSatisfied(copiesIn: [home]) { unsatisfied = 0 }
-        for region in rule.holding(copiesIn: [home]) { held[region] = chunks.count }
+        if rule.isSatisfied(copiesIn: own) { unsatisfied = 0 }
+        for region in rule.holding(copiesIn: own) { held[region] = chunks.count }
     }
 
     var isSatisfied: Bool { unsatisfied == 0 }
@@ -49,11 +55,12 @@ struct Placement {
         }
     }
 
-    /// The chunks that one more copy in `region` would make durable, by the spare node that can take them.
-    func spareCopies(in region: RegionID, excluding local: NodeID) -> OrderedTable<NodeID, [Int]> {
+    /// The chunks that `count` more copies in `region` would make durable, by the spare node that can take them.
+    func spareCopies(in region: RegionID, count: Int, excluding local: NodeID) -> OrderedTable<NodeID, [Int]> {
         var byNode = OrderedTable<NodeID, [Int]>()
         for (index, chunk) in chunks.enumerated() {
-            guard !rule.isSatisfied(copiesIn: copies[index]), rule.isSatisfied(copiesIn: copies[index] + [region]),
+            guard !rule.isSatisfied(copiesIn: copies[index]),
+                rule.isSatisfied(copiesIn: copies[index] + repeatElement(region, count: count)),
                 let spare = targets.spare(for: chunk.id, in: region), spare != local
             else { continue }
             if byNode.update(spare, { $0.append(index) }) == nil { byNode[spare] = [index] }
@@ -79,6 +86,27 @@ struct Placement {
         return parts.reversed().map { ChunkPush(placement: id, group: group, node: node, region: region, indices: $0) }
     }
 
+    /// Whether only the first copy crosses to each other region. The exception is a small write that needs a second remote copy to be
+    /// durable: relaying would add a round trip to its commit.
+    func relays(from home: RegionID) -> Bool {
+        guard targets.isSpread else { return false }
+        let direct = targets.regions.flatMap { Array(repeating: $0, count: $0 == home ? targets.copies(in: $0) : 1) }
+        return rule.isSatisfied(copiesIn: direct) || chunks.reduce(0) { $0 + UInt64($1.length) } > 1 << 20
+    }
+
+    /// The pushes of the same chunks to the other targets in the region of `first`.
+    func followers(of first: ChunkPush, isRelay: Bool) -> [ChunkPush] {
+        var byNode = OrderedTable<NodeID, [Int]>()
+        for index in first.indices {
+            for node in targets.targets(of: chunks[index].id, in: first.region) where node != first.node {
+                if byNode.update(node, { $0.append(index) }) == nil { byNode[node] = [index] }
+            }
+        }
+        return byNode.map {
+            ChunkPush(placement: first.placement, group: group, node: $0.key, region: first.region, indices: $0.value, isRelay: isRelay)
+        }
+    }
+
     /// Regions that hold every chunk.
     func completeRegions(of regions: [RegionID]) -> [RegionID] {
         regions.filter { (held[$0] ?? 0) == chunks.count }
@@ -98,6 +126,18 @@ struct ChunkPush {
     let region: RegionID
     let indices: [Int]
     var attempts = 1
+    /// The other targets of the region get these chunks after this one.
+    var hasFollowers = false
+    /// The target fetches the chunks itself, from its own region if it can.
+    var isRelay = false
+}
+
+/// A flight of relayed pushes. It is a call, so the node begins it for the pusher.
+struct ChunkRelay {
+    let token: WaitToken
+    let node: NodeID
+    let group: GroupID
+    let chunks: [ChunkReference]
 }
 
 /// What is on its way to one node, and what waits for that.

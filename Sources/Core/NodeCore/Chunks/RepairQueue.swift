@@ -30,5 +30,13 @@ struct RepairQueue {
         return (first.group, batch)
     }
 
+    /// Takes bandwidth for a fetch outside this queue, and returns when it may begin. Nil if that would be after `latest`.
+    mutating func reserve(_ bytes: UInt64, bytesPerSecond: UInt64, now: Instant, latest: Instant) -> Instant? {
+        let start = max(now, nextBatchAt)
+        guard start <= latest else { return nil }
+        nextBatchAt = start + .microseconds(Int64(bytes * 1_000_000 / max(1, bytesPerSecond)))
+        return start
+    }
+
     mutating func endBatch() { batchesInFlight -= 1 }
 }

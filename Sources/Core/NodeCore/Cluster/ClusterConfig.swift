@@ -80,4 +80,8 @@ package enum NodeMutant: Hashable, Sendable {
     case restoredOnNewest
     /// A successor session takes a commit of unknown outcome for unpublished.
     case attemptForgotten
+    /// Replanning gives every region replicas of a restricted volume.
+    case plansIgnoreRegions
+    /// A node deletes the chunks of volumes without a replica on it.
+    case remoteReferencesIgnored
 }

@@ -13,6 +13,8 @@ struct GroupFill {
     /// The revisions of the plan and of the node table that the round is for.
     let plan: UInt64
     let nodes: UInt64
+    /// For the second round after a change of regions: the log index that it must cover.
+    var recheckedIndex: UInt64?
     /// Chunks that no reachable node has.
     private(set) var lacking: Set<ChunkID> = []
     private var scan: ChunkScan?
@@ -56,6 +58,8 @@ struct GroupFill {
         return chunks
     }
 
+    mutating func fail() { hasFailed = true }
+
     mutating func queue(_ chunk: ChunkReference, for living: [NodeID]) {
         // Regions that are down get their copies when they return, but some node must have one.
         if living.isEmpty { hasFailed = true }
@@ -65,6 +69,8 @@ struct GroupFill {
             if known.last?.id != chunk.id { queued[node] = known + [chunk] }
         }
     }
+
+    mutating func requeue(_ chunks: [ChunkReference], for node: NodeID) { queued[node] = (queued[node] ?? []) + chunks }
 
     /// A full batch for one node, or any remainder once the scan has ended.
     mutating func beginRequest() -> (node: NodeID, chunks: [ChunkReference])? {

@@ -120,6 +120,13 @@ extension NodeState {
 
     /// Refuses a catalog command that the cluster's feature level does not include.
     private func refuseUnsupported(_ action: CatalogAction) -> FileFailure? {
+        let usesScope =
+            switch action {
+            case .setRegions: true
+            case .createFilesystem(let wanted): wanted.policy.scope != .everywhere
+            default: false
+            }
+        if usesScope, !supports(.regionScopes) { return unsupported(.regionScopes, operation: action.operation, object: "regions") }
         guard case .createFilesystem(let wanted) = action, wanted.options.root != nil, !supports(.rootDirectory) else { return nil }
         let object = wanted.name.map { "'\($0)'" } ?? wanted.kind.noun
         return unsupported(.rootDirectory, operation: action.operation, object: object, alternative: "use --owner 0:0")
@@ -244,6 +251,7 @@ extension NodeState {
                 groupHost.postponeRemoval(of: record.group)
             }
         }
+        if !record.policy.scope.stored.isEmpty { followScope(record, into: &effects) }
         if running { followPlan(record, into: &effects) }
     }
 

@@ -1,4 +1,5 @@
 import Catalog
+import Consensus
 import FileAPI
 import Membership
 import Namespace
@@ -16,7 +17,11 @@ extension NodeState {
     mutating func fill(_ id: GroupID, _ plan: ReplicaPlan, _ revision: UInt64, _ state: CatalogState, into effects: inout [Effect]) -> Bool
     {
         guard let files = groups[id]?.machine.files else { return false }
-        guard rebalancer.continueFill(id, plan: revision, nodes: state.nodesRevision, files.namespace, now: now) else { return true }
+        // After a change of regions, a second round covers the commits that were made until the replicas had moved.
+        let isRecheck = state.with(id) { $0.policy.scope.isChanging && $0.isSettled } ?? false
+        let recheck = isRecheck ? (groups[id]?.applied ?? 0, raft.status(id)?.lastIndex ?? 0) : nil
+        guard rebalancer.continueFill(id, plan: revision, nodes: state.nodesRevision, recheck: recheck, files.namespace, now: now)
+        else { return true }
         advanceFill(id, into: &effects)
         return rebalancer.fills[id]?.isDone ?? false
     }
@@ -39,6 +44,7 @@ extension NodeState {
             guard !isAlone, !chunks.isEmpty, let wanted = placement(of: id) else { continue }
             for chunk in chunks {
                 let living = wanted.destinations(of: chunk.id).filter { swim.member($0.node)?.status.isPresent ?? false }
+                if wanted.scope.isChanging, !wanted.rule.isSatisfied(copiesIn: living.map(\.region)) { state.fail() }
                 state.queue(chunk, for: living.map(\.node))
             }
         }
@@ -63,37 +69,70 @@ extension NodeState {
     /// A node that is gone brings nothing: the round goes on without waiting for it.
     mutating func failBrings(to node: NodeID) {
         for (id, call) in calls.pending where call.fixed == node {
-            guard case .bring = call.body else { continue }
+            switch call.body {
+            case .bring, .content: break
+            default: continue
+            }
             calls.remove(id)
             let failure = FileFailure(.unavailable, operation: "copy", object: "chunks to \(node)", cause: "the node is gone")
             resolve(call.token, .failed(failure))
         }
     }
 
-    mutating func bringEnded(_ id: GroupID, _ failure: FileFailure?, lacking: [ChunkID], into effects: inout [Effect]) {
-        rebalancer.endFillRequest(id, hasFailed: failure != nil, lacking: lacking)
+    mutating func bringEnded(
+        _ id: GroupID, _ chunks: [ChunkReference], to node: NodeID, _ failure: FileFailure?, lacking: [ChunkID],
+        into effects: inout [Effect]
+    ) {
+        let isThrottled = failure?.code == .overloaded && failure?.operation == Self.throttled.operation
+        if isThrottled { rebalancer.requeue(chunks, for: node, of: id) }
+        rebalancer.endFillRequest(id, hasFailed: failure != nil && !isThrottled, lacking: lacking)
         advanceFill(id, into: &effects)
     }
 
     /// Fetches those of these chunks that are not here; the data plane knows which are, and says at the end which it
     /// has for good: what has arrived can be read earlier than it is durable.
-    mutating func fetchMissing(_ chunks: [ChunkReference], of group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
+    mutating func fetchMissing(_ chunks: [ChunkReference], of group: GroupID, isThrottled: Bool = false, _ progress: inout RequestProgress)
+        throws(Interrupt)
+    {
         upkeep.touches.record(chunks, for: group, now: now)
         let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.claim(chunks, token))) }
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)
         let wanted = chunks.filter { gone.contains($0.id) }
+        if isThrottled { try awaitRepairBandwidth(for: wanted, &progress) }
         let unavailable = try fetchEach(wanted, of: group, &progress)
         progress.background.endFetch(unavailable: unavailable)
         let nowhere = Set(unavailable)
         let arrived = wanted.filter { !nowhere.contains($0.id) }
         guard !arrived.isEmpty else { return }
-        let kept = try step(Step(.read, 1), &progress) { node, token in node.deferred.append(.chunks(.claim(arrived, token))) }
+        var kept = try step(Step(.read, 1), &progress) { node, token in node.deferred.append(.chunks(.claim(arrived, token))) }
+        if case .missing(let cached) = kept, supports(.spreadContent) {
+            // The fetch may have joined a reader's, which only fills the cache.
+            try fetch(arrived.filter { cached.contains($0.id) }, of: group, number: 0, attempt: 1, isBackground: true, &progress)
+            kept = try step(Step(.read, 2), &progress) { node, token in node.deferred.append(.chunks(.claim(arrived, token))) }
+        }
         guard case .missing(let lost) = kept else { return }
         throw .failure(
             FileFailure(
                 .ioError, operation: "copy", object: "chunk \(lost[0].hex)", cause: "the disk lost it before it was durable",
                 hint: "it will be copied again"))
+    }
+
+    /// Sent after a pause, because the leader repeats the request at once.
+    private static var throttled: FileFailure {
+        FileFailure(.overloaded, operation: "move", object: "chunks", cause: "the repair bandwidth is used up")
+    }
+
+    private mutating func awaitRepairBandwidth(for chunks: [ChunkReference], _ progress: inout RequestProgress) throws(Interrupt) {
+        if !progress.hasBegun(Step(.wait)) {
+            let (bytes, rate) = (chunks.reduce(0) { $0 + UInt64($1.length) }, settings.upkeep.repairBytesPerSecond)
+            guard let start = upkeep.repairs.reserve(bytes, bytesPerSecond: rate, now: now, latest: now + .seconds(30)) else {
+                requests.startTimer(Step(.wait, 1), until: now + .seconds(5), &progress)
+                throw progress.hasEnded(Step(.wait, 1)) ? .failure(Self.throttled) : .waiting
+            }
+            requests.startTimer(Step(.wait), until: start, &progress)
+        }
+        guard progress.hasEnded(Step(.wait)) else { throw .waiting }
     }
 
     /// Fetches all; the chunks that are nowhere are the result.

@@ -74,6 +74,8 @@ extension NodeState {
         _ group: GroupID, _ plan: ReplicaPlan, _ policy: ReplicationPolicy, writers: RegionID? = nil, isSettled: Bool, lost: [NodeID],
         _ table: Catalog.RegionTable, _ state: CatalogState
     ) -> ReplicaPlan? {
+        var policy = policy
+        if settings.mutant == .plansIgnoreRegions { policy.scope = .everywhere }
         func isBad(_ node: NodeID) -> Bool { lost.contains(node) || state.nodes[node]?.state != .active }
         let bad = plan.voters.map(\.node).filter(isBad)
         // The catalog's learners are all nodes, whatever their state.

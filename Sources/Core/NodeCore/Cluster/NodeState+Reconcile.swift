@@ -43,7 +43,7 @@ extension NodeState {
         guard id != .catalog else { return isCatalogSettled }
         let nodes = catalog.nodesRevision
         return withRecord(of: id) { record in
-            record.isActive && record.isSettled && record.settledNodes == nodes
+            record.isActive && record.isSettled && record.settledNodes == nodes && !record.policy.scope.isChanging
                 && groups.with(id) { $0.configuration.voters.elementsEqual(record.plan.voters.lazy.map(\.node)) } == true
         } ?? false
     }
@@ -65,7 +65,7 @@ extension NodeState {
         else { return }
         guard status.configurationIndex > 0 || id == .catalog else { return drive(id, .recordMembership, into: &effects) }
         let present = status.configuration
-        if let rebuilt = planAfterRebuild(plan, present, state) {
+        if let rebuilt = planAfterRebuild(plan, in: scope(of: id), present, state) {
             return tellCatalog(.changePlacement(id, rebuilt, expectedRevision: revision), into: &effects)
         }
         let members = voters + learners
@@ -73,6 +73,9 @@ extension NodeState {
         if !added.isEmpty { return change(id, voters: present.voters, learners: present.learners + added, into: &effects) }
         let isFilled = id == .catalog || fill(id, plan, revision, state, into: &effects)
         let leaving = present.members.filter { !members.contains($0) || present.voters.contains($0) && !voters.contains($0) }
+        let changesRegions = id != .catalog && scope(of: id).isChanging
+        // New voter regions must hold the content before the durability rule counts on them.
+        if changesRegions, !isFilled, leaving.isEmpty, voters != present.voters { return }
         if !leaving.isEmpty {
             // Who is gone has nothing to give; who is here stays until its content is elsewhere.
             guard isFilled || leaving.allSatisfy({ isGone($0, state) }) else { return }
@@ -86,7 +89,8 @@ extension NodeState {
         if !leaving.isEmpty { return change(id, voters: voters, learners: learners, into: &effects) }
         // Content may take long to arrive, and must not hold up the next move where a node is lost meanwhile.
         let isKnown = id != .catalog && state.filesystem(of: id)?.isSettled ?? false
-        if isFilled || !isKnown { settle(id, revision, nodes: isFilled ? rebalancer.fills[id]?.nodes ?? 0 : 0, state, into: &effects) }
+        let isVerified = isFilled && (isKnown || !changesRegions)
+        if isFilled || !isKnown { settle(id, revision, nodes: isVerified ? rebalancer.fills[id]?.nodes ?? 0 : 0, state, into: &effects) }
     }
 
     private mutating func drive(_ id: GroupID, _ event: RaftEvent, into effects: inout [Effect]) {

@@ -9,7 +9,7 @@ extension NodeState {
     /// A change was asked for from a node. Network file systems stay in their primary region.
     mutating func noteWriter(_ node: NodeID, of group: GroupID) {
         guard (groups.with(group) { $0.filesystem?.kind } ?? nil) == .volume,
-            let region = region(of: node)
+            let region = region(of: node), scope(of: group).stores(region)
         else { return }
         rebalancer.noteWrite(to: group, from: region, now: now)
     }

@@ -13,15 +13,32 @@ struct Rebalancer {
     // MARK: Fills
 
     /// Begins a round if the revisions have changed or a retry is due. Returns false if the fill is complete.
-    mutating func continueFill(_ id: GroupID, plan: UInt64, nodes: UInt64, _ namespace: NamespaceState, now: Instant) -> Bool {
+    mutating func continueFill(
+        _ id: GroupID, plan: UInt64, nodes: UInt64, recheck: (applied: UInt64, last: UInt64)? = nil, _ namespace: NamespaceState,
+        now: Instant
+    ) -> Bool {
         let known = fills[id]
-        if let known, known.plan == plan, known.nodes == nodes, !known.isRetryDue(now: now) { return !known.isDone }
-        fills[id] = GroupFill(plan: plan, nodes: nodes, namespace, replacing: known)
+        if let known, known.plan == plan, known.nodes == nodes, (known.recheckedIndex == nil) == (recheck == nil),
+            !known.isRetryDue(now: now)
+        {
+            return !known.isDone
+        }
+        var fill = GroupFill(plan: plan, nodes: nodes, namespace, replacing: known)
+        if let recheck {
+            let index = (known?.plan == plan ? known?.recheckedIndex : nil) ?? recheck.last
+            fill.recheckedIndex = index
+            if recheck.applied < index { fill.fail() }
+        }
+        fills[id] = fill
         return true
     }
 
     mutating func store(_ fill: GroupFill, of id: GroupID) { fills[id] = fill }
     mutating func endFill(_ id: GroupID) { fills[id] = nil }
+
+    mutating func requeue(_ chunks: [ChunkReference], for node: NodeID, of id: GroupID) {
+        _ = fills.update(id) { $0.requeue(chunks, for: node) }
+    }
 
     mutating func endFillRequest(_ id: GroupID, hasFailed: Bool, lacking: [ChunkID]) {
         _ = fills.update(id) { $0.endRequest(hasFailed: hasFailed, lacking: lacking) }

@@ -18,7 +18,9 @@ package struct NamespaceCheck: Sendable {
     package private(set) var chunks = 0
     package private(set) var absentHere = 0
     package private(set) var lost = 0
-    /// Of these, the first hundred of each sort.
+    /// The chunks that are absent here and belong on other nodes.
+    package private(set) var elsewhere: Set<ChunkID> = []
+    /// Of the absent chunks, the first hundred of each sort.
     package private(set) var absent: [Absent] = []
     /// Rules that do not hold, a hundred at most.
     package private(set) var faults: [String]
@@ -44,7 +46,7 @@ package struct NamespaceCheck: Sendable {
         let region = machines.catalog.nodes[node]?.region
         check.look(in: namespace) { chunk in
             guard !holds(chunk) else { return .here }
-            guard let record = group.record, let region else { return .elsewhere }
+            guard let record = group.record, !record.policy.scope.isChanging, let region else { return .elsewhere }
             return machines.wants(chunk, on: node, in: record, region: region) ? .lost : .elsewhere
         }
         if check.lost > 0 { check.nameFiles(of: namespace.tree) }
@@ -77,7 +79,7 @@ package struct NamespaceCheck: Sendable {
         guard place != .here else { return }
         absentHere += 1
         let isLost = place == .lost
-        if isLost { lost += 1 }
+        if isLost { lost += 1 } else { elsewhere.insert(chunk) }
         if absent.count(where: { $0.isLost == isLost }) < Self.shown { absent.append(Absent(chunk: chunk, isLost: isLost)) }
     }
 

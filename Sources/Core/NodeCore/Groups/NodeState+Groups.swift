@@ -75,6 +75,7 @@ extension NodeState {
 
     mutating func removeGroup(_ id: GroupID, into effects: inout [Effect]) {
         wakeWatchers(of: id)
+        if isSpread(id) { upkeep.remote.noteUnreplicated(id) }
         discardMachine(of: id)
         guard let group = groups.remove(id) else { return }
         leaveRaft(id, into: &effects)
@@ -144,6 +145,10 @@ extension NodeState {
     mutating func appendProposal(
         _ envelope: [UInt8], to group: GroupID, answering who: ProposalTable.Proposer, into effects: inout [Effect]
     ) {
+        // Not a failure, which the writer would take as proof that no earlier attempt was applied.
+        if case .call(let node, _, _) = who, hasLeft(node, group), !FilesCommand.maintainsHold(envelope) {
+            return answerProposer(who, .notLeader(nil), into: &effects)
+        }
         counters.proposals += 1
         if case .call(let node, _, _) = who, !FilesCommand.maintainsHold(envelope) { noteWriter(node, of: group) }
         let id = identifiers.makeProposal()

@@ -25,6 +25,8 @@ struct AppliedEntry: Sendable {
     let outcome: Result<[UInt8]?, UndecodableEntry>
     /// The chunks that the entry references and that belong on this node, each once.
     let chunks: [ChunkReference]
+    /// Those whose arrival this replica checks.
+    let checked: [ChunkReference]
 
     init(_ entry: RaftEntry, on before: GroupMachine, targets: ChunkTargets?) {
         var machine = before
@@ -38,7 +40,8 @@ struct AppliedEntry: Sendable {
         _ = machine.digest
         self.machine = machine
         var seen: Set<ChunkID> = []
-        chunks = referenced.filter { targets?.contains($0.id) == true && seen.insert($0.id).inserted }
+        checked = referenced.filter { targets?.checks($0.id) == true && seen.insert($0.id).inserted }
+        chunks = checked.filter { targets?.contains($0.id) == true }
     }
 }
 
@@ -114,9 +117,9 @@ extension NodeState {
             discard(before)
         }
         guard conclude(entry, of: id, applied.outcome, into: &effects) else { return }
-        if !applied.chunks.isEmpty {
-            if !upkeep.adoptions.add(applied.chunks, of: id, now: now) { hastenUpkeep() }
-            expectOwnChunks(applied.chunks, of: id, into: &effects)
+        if !applied.checked.isEmpty {
+            if !applied.chunks.isEmpty, !upkeep.adoptions.add(applied.chunks, of: id, now: now) { hastenUpkeep() }
+            expectOwnChunks(applied.checked, of: id, into: &effects)
         }
         apply(id, pending.following, into: &effects)
     }

@@ -34,7 +34,7 @@ extension NodeState {
 
     /// The plan for a rebuilt group whose plan still names the voters that it has lost; nil for any other group. Only the group's leader
     /// knows of the rebuild, so it proposes this plan. The catalog's leader then adds replicas as usual.
-    func planAfterRebuild(_ plan: ReplicaPlan, _ present: RaftConfiguration, _ state: CatalogState) -> ReplicaPlan? {
+    func planAfterRebuild(_ plan: ReplicaPlan, in scope: RegionScope, _ present: RaftConfiguration, _ state: CatalogState) -> ReplicaPlan? {
         func replica(_ node: NodeID) -> ReplicaPlan.Replica? {
             state.nodes[node].flatMap { $0.state == .removed ? nil : ReplicaPlan.Replica(node: node, region: $0.region) }
         }
@@ -42,8 +42,9 @@ extension NodeState {
         guard plan.voters.count(where: { replica($0.node) != nil }) < plan.majority, voters.count == present.voters.count else {
             return nil
         }
-        let hasHome = state.nodes.values.contains { $0.region == plan.home && $0.state == .active }
+        let active = state.nodes.values.filter { $0.state == .active }.map(\.region)
+        let home = active.contains(plan.home) ? plan.home : ([settings.region] + active).first(where: scope.stores) ?? settings.region
         let learners = plan.replicas.compactMap { present.voters.contains($0.node) ? nil : replica($0.node) }
-        return ReplicaPlan(purpose: plan.purpose, home: hasHome ? plan.home : settings.region, voters: voters, learners: learners)
+        return ReplicaPlan(purpose: plan.purpose, home: home, voters: voters, learners: learners)
     }
 }

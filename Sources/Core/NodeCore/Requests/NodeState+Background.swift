@@ -41,9 +41,22 @@ extension NodeState {
         case .admit(let token, let envelope): try performAdmission(token, envelope, &progress, into: &effects)
         case .tellCatalog(let action): try performTelling(action, &progress, into: &effects)
         case .bring(let group, let node, let chunks):
-            let value = try step(Step(.fetch), &progress) { state, token in state.call(group, .bring(chunks), fixed: node, token: token) }
+            let body: OutgoingCall.Body = isSpread(group) ? .content(.chunks(.move, chunks)) : .bring(chunks)
+            let value = try step(Step(.fetch), &progress) { state, token in state.call(group, body, fixed: node, token: token) }
             if case .missing(let ids) = value { progress.background.endFetch(unavailable: ids) }
         case .brought(_, _, let group, let chunks): try fetchMissing(chunks, of: group, &progress)
+        case .content(let node, _, let group, let request):
+            progress.background.answer = try serveContent(request, of: group, for: node, &progress, into: &effects)
+        case .relay(let relay):
+            _ = try step(Step(.fetch), &progress) { state, token in
+                state.call(relay.group, .bring(relay.chunks), fixed: relay.node, token: token)
+            }
+        case .checkSurplus(let check): progress.background.kept = try unconfirmedSurplus(check, &progress)
+        case .listReferences(let scan):
+            let request = ContentRequest.references(scan: scan.id, page: scan.page)
+            _ = try step(Step(.call), &progress) { state, token in
+                state.call(scan.group, .content(request), fixed: scan.replica, token: token)
+            }
         case .readAhead(let group, let chunks): try performReadahead(group, chunks, &progress)
         }
     }
@@ -67,11 +80,19 @@ extension NodeState {
         case .awaitChunks(let group, let version, let chunks): finishAwaitChunks(group, version, chunks, failure, into: &effects)
         case .admit(let token, _):
             if let failure { effects.append(.answerJoin(token, .later(failure.cause))) }
-        case .bring(let group, _, _): bringEnded(group, failure, lacking: progress.background.unavailableChunks, into: &effects)
+        case .bring(let group, let node, let chunks):
+            bringEnded(group, chunks, to: node, failure, lacking: progress.background.unavailableChunks, into: &effects)
         case .brought(let node, let call, _, _):
             let done = progress.background.unavailableChunks.isEmpty ? Answer.done : .lacking(progress.background.unavailableChunks)
             answer(call, to: node, failure.map { .failed($0) } ?? done, into: &effects)
         case .hold(let session, _, _, _): _ = sessions.update(session) { $0.resume?.isRenewing = false }
+        case .content(let node, let call, _, _):
+            answer(call, to: node, failure.map { .failed($0) } ?? progress.background.answer, into: &effects)
+        case .relay(let relay):
+            let isStored = if case .done? = progress.result(of: Step(.fetch)) { true } else { false }
+            pusher.pushed(relay.token, ok: isStored, now: now, &requests, into: &effects)
+        case .checkSurplus(let check): upkeep.endCheck(keeping: failure == nil ? progress.background.kept : check.chunks, of: check.group)
+        case .listReferences(let scan): endListing(scan, progress.result(of: Step(.call)), into: &effects)
         case .readAhead: fetcher.endReadahead()
         case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break
         }

@@ -34,6 +34,7 @@ extension NodeState {
     /// Runs what became runnable, and what that makes runnable, until nothing is.
     mutating func runPending(into effects: inout [Effect]) {
         repeat {
+            while let relay = pusher.relays.popLast() { begin(.background(.relay(relay)), deadline: now + .seconds(55), into: &effects) }
             flushCalls(into: &effects)
             // Most events leave nothing to run, and an array that is emptied while its copy lives is allocated anew.
             if requests.hasRunnable {
@@ -44,7 +45,7 @@ extension NodeState {
             if requests.hasDeferredResults {
                 for end in requests.takeDeferredResults() { resolve(end.token, end.value) }
             }
-        } while requests.hasRunnable || calls.hasUnsent
+        } while requests.hasRunnable || calls.hasUnsent || !pusher.relays.isEmpty
         deferred.flush(into: &effects)
     }
 

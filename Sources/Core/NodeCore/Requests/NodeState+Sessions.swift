@@ -139,6 +139,7 @@ extension NodeState {
         guard let record = catalogRecord(filesystem), record.isActive else {
             throw refuse(.notFound, "no such \(filesystem.kind.noun)", "it may have been deleted; list what exists")
         }
+        guard record.policy.scope.admits(settings.region) else { throw refusalOfRegion(record.group, "open session") }
         // Serial numbers in ids with an owner wrap around, and a long-lived session may still have this one.
         while sessions[identifiers.nextSession(owner: options.owner)] != nil { identifiers.advanceSession() }
         let id = identifiers.nextSession(owner: options.owner)

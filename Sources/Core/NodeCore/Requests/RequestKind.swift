@@ -50,6 +50,14 @@ enum BackgroundWork {
     case bring(GroupID, NodeID, [ChunkReference])
     /// This node fetches those of these chunks that it has not, for a group's leader.
     case brought(from: NodeID, CallID, GroupID, [ChunkReference])
+    /// Serves a peer's call.
+    case content(from: NodeID, CallID, GroupID, ContentRequest)
+    /// A push in which the target fetches the chunks itself.
+    case relay(ChunkRelay)
+    /// Checks whether this node may delete its copies of chunks that belong elsewhere.
+    case checkSurplus(SurplusCheck)
+    /// Fetches a page of the references of a volume without a replica here.
+    case listReferences(RemoteScan)
     /// Chunks that a reader of a volume will want next.
     case readAhead(GroupID, [ChunkReference])
 }

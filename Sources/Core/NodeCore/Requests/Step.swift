@@ -42,6 +42,8 @@ struct Step: Hashable, Comparable {
         case uploadPart, region, group
         /// One step for each store of a volume's file that the request waits for.
         case openFile
+        /// One step for each node that is asked about chunks.
+        case holder
     }
 
     private(set) var place: Place

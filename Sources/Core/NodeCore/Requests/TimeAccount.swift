@@ -71,6 +71,7 @@ extension NodeState {
         let region = region(of: node) ?? settings.region
         switch call.body {
         case .awaitApplied: return EndedWait(rest: .replica, region: region)
+        case .content: return EndedWait(rest: .chunks, region: region)
         case .bring, .clone: return EndedWait(rest: .answer, region: region)
         case .compound, .propose: break
         }

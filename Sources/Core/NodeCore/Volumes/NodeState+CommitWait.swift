@@ -9,11 +9,13 @@ import Primitives
 extension NodeState {
     func requireRegions(_ wait: CommitWait, _ session: SessionContext) throws(Interrupt) {
         guard case .regions(let named) = wait, let record = catalogRecord(session.filesystem) else { return }
-        for region in named where !record.plan.regions.contains(region) {
+        for region in named where !record.storingRegions.contains(region) {
             throw .failure(
                 FileFailure(
-                    .notFound, operation: "commit", object: label(session.filesystem), cause: "it has no replica in \(region)",
-                    hint: "nothing was published; its regions are \(record.plan.regions.map(\.name).joined(separator: ", "))"))
+                    .notFound, operation: "commit", object: label(session.filesystem),
+                    cause: record.plan.regions.contains(region)
+                        ? "\(region) gets content only on demand" : "it has no replica in \(region)",
+                    hint: "nothing was published; its regions are \(record.storingRegions.map(\.name).joined(separator: ", "))"))
         }
     }
 
@@ -22,7 +24,7 @@ extension NodeState {
     func requireAllRegions(_ session: SessionContext) throws(Interrupt) {
         guard let record = catalogRecord(session.filesystem), record.policy.durability == .all else { return }
         // One that is only suspected may answer yet.
-        let away = record.plan.regions.filter { region in
+        let away = record.storingRegions.filter { region in
             !record.plan.replicas.contains { $0.region == region && swim.isPresent($0.node) }
         }.map(\.name)
         guard away.isEmpty else {
@@ -40,11 +42,11 @@ extension NodeState {
         let wanted: [RegionID]
         switch wait {
         case .policy: return nil
-        case .local: wanted = [settings.region]
+        case .local: wanted = [settings.region].filter(record.policy.scope.stores)
         case .majority:
             let rule = CommitRule(durability: .majority, plan: record.plan)
-            return (record.plan.regions, { rule.isSatisfied(regionsHolding: $0) })
-        case .all: wanted = record.plan.regions
+            return (record.storingRegions, { rule.isSatisfied(regionsHolding: $0) })
+        case .all: wanted = record.storingRegions
         case .regions(let named): wanted = named
         }
         return (wanted, { held in wanted.allSatisfy { held.contains($0) } })
@@ -104,7 +106,7 @@ extension NodeState {
 
     /// Regions that hold this version and its content, as they told last; this one as it is.
     func regionsWhole(_ version: VersionID, _ group: GroupID) -> [RegionID] {
-        lag(of: group).filter { $0.version >= version }.map(\.region)
+        lag(of: group).filter { $0.version >= version }.map(\.region).filter(scope(of: group).stores)
     }
 
     private func notEverywhere(_ session: SessionContext) -> FileFailure {

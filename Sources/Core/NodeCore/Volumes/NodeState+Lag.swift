@@ -78,10 +78,10 @@ extension NodeState {
     mutating func expectChunks(_ chunks: [ChunkReference], of group: GroupID, by wanted: ChunkTargets, into effects: inout [Effect]) {
         guard groups.with(group, { $0.filesystem?.kind }) == .volume else { return }
         var seen: Set<ChunkID> = []
-        expectOwnChunks(chunks.filter { wanted.contains($0.id) && seen.insert($0.id).inserted }, of: group, into: &effects)
+        expectOwnChunks(chunks.filter { wanted.checks($0.id) && seen.insert($0.id).inserted }, of: group, into: &effects)
     }
 
-    /// As `expectChunks`, for distinct chunks that all belong on this node.
+    /// As `expectChunks`, for distinct chunks that this replica checks.
     mutating func expectOwnChunks(_ mine: [ChunkReference], of group: GroupID, into effects: inout [Effect]) {
         guard !mine.isEmpty, groups.with(group, { $0.filesystem?.kind }) == .volume, let version = groups.with(group, { $0.version }) ?? nil
         else { return }
@@ -109,8 +109,8 @@ extension NodeState {
     ) throws(Interrupt) {
         var left = chunks
         var round = 0
-        // Worked out where something is missing: the program is run from its start with each answer.
-        var wanted: ChunkTargets?
+        // Otherwise computed only if something is missing, because the request runs from its start with each answer.
+        var wanted = supports(.spreadContent) ? targets(of: group) : nil
         while !left.isEmpty {
             // A version that is no longer kept, as in a log that is replayed, needs nothing.
             guard
@@ -119,7 +119,12 @@ extension NodeState {
                 withRecord(of: group, { _ in true }) == true
             else { return }
             var missing: [ChunkReference] = []
-            for start in stride(from: 0, to: left.count, by: Self.checkedAtOnce) {
+            let asksOthers = wanted?.hasContentOnlyNodes == true
+            if asksOthers, let wanted {
+                let lacking = try unconfirmed(left.byNode(wanted.checkedNodes), of: group, round: round, &progress)
+                missing = left.filter { lacking.contains($0.id) }
+            }
+            for start in stride(from: 0, to: left.count, by: Self.checkedAtOnce) where !asksOthers {
                 let part = Array(left[start..<min(start + Self.checkedAtOnce, left.count)])
                 do throws(Interrupt) {
                     let value = try step(Step(.fetch, start / Self.checkedAtOnce, attempt: round), &progress) { node, token in
@@ -136,7 +141,7 @@ extension NodeState {
             }
             // What placement wants elsewhere, as the nodes are now, nobody brings here.
             if wanted == nil, !missing.isEmpty { wanted = targets(of: group) }
-            guard let wanted, missing.contains(where: { wanted.contains($0.id) }) else { return }
+            guard let wanted, missing.contains(where: { wanted.checks($0.id) }) else { return }
             let isArriving = round > 0 && missing.count < left.count && supports(.promptProgress)
             left = missing
             let later = groups.with(group) { $0.lag.awaited[version]?.dropLast(chunks.count) } ?? nil
@@ -296,7 +301,7 @@ extension NodeState {
     /// Whether all content of this version lies in this region, as far as is known here.
     func regionHas(_ version: VersionID, of group: GroupID) -> Bool {
         guard let whole = wholeVersion(of: group) else { return false }
-        return version <= whole
+        return version <= whole && scope(of: group).stores(settings.region)
     }
 
     func wholeVersion(of group: GroupID) -> VersionID? {
@@ -315,7 +320,9 @@ extension NodeState {
     /// Refuses a commit while a region lags by more than the volume allows.
     func requireBoundedLag(_ session: SessionContext) throws(Interrupt) {
         guard let durability = catalogRecord(session.filesystem)?.policy.durability, durability.isBounded else { return }
-        for region in lag(of: session.group) where !durability.allows(lag: region.time, bytes: region.bytes) {
+        let scope = scope(of: session.group)
+        for region in lag(of: session.group) where scope.stores(region.region) && !durability.allows(lag: region.time, bytes: region.bytes)
+        {
             throw .failure(
                 FileFailure(
                     .unavailable, operation: "commit", object: session.filesystem.description,

@@ -58,7 +58,7 @@ extension NodeState {
     }
 
     private func areFresh(_ placed: [UInt64]) -> Bool {
-        !placed.isEmpty && placed.allSatisfy { id in pusher.placements.with(id) { $0.started + vouchInterval > now } ?? false }
+        !placed.isEmpty && placed.allSatisfy { id in pusher.placements.with(id) { isCurrent($0, within: vouchInterval) } ?? false }
     }
 
     /// Places the chunks of the change set that publishes `tree`.

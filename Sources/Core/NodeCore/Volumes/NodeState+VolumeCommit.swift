@@ -208,7 +208,7 @@ extension NodeState {
         guard let record = catalogRecord(session.filesystem) else { return [settings.region] }
         let matched = raft.status(session.group)?.peers ?? []
         var out: [RegionID] = []
-        for region in record.plan.regions {
+        for region in record.storingRegions {
             let hasMetadata =
                 region == settings.region || groups[session.group]?.leader.flatMap { self.region(of: $0) } == region
                 || progress.commit.confirmation(by: region).map(progress.hasSucceeded) == true

@@ -25,12 +25,14 @@ extension NodeState {
         begin(.background(.readAhead(session.group, chunks)), deadline: now + .seconds(30), into: &effects)
     }
 
-    mutating func performReadahead(_ group: GroupID, _ chunks: [ChunkReference], _ progress: inout RequestProgress) throws(Interrupt) {
-        let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.audit(chunks, token))) }
+    mutating func performReadahead(
+        _ group: GroupID, _ chunks: [ChunkReference], isBackground: Bool = false, _ progress: inout RequestProgress
+    ) throws(Interrupt) {
+        let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.probe(chunks, token))) }
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)
         let wanted = chunks.filter { gone.contains($0.id) }
-        if !wanted.isEmpty { try fetch(wanted, of: group, number: 0, &progress) }
+        if !wanted.isEmpty { try fetch(wanted, of: group, number: 0, isBackground: isBackground, &progress) }
     }
 }
 

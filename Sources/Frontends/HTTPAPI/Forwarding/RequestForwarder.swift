@@ -7,6 +7,7 @@ internal import Hummingbird
 internal import NIOCore
 internal import NIOHTTP1
 internal import NodeAPI
+internal import Primitives
 
 /// Passes requests to the node that can serve them, so that a client may use any node. The other node checks the client's own token.
 /// Bodies are streamed in both directions.
@@ -39,6 +40,7 @@ struct RequestForwarder: Sendable {
 
     /// Nil if this node serves the request itself.
     func response(to request: APIRequest, _ route: APIRoute) async throws -> Response? {
+        try await router.requireAdmission(of: request, route)
         guard let addresses = try await router.destinations(of: request, route) else { return nil }
         let target = try Self.target(of: request, route)
         let (address, reply): (String, HTTPClientResponse)
@@ -134,6 +136,7 @@ struct RequestForwarder: Sendable {
             for field in request.request.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.value)
             }
+            copy.headers.add(name: APIHeader.via, value: await router.identity().region.name)
             copy.headers.add(name: APIHeader.hops, value: String(request.hops + 1))
             do throws(FileFailure) {
                 if let reply = try await client.sharingConnections(address: address, token: "").relay(copy, within: within) {

@@ -13,19 +13,42 @@ final class RequestRouter: Sendable {
     /// One hop to the node that the client names, and one from there to a replica.
     private static let hopLimit = 2
 
+    /// Routes that any node answers from the catalog.
+    private static let localRoutes: Set<Substring> = ["regions", "cache"]
+    /// Routes that carry no names or content, so that a volume can be managed from outside its regions.
+    private static let managementRoutes = localRoutes.union(["usage", "space", "quota", "retention", "prune", "clones"])
+
     private let service: any NodeService
     private let sessions: ForwardedSessions
     /// Cached, because collecting the node's status takes longer with every file system.
-    private let knownID = Mutex<NodeID?>(nil)
+    private let knownID = Mutex<(node: NodeID, region: RegionID)?>(nil)
 
     init(service: any NodeService, sessions: ForwardedSessions) {
         self.service = service
         self.sessions = sessions
     }
 
+    /// Refuses a request for a restricted volume if this node, or one that has forwarded it, is outside its regions.
+    func requireAdmission(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) {
+        var regions = request.request.headers[values: .atollVia].map { RegionID($0) }
+        var id: FilesystemID?
+        if !regions.isEmpty, let session = try request.namedSession() { id = await service.filesystem(ofSession: session) }
+        if id == nil, let name = route.filesystemRoute, !Self.managementRoutes.contains(name) {
+            id = try? request.filesystemID()
+            regions.append(await identity().region)
+        }
+        guard let id, id.kind == .volume, service.catalogFailure == nil else { return }
+        let method = request.request.method.rawValue
+        // The route reports a volume that does not exist.
+        let catalog = await service.catalog { $0.filesystems[id].map { regions.allSatisfy($0.policy.scope.admits) } ?? false }
+        guard let record = catalog.filesystems[id], let outside = regions.first(where: { !record.policy.scope.admits($0) }) else { return }
+        guard request.principal.allows(record, write: false) else { throw Principal.denied(method, id.description) }
+        try record.requireAdmission(of: outside, method)
+    }
+
     /// The HTTP addresses to try, best first. Nil if this node serves the request.
     func destinations(of request: APIRequest, _ route: APIRoute) async throws(FileFailure) -> [String]? {
-        let isOfFilesystem = route.path.hasPrefix("/v1/filesystems/{id}/")
+        let isOfFilesystem = route.filesystemRoute.map { !Self.localRoutes.contains($0) } ?? false
         guard isOfFilesystem || request.parameters["session"] != nil || route.followsNodeHeader, request.hops < Self.hopLimit else {
             return nil
         }
@@ -72,11 +95,21 @@ final class RequestRouter: Sendable {
         return !status.liveMembers(among: status.members.map(\.id)).contains { $0.apiAddress(httpsOnly: false) == holder.address }
     }
 
-    private func ownID() async -> NodeID {
+    private func ownID() async -> NodeID { await identity().node }
+
+    func identity() async -> (node: NodeID, region: RegionID) {
         if let known = knownID.withLock({ $0 }) { return known }
-        let id = await service.status().node
-        knownID.withLock { $0 = id }
-        return id
+        let status = await service.status()
+        knownID.withLock { $0 = (status.node, status.region) }
+        return (status.node, status.region)
+    }
+}
+
+extension APIRoute {
+    /// The segment after `/v1/filesystems/{id}/`.
+    fileprivate var filesystemRoute: Substring? {
+        let prefix = "/v1/filesystems/{id}/"
+        return path.hasPrefix(prefix) ? path.dropFirst(prefix.count).prefix { $0 != "/" } : nil
     }
 }
 

@@ -12,10 +12,10 @@ extension APIRoutes {
     private static let creationFields: [String] = [
         "kind", "name", "environment", "region", "mode", "owner", "durability", "max_lag_s", "max_lag_bytes", "replicas_per_region",
         "voter_regions", "copies_per_region", "version", "background_commit_s", "kept_versions", "kept_age_s", "quota_bytes", "root_owner",
-        "root_group", "root_permissions", "quota_files",
+        "root_group", "root_permissions", "quota_files", "replicate_to", "on_demand",
     ]
 
-    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes }
+    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes + regionRoutes + [warmRoute] }
 
     private var lifecycleRoutes: [APIRoute] {
         [
@@ -119,7 +119,7 @@ extension APIRoutes {
             on: source.id, options: SessionOptions(readOnly: true, version: version), within: request.within)
         session.within = max(request.within, .seconds(600))
         return try await session.closing { session async throws -> Response in
-            let (made, _) = try await makeFilesystem(kind, json, origin: source.id, request)
+            let (made, _) = try await makeFilesystem(kind, json, origin: source, request)
             do {
                 try await session.perform(.clone(into: made.id, version: version))
                 try await setRemainingLimits(json, of: made.id, request)
@@ -142,7 +142,7 @@ extension APIRoutes {
     }
 
     /// Creates what the request describes, or finds it.
-    private func makeFilesystem(_ kind: FilesystemKind, _ json: JSON, origin: FilesystemID?, _ request: APIRequest) async throws -> (
+    private func makeFilesystem(_ kind: FilesystemKind, _ json: JSON, origin: FilesystemRecord?, _ request: APIRequest) async throws -> (
         record: FilesystemRecord, created: Bool
     ) {
         let environment = Self.environment(try json.string("environment", default: "main"))
@@ -153,10 +153,17 @@ extension APIRoutes {
         let status = await service.status()
         // A clone takes no key: a second attempt could not tell whether the first has finished filling it.
         let (high, low) = IdempotencyKey.identity(origin == nil ? try IdempotencyKey(request) : nil)
-        let region = RegionID(try json.string("region", default: status.region.name))
-        let policy = try Self.policy(kind, json)
+        let table = PlanFilesystem.table(catalog, status)
+        var policy = try Self.policy(kind, json)
+        policy.scope = try RegionScope(json, changing: (kind == .volume ? origin?.policy.scope : nil) ?? .everywhere, among: table.regions)
+        if let origin, !policy.scope.isWithin(origin.policy.scope) {
+            throw FileFailure(
+                .notPermitted, operation: "clone", object: "'\(origin.label)'", cause: "it is restricted to \(origin.policy.scope.names)",
+                hint: "clone it into a volume within those regions")
+        }
+        let region = try policy.scope.home(named: json["region"] == nil ? nil : try json.string("region"), near: status.region, table)
         let plan = try PlanFilesystem.plan(
-            kind, name: name ?? "", home: region, policy: policy, group: GroupID(high ^ low), table: PlanFilesystem.table(catalog, status))
+            kind, name: name ?? "", home: region, policy: policy, group: GroupID(high ^ low), table: table)
         var options = FilesystemOptions()
         if origin == nil { options.version = try json.small("version", default: options.version) }
         options.backgroundCommitSeconds = try json.small("background_commit_s", default: options.backgroundCommitSeconds)
@@ -166,7 +173,7 @@ extension APIRoutes {
         }
         if let versions = retention.versions { options.keptVersions = versions }
         options.quotaBytes = try QuotaChange(json: json).bytes ?? options.quotaBytes
-        options.origin = origin
+        options.origin = origin?.id
         options.root = try Self.rootDirectory(json)
         guard options.root == nil || origin == nil else { throw JSON.invalid("root_owner", "a clone has the root directory of its source") }
         let wanted = FilesystemRequest(
@@ -239,7 +246,7 @@ extension APIRoutes {
 
 extension FilesystemReport {
     init(_ record: FilesystemRecord) {
-        let regions = record.plan.regions.map(\.name).joined(separator: ", ")
+        let regions = (record.storingRegions.map(\.name) + record.policy.scope.onDemand.map { "\($0) (on demand)" }).joined(separator: ", ")
         self.init(
             id: record.id, name: record.name, environment: APIRoutes.text(record.environment), region: record.region,
             location: record.kind == .nfs ? record.region.name : regions,
@@ -250,5 +257,6 @@ extension FilesystemReport {
         settings = CreationSettings(
             replicasPerRegion: record.policy.replicasPerRegion, voterRegions: record.policy.voterRegions,
             copiesPerRegion: record.policy.copiesPerRegion, backgroundCommitSeconds: record.options.backgroundCommitSeconds)
+        (settings.replicateTo, settings.onDemand) = (record.policy.scope.stored.map(\.name), record.policy.scope.onDemand.map(\.name))
     }
 }

@@ -67,7 +67,7 @@ extension APIRoutes {
     }
 
     /// The volume of `{id}`. Dropping history destroys data, so `manage` requires the same rights as deleting the volume.
-    private func volumeRecord(_ request: APIRequest, manage: Bool) async throws -> FilesystemRecord {
+    func volumeRecord(_ request: APIRequest, manage: Bool) async throws -> FilesystemRecord {
         let found = try await record(request, write: manage)
         if manage { try Self.require(found.environment, write: true, request) }
         guard found.kind == .volume else {

@@ -35,9 +35,10 @@ package struct AdviceRun: Sendable {
                     "The layout with its home in \(layout.home) and \(layout.voters.count) voters was not simulated: \(error.description)")
             }
         }
-        let advice = Advice(
+        var advice = Advice(
             clients: clients.entries.map { .init(region: $0.region.name, count: $0.count) }, writeBytes: clients.writeBytes,
             compared: layouts.count, choices: choices)
+        advice.regionPrices = regionPrices(home: RegionID(advice.choices.first?.home ?? first.home.name))
         if let best = advice.choices.first?.home, best != first.home.name, !Task.isCancelled {
             progress("comparing both kinds of file systems with their home in \(best)")
             do {
@@ -54,6 +55,19 @@ package struct AdviceRun: Sendable {
             "Tables and verdict are for sequential clients, with the home in \(report.map.primary): small files, commits and reloads."
         )
         return report
+    }
+
+    /// The dearest first. A replicated region gets each chunk from its writer, an on-demand region from the nearest other region.
+    private func regionPrices(home: RegionID) -> [Advice.RegionPrice] {
+        let cluster = PlannedCluster(map: base.world.map, nodesPerRegion: base.world.nodesPerRegion)
+        let regions = cluster.map.regions.map(\.id)
+        let prices = regions.filter { $0 != home }.map { region in
+            let nearest = regions.filter { $0 != region }.min { cluster.milliseconds($0, region) < cluster.milliseconds($1, region) }
+            return Advice.RegionPrice(
+                region: region.name, eagerUsdPerGb: Figure.rounded(clients.mean { cluster.dollars($0, region) }, 4),
+                onDemandUsdPerGb: Figure.rounded(cluster.dollars(nearest ?? home, region), 4))
+        }
+        return prices.sorted { ($1.eagerUsdPerGb, $0.region) < ($0.eagerUsdPerGb, $1.region) }
     }
 
     /// Every home with every number of voters that a volume may be told and the map has regions for.

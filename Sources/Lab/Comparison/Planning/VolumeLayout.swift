@@ -22,8 +22,8 @@ package struct PlannedCluster: Sendable {
         self.table = table
     }
 
-    fileprivate func milliseconds(_ a: RegionID, _ b: RegionID) -> Double { a == b ? 0 : map.roundTrip(a, b)?.inMilliseconds ?? 0 }
-    fileprivate func dollars(_ a: RegionID, _ b: RegionID) -> Double { a == b ? 0 : map.link(from: a, to: b)?.dollarsPerGigabyte ?? 0 }
+    func milliseconds(_ a: RegionID, _ b: RegionID) -> Double { a == b ? 0 : map.roundTrip(a, b)?.inMilliseconds ?? 0 }
+    func dollars(_ a: RegionID, _ b: RegionID) -> Double { a == b ? 0 : map.link(from: a, to: b)?.dollarsPerGigabyte ?? 0 }
 }
 
 /// One way to lay out a volume for a mix of clients, and what they would wait and pay for distance alone: a closed form over
@@ -85,7 +85,7 @@ package struct VolumeLayout: Sendable {
             let here = entry.region
             let near = cluster.map.regions.map(\.id).sorted { (cluster.milliseconds(here, $0), $0) < (cluster.milliseconds(here, $1), $1) }
             let needed = placement.rule.commit.required(nearestFirst: near).map { cluster.milliseconds(here, $0) }.max() ?? 0
-            let copies = placement.regions.reduce(0.0) { $0 + Double(placement.copies(in: $1)) * cluster.dollars(here, $1) }
+            let copies = placement.regions.reduce(0.0) { $0 + cluster.dollars(here, $1) }
             return Figures(
                 region: here, toLeader: cluster.milliseconds(here, leader), placement: isInline ? 0 : needed,
                 dollars: isInline ? cluster.dollars(here, leader) + log : copies)

@@ -39,6 +39,7 @@ extension Advice {
         out.append(rule)
         if best.feeds.isEmpty { return out }
         out.append(treeWords(best))
+        out += regionPriceWords(best)
         if let alone = choices.first(where: { $0.outlives == 0 }), best.outlives > 0 {
             out.append(
                 "With all voters in \(alone.home) (`--voter-regions 1`) a commit would take \(Figure.duration(alone.simulated?.commitMs ?? alone.commitMs)), "
@@ -54,11 +55,25 @@ extension Advice {
         return "\(name.prefix(1).uppercased() + name.dropFirst()): \(choice.summary) `\(choice.command)`"
     }
 
+    /// The regions that cost most to replicate to, and the share of reads below which they are cheaper on demand.
+    private func regionPriceWords(_ best: Choice) -> [String] {
+        let prices = (regionPrices ?? []).filter { $0.eagerUsdPerGb > 0 && $0.onDemandUsdPerGb > 0 }.prefix(5)
+        guard !prices.isEmpty else { return [] }
+        let parts = prices.map { price in
+            let percent = Int(min(1_000, price.eagerUsdPerGb / price.onDemandUsdPerGb * 100).rounded())
+            return "\(price.region) costs \(Figure.dollars(price.eagerUsdPerGb))/GB committed if replicated, or "
+                + "\(Figure.dollars(price.onDemandUsdPerGb))/GB read on demand (break-even: it reads \(percent) %)"
+        }
+        let votes =
+            prices.contains { best.voters.contains($0.region) } ? " An on-demand region does not vote or count toward durability." : ""
+        return ["Replicated or `--on-demand`, for files over 4 KiB: \(parts.joined(separator: "; ")).\(votes)"]
+    }
+
     /// The replication topology and its list price.
     private func treeWords(_ best: Choice) -> String {
         let writers = Figure.joined(best.writers.map { "\(Figure.dollars($0.usdPerGb))/GB from \($0.region)" })
         guard writeBytes <= 4_096 else {
-            return "Replication topology: the committing region sends data directly to every replica, regardless of the home region. "
+            return "Replication topology: the committing region sends data once to every region, regardless of the home region. "
                 + "Only metadata and files of up to 4 KiB pass through the leader. List price: \(writers)."
         }
         let parts = best.feeds.map {

@@ -117,6 +117,22 @@ package struct Advice: Codable, Sendable, Equatable {
         package var choice: Int
     }
 
+    /// The list prices of bringing content to one region.
+    package struct RegionPrice: Codable, Sendable, Equatable {
+        package var region: String
+        /// If it stores the volume: for each GB committed.
+        package var eagerUsdPerGb: Double
+        /// If it is on demand: for each GB that it reads for the first time.
+        package var onDemandUsdPerGb: Double
+        package init(region: String, eagerUsdPerGb: Double, onDemandUsdPerGb: Double) {
+            self.region = region
+            self.eagerUsdPerGb = eagerUsdPerGb
+            self.onDemandUsdPerGb = onDemandUsdPerGb
+        }
+    }
+
+    /// For each region but the best choice's home; nil in older reports.
+    package var regionPrices: [RegionPrice]?
     package var clients: [Client]
     /// Bytes that each of them commits at a time.
     package var writeBytes: UInt64

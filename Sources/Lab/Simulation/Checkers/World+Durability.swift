@@ -39,6 +39,17 @@ extension World {
         }
     }
 
+    /// By the newest plan.
+    func isDurable(_ chunk: ChunkID, _ place: Int, alsoOn extra: Int? = nil) -> Bool {
+        guard let plan = plan(of: place) else { return true }
+        // A new plan takes effect only once its regions have the content.
+        let isMoving = residency?.place == place && residentRecord?.policy.scope.isChanging == true
+        let holders = hosts.indices.filter { $0 == extra || liesDurably(chunk, $0) }
+        return ([plan] + (isMoving ? residency?.earlierPlans ?? [] : [])).contains {
+            isMajority(holders, of: $0.voters.map { Self.index(of: $0.node) }, place)
+        }
+    }
+
     private static var plansKept: Int64 { 30_000_000_000 }
 
     private func isMajority(_ holders: [Int], of voters: [Int], _ place: Int) -> Bool {

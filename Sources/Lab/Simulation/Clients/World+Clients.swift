@@ -200,7 +200,7 @@ extension World {
     }
 
     /// Its node is down: another one of the region, or patience.
-    private mutating func move(_ index: Int) {
+    mutating func move(_ index: Int) {
         let region = clients[index].plan.regions[clients[index].regionPlace]
         let up = hosts.indices.filter { hosts[$0].region == region && hosts[$0].isUp && !hosts[$0].isLeftOut }
         if !up.isEmpty { clients[index].node = up[clients[index].chance.below(up.count)] }

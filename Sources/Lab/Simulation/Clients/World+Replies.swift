@@ -74,6 +74,8 @@ extension World {
             // A session could not be opened.
             statistics.failedOperations += 1
             lostIsGone(index, failure)
+            // Another node of the region may have a replica.
+            if residency != nil { return move(index) }
             return schedule(index, after: 500_000_000)
         }
         if job.kind == .names { return namesFailed(index, failure) }

@@ -1,3 +1,4 @@
+import Catalog
 import NodeCore
 package import Primitives
 import Workloads
@@ -39,6 +40,8 @@ package enum Fault: Hashable, Sendable {
     case upgrade(Int, oldest: Int, newest: Int, isPoisoned: Bool)
     /// Happens to the machine that leads a file system's group at that moment, and ends there. The fault names it `Fault.leader`.
     indirect case atLeader(of: Int, Fault, end: Fault?, after: Duration)
+    /// Changes the regions of the volume of `Scenario.regions`.
+    case setRegions(stored: [RegionID], onDemand: [RegionID])
     /// All that was broken is mended, all that was down is started.
     case healAll
 
@@ -133,6 +136,7 @@ extension World {
         case .leave(let node): if hosts[node].isUp { handle(.leave, on: node) }
         case .atLeader: preconditionFailure("is placed above")
         case .upgrade(let node, let oldest, let newest, let isPoisoned): upgrade(node, Program(oldest...newest, isPoisoned: isPoisoned))
+        case .setRegions(let stored, let onDemand): setRegions(RegionScope(stored: stored, onDemand: onDemand))
         case .healAll: healAll()
         }
     }
@@ -238,6 +242,7 @@ extension World {
         case .atLeader(let place, _, _, _): "a fault hits the leader of \(filesystems[place].name)"
         case .upgrade(let node, let oldest, let newest, let isPoisoned):
             "\(name(node)) restarts with wire versions \(oldest) to \(newest)\(isPoisoned ? ", and crashes on entries" : "")"
+        case .setRegions(let stored, let onDemand): "the volume moves to \(stored), on demand in \(onDemand)"
         case .healAll: "all faults are cleared"
         }
     }

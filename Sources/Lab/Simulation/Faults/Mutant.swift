@@ -71,6 +71,12 @@ package enum Mutant: String, CaseIterable, Sendable {
     case olderVersionsUnmarked = "older-versions-unmarked"
     /// The first machine sweeps all that is idle, named or not. The others have it still, and repair brings it back.
     case marksLost = "marks-lost"
+    /// Replanning gives every region replicas of a restricted volume.
+    case plansIgnoreRegions = "plans-ignore-regions"
+    /// Every push also goes to the next machine, whatever its region.
+    case strayCopies = "stray-copies"
+    /// A node deletes the chunks of volumes without a replica on it.
+    case remoteReferencesIgnored = "remote-references-ignored"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -83,7 +89,9 @@ package enum Mutant: String, CaseIterable, Sendable {
             .rollbackToAnother, .changesDropped, .voteForShorterLog:
             .durability
         case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten: .volume
-        case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost: .content
+        case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
+            .remoteReferencesIgnored:
+            .content
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
             .renameInTwo:
             .linearizability
@@ -133,6 +141,8 @@ package enum Mutant: String, CaseIterable, Sendable {
         switch self {
         case .commitBeforeChunks: .commitBeforeChunks
         case .vouchIgnored: .copiesTakenForFresh
+        case .plansIgnoreRegions: .plansIgnoreRegions
+        case .remoteReferencesIgnored: .remoteReferencesIgnored
         case .changesDropped: .changesDropped
         case .olderVersionsUnmarked: .olderVersionsUnmarked
         default: nil

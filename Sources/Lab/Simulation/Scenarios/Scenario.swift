@@ -74,6 +74,8 @@ package struct Scenario: Sendable {
     package var title: String
     package var options: WorldOptions
     package var filesystems: [Filesystem] = []
+    /// The first regions of one of the volumes. It needs `WorldOptions.hasNewestLevel`.
+    package var regions: (filesystem: Int, stored: [RegionID], onDemand: [RegionID], replicasPerRegion: UInt32)?
     /// Volumes that nobody uses, at the first file system's home.
     package var idleVolumes = 0
     package var clients: [ClientPlan] = []

@@ -50,6 +50,9 @@ final class Host {
     var nextBuffer: UInt64 = 1
     var stages: [StageID: [(offset: UInt64, content: Content)]] = [:]  // looked up only
     /// Pushes and fetches under way, with the peer.
+    /// The read cache, least recently fetched first, and what the fetches in flight add to it.
+    var cached: [(id: ChunkID, group: GroupID)] = []
+    var cacheOrders: [WaitToken: CacheOrder] = [:]  // looked up only
     var transfers: [(token: WaitToken, peer: Int, failure: Event, group: GroupID?)] = []
     var nextRequest: UInt64 = 1
     /// Who waits for which reply.

@@ -21,6 +21,9 @@ extension World {
         for link in options.map.links { table.setLink(link.from, link.to, RegionLink(roundTrip: link.roundTrip)) }
         var policy = ReplicationPolicy.standard(filesystem.kind)
         if let count = filesystem.voterRegions { policy.voterRegions = count }
+        if let residency, residency.place == place {
+            (policy.scope, policy.replicasPerRegion) = (residency.scopes[0], residency.replicasPerRegion)
+        }
         let planner = ReplicaPlanner(
             group: GroupID(1_000 + UInt64(place)), purpose: GroupPurpose(filesystem.kind), policy: policy, table: table)
         guard let plan = try? planner.plan(home: filesystem.home) else { return }
@@ -32,7 +35,28 @@ extension World {
             kind: filesystem.kind, name: filesystem.name, mode: .createIfMissing, high: 7,
             low: filesystem.name.utf8.reduce(17) { $0 &* 1_099_511_628_211 &+ UInt64($1) }, region: filesystem.home,
             policy: policy, plan: plan, options: kept)
-        let command = CatalogCommand(at: WallTime(nanoseconds: 0), by: "simulation", action: .createFilesystem(request))
+        submit(.createFilesystem(request), for: place, at: node, after: delay)
+    }
+
+    /// Asks once for other regions. The request may fail like any other.
+    mutating func setRegions(_ scope: RegionScope) {
+        guard let place = residency?.place, let id = filesystems[place].id, let host = hosts.first(where: \.isUp),
+            let record = host.state.catalogRecord(id)
+        else { return }
+        residency?.earlierPlans.append(record.plan)
+        var policy = record.policy
+        policy.scope = scope
+        let planner = ReplicaPlanner(
+            group: record.group, purpose: .volume, policy: policy, table: host.state.catalog.regionTable, keeping: record.plan)
+        guard let plan = try? planner.plan(home: scope.stores(record.region) ? record.region : scope.stored[0]) else { return }
+        residency?.scopes.append(scope)
+        // Notes the present plan, under which commits may still be in flight.
+        checkDurable([], place, "")
+        submit(.setRegions(record.group, scope, plan, expectedRevision: record.planRevision), for: place, at: host.index, after: 1_000)
+    }
+
+    private mutating func submit(_ action: CatalogAction, for place: Int, at node: Int, after delay: Int64) {
+        let command = CatalogCommand(at: WallTime(nanoseconds: 0), by: "simulation", action: action)
         let id = RequestID(hosts[node].nextRequest)
         hosts[node].nextRequest += 1
         catalogRequests[CatalogRequest(node: node, request: id)] = place
@@ -44,7 +68,7 @@ extension World {
         catalogRequests[CatalogRequest(node: node, request: request)] = nil
         if case .catalog(let result) = reply, let record = try? result.filesystem() {
             filesystems[place].id = record.id
-        } else if filesystems[place].origin == nil {
+        } else if filesystems[place].origin == nil, filesystems[place].id == nil {
             // Refused, as when too many are under way: later. Who makes a clone asks again itself.
             create(place, at: node, after: 500_000_000)
         }

@@ -14,6 +14,9 @@ extension World {
             transmit(
                 node, to, bytes: Int64(100 + 40 * chunks.count), isBulk: true, .vouched(from: node, to: to, epoch: epoch, chunks, group))
         case .audit(let chunks, let token): audit(chunks, token, node)
+        case .probe(let chunks, let token):
+            audit(chunks.filter { chunk in !hosts[node].cached.contains { $0.id == chunk.id } }, token, node)
+        case .retainCached(let groups): hosts[node].cached.removeAll { !groups.contains($0.group) }
         case .claim(let chunks, let token):
             if let storage = storage(node) { return report(audit(chunks, token, touches: true, storage), node) }
             for chunk in chunks where hosts[node].disk.holds(chunk.id) && mutant != .vouchIgnored { touch(chunk.id, node) }

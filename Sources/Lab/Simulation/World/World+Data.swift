@@ -106,7 +106,7 @@ extension World {
         var wrong: [ChunkID] = []
         for extent in extents {
             let id = extent.chunk.id
-            switch read(id, node) {
+            switch readThroughCache(id, node) {
             case .sound: break
             case .wrong: wrong.append(id)
             case .missing: if !missing.contains(id) { missing.append(id) }
@@ -131,12 +131,20 @@ extension World {
         complete(.bytesRead(token, payload), node, after: delay + Int64(length) / 2)
     }
 
+    private static var cachedChunks: Int { 1_024 }
+
+    private func readThroughCache(_ id: ChunkID, _ node: Int) -> WorldChunk {
+        let found = read(id, node)
+        return found == .missing && hosts[node].cached.contains { $0.id == id } ? .sound : found
+    }
+
     // MARK: Copies
 
     mutating func pushChunks(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken, _ group: GroupID?) {
         let failure = Event.chunksPushed(token, ok: false)
         let isHere = chunks.count { read($0.id, from) != .missing } == chunks.count
         guard hosts.indices.contains(to), isHere else { return complete(failure, from, after: 1_000_000) }
+        if mutant == .strayCopies, case let next = (to + 1) % hosts.count, next != from { _ = sendChunks(chunks, from, next, WaitToken(0)) }
         let isOffered = chunks.reduce(0) { $0 + Int($1.length) } > Self.unaskedBytes
         guard isOffered ? offerChunks(chunks, from, to, token) : sendChunks(chunks, from, to, token) else {
             return complete(failure, from, after: 1_000_000)
@@ -199,7 +207,7 @@ extension World {
         var given: [ChunkReference] = []
         var missing: [ChunkID] = []
         for chunk in chunks {
-            if read(chunk.id, source) != .missing { given.append(chunk) } else { missing.append(chunk.id) }
+            if readThroughCache(chunk.id, source) != .missing { given.append(chunk) } else { missing.append(chunk.id) }
         }
         let bytes = given.reduce(100) { $0 + onWire($1.length) + 80 }
         let back = connections[link(source, asker)].epoch
@@ -213,6 +221,14 @@ extension World {
     ) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
         if isPush { reportPush(chunks, from, to, token) }
+        checkResidency(of: chunks, on: to)
+        var chunks = chunks
+        if !isPush, let order = hosts[to].cacheOrders.removeValue(forKey: token) {
+            let entries = order.chunks.filter { entry in chunks.contains { $0.id == entry.id } }
+            hosts[to].cached = (hosts[to].cached + entries).suffix(Self.cachedChunks)
+            tellArrived(chunks.filter { chunk in entries.contains { $0.id == chunk.id } }, token, to)
+            chunks.removeAll { chunk in entries.contains { $0.id == chunk.id } }
+        }
         var missing = missing
         var stored = chunks
         if let storage = storage(to) {

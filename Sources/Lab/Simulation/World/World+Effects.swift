@@ -7,6 +7,7 @@ import Primitives
 // `Event` gets its number in `Trace`.
 extension World {
     mutating func interpret(_ effect: Effect, of node: Int) {
+        if residency != nil { checkResidency(of: effect, from: node) }
         switch effect {
         case .send(let to, let lane, let message, let attachment): send(message, attachment, lane, node, to)
         case .gossip(let to, let packet): sendDatagram(packet, node, to)
@@ -34,7 +35,9 @@ extension World {
             let payload = hosts[node].insert(whole.slice(UInt64(offset), UInt64(length)))
             complete(.bytesRead(token, payload), node, after: 1_000)
         case .pushChunks(let chunks, let to, let token, let group): pushChunks(chunks, node, Self.index(of: to), token, group)
-        case .fetchChunks(let chunks, let from, let token, _): fetchChunks(chunks, node, Self.index(of: from), token)
+        case .fetchChunks(let chunks, let from, let token, _, let cached):
+            hosts[node].cacheOrders[token] = cached.chunks.isEmpty ? nil : cached
+            fetchChunks(chunks, node, Self.index(of: from), token)
         case .chunks(let work): perform(work, node)
         case .dropBuffer(let buffer): hosts[node].buffers[buffer] = nil
         case .compute(let job): if let result = job.run() { complete(.computed(result), node, after: 20_000_000) }

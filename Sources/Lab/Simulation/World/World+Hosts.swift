@@ -17,7 +17,7 @@ extension World {
             for _ in 0..<machines.count { places.append((machines.region, place)) }
         }
         let founders = places.enumerated().filter { !options.late.contains($0.offset) }.map { index, place in
-            Self.introduction(index, place.region, store: UInt64(index) + 1)
+            Self.introduction(index, place.region, store: UInt64(index) + 1).declaring(options.hasNewestLevel ? .newest : .baseline)
         }
         cluster = ClusterConfig(clusterHigh: 1, clusterLow: seed, name: "simulated", founders: founders)
         connections = Array(repeating: Connection(), count: places.count * places.count)
@@ -60,7 +60,7 @@ extension World {
         settings.upkeep.interval = options.upkeepInterval
         settings.garbage.grace = options.garbageGrace
         settings.replicaGrace = options.replicaGrace
-        settings.introduction = Self.introduction(index, region, store: store)
+        settings.introduction = Self.introduction(index, region, store: store).declaring(options.hasNewestLevel ? .newest : .baseline)
         settings.swim.wire = UInt32(program.versions.lowerBound)...UInt32(program.versions.upperBound)
         settings.raft.mutant = mutant?.raft
         settings.mutant = mutant?.node

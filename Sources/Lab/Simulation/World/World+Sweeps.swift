@@ -33,6 +33,9 @@ extension World {
         host.namesOfLastRound = host.namesOfThisRound
         host.namesOfThisRound = [:]
         for place in filesystems.indices { host.namesOfThisRound[place] = namespace(of: place, on: node) }
+        if let place = residency?.place, host.namesOfThisRound[place] == nil {
+            host.namesOfThisRound[place] = replica(of: place)?.namespace
+        }
     }
 
     /// Before a sweep: those of its chunks that lie on this disk and are named.
@@ -58,7 +61,17 @@ extension World {
     mutating func checkSwept(_ copies: [NamedCopy], _ node: Int) {
         for (chunk, place) in copies where !liesDurably(chunk, node) {
             let what = "chunk \(chunk), which \(filesystems[place].name) names"
-            if hasKnown(chunk, place, node) { return violate(.content, "n\(node + 1) swept \(what) in the replica there") }
+            if options.hasNewestLevel, filesystems[place].kind == .volume {
+                if residency?.place == place, isSettledTarget(node, of: chunk), hasKnown(chunk, place, node) {
+                    return violate(.content, "n\(node + 1) swept \(what), although it belongs there")
+                }
+                // A surplus copy may go, but not one that the durability rule needs.
+                if takenCopies[chunk] == nil, isDurable(chunk, place, alsoOn: node), !isDurable(chunk, place) {
+                    return violate(.content, "n\(node + 1) swept \(what), and too few regions have it now")
+                }
+            } else if hasKnown(chunk, place, node) {
+                return violate(.content, "n\(node + 1) swept \(what) in the replica there")
+            }
             if takenCopies[chunk] == nil, !hosts.indices.contains(where: { liesDurably(chunk, $0) }) {
                 return violate(.content, "n\(node + 1) swept the last copy of \(what)")
             }

@@ -79,6 +79,7 @@ struct World {
     /// By file system, the voters that were planned, and when that was last seen; looked up only.
     var knownPlans: [Int: [(voters: [Int], seen: Int64)]] = [:]
     /// Changes of the catalog under way, and for which file system; looked up only.
+    var residency: Residency?
     var catalogRequests: [CatalogRequest: Int] = [:]
 
     var filesystems: [FilesystemInWorld] = []

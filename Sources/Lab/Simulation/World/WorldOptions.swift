@@ -24,6 +24,8 @@ package struct WorldOptions: Sendable {
     package var machines: [Machines]
     /// Machines that are not there at first, by number from 0: they join when a fault says so, and found nothing.
     package var late: [Int] = []
+    /// Whether nodes declare the newest feature level instead of the first release's.
+    package var hasNewestLevel = false
     package var weather = NetworkWeather()
     package var disk = DiskWeather()
     package var storage = StorageKind.standIn

@@ -85,6 +85,7 @@ extension NodeConfig {
         try range("http.request_limit", http.requestLimit, 16...65_536)
         try range("http.window_bytes", http.windowBytes, 65_536...4_194_304)
         try range("http.windows_in_flight", http.windowsInFlight, 1...64)
+        if let bytes = limits.readCacheBytes { try range("limits.read_cache_bytes", bytes, 16 << 20...1 << 50) }
         try range("limits.cache_bytes", limits.cacheBytes, 16 << 20...1 << 40)
         try range("limits.disk_reserve_bytes", limits.diskReserveBytes, 64 << 20...1 << 50)
         if let files = limits.files { try range("limits.files", files, 0...1 << 40) }

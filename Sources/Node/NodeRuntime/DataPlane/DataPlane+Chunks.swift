@@ -15,6 +15,11 @@ extension DataPlane {
                 let have = try store.has(chunks.map(\.id))
                 return .audited(token, missing: zip(chunks, have).filter { !$0.1 }.map(\.0))
             }
+        case .probe(let chunks, let token):
+            answer(token, to: "look for chunks") { [store] () throws(StorageError) in
+                .audited(token, missing: zip(chunks, try store.canRead(chunks.map(\.id))).filter { !$0.1 }.map(\.0))
+            }
+        case .retainCached(let groups): upkeep.run { [store] in store.retainInReadCache(groups) }
         case .claim(let chunks, let token):
             answer(token, to: "look for chunks") { [store] () throws(StorageError) in
                 let have = try store.vouch(chunks.map(\.id))

@@ -6,6 +6,7 @@ import Namespace
 import NodeAPI
 import NodeCore
 package import Primitives
+import Storage
 
 extension LiveNode: VolumeUsageService {
     package func usage(of volume: FilesystemID) async -> VolumeUsage? {
@@ -16,6 +17,14 @@ extension LiveNode: VolumeUsageService {
     package func estimate(_ rule: PruneRule, of volume: FilesystemID, at time: WallTime) async -> PruneEstimate? {
         guard let state = await loop.read({ $0.namespace(of: volume) }) else { return nil }
         return await historyMeter.estimate(rule, of: volume, state, at: time)
+    }
+
+    package func readCache(of group: GroupID) -> (bytes: UInt64, capacity: UInt64) {
+        data.store.options.readCache.map { ($0.bytes(of: group), $0.capacity) } ?? (0, 0)
+    }
+
+    package func filesystem(ofSession session: SessionID) async -> FilesystemID? {
+        await loop.read { $0.catalogRecord(ofSession: session)?.id }
     }
 
     package func quota(of filesystem: FilesystemID) async -> Quota? {

@@ -22,7 +22,7 @@ final class ChunkExchange: Sendable {
 
     private enum Pending {
         case push(to: NodeID, WaitToken, [ChunkReference])
-        case fetch(from: NodeID, WaitToken, [ChunkReference], got: Set<ChunkID>)
+        case fetch(from: NodeID, WaitToken, [ChunkReference], got: Set<ChunkID>, CacheOrder)
     }
 
     private let store: ChunkStore
@@ -96,7 +96,7 @@ final class ChunkExchange: Sendable {
         let token = begin(.push(to: node, wait, chunks), group: group)
         let total = chunks.reduce(0) { $0 + Int($1.length) }
         if total <= Self.unaskedBytes {
-            sendChunks(chunks, to: node, token)
+            sendChunks(chunks, to: node, token, mayOffer: true)
         } else if !send(.offer(token: token, chunks), to: node) {
             end(token, ok: false)
         }
@@ -112,7 +112,7 @@ final class ChunkExchange: Sendable {
         }
     }
 
-    private func sendChunks(_ chunks: [ChunkReference], to node: NodeID, _ token: UInt64) {
+    private func sendChunks(_ chunks: [ChunkReference], to node: NodeID, _ token: UInt64, mayOffer: Bool = false) {
         pusher(to: node).async { [self] in
             // It may have failed with its connection while it waited here, and is then sent anew.
             guard state.withLock({ $0.pending[token] != nil }) else { return }
@@ -135,6 +135,8 @@ final class ChunkExchange: Sendable {
                     frame.append(stored)
                 }
             } catch {
+                // The chunks of a copied file need not be on this node, and their targets have them already.
+                if case .missingChunk = error, mayOffer, send(.offer(token: token, chunks), to: node) { return }
                 logger.warning("a chunk cannot be copied", metadata: ["error": "\(error)", "to": "\(node)"])
                 end(token, ok: false)
                 return
@@ -159,7 +161,7 @@ final class ChunkExchange: Sendable {
         guard let pending = state.withLock({ $0.pending.removeValue(forKey: token) }) else { return }
         switch pending {
         case .push(_, let wait, _): post(.chunksPushed(wait, ok: ok))
-        case .fetch(_, let wait, let wanted, let got): post(.chunksFetched(wait, missing: wanted.map(\.id).filter { !got.contains($0) }))
+        case .fetch(_, let wait, let wanted, let got, _): post(.chunksFetched(wait, missing: wanted.map(\.id).filter { !got.contains($0) }))
         }
     }
 
@@ -171,17 +173,19 @@ final class ChunkExchange: Sendable {
 
     // MARK: Fetching
 
-    func fetch(_ chunks: [ChunkReference], from node: NodeID, _ wait: WaitToken, isBackground: Bool) {
+    func fetch(_ chunks: [ChunkReference], from node: NodeID, _ wait: WaitToken, isBackground: Bool, cached: CacheOrder = CacheOrder()) {
         workers.run { [self] in
             // Whoever asks counts on them from now on.
             let stored = (try? store.vouch(chunks.map(\.id))) ?? chunks.map { _ in false }
-            let have = zip(chunks, stored).map { $1 && (isBackground || !store.isUnreachable($0.id)) }
+            // Another reader's fetch may have filled the cache since this one missed it.
+            let ready = Set(cached.chunks.map(\.id).filter(store.isInReadCache))
+            let have = zip(chunks, stored).map { $1 && (isBackground || !store.isUnreachable($0.id)) || ready.contains($0.id) }
             let wanted = zip(chunks, have).filter { !$0.1 }.map(\.0)
             guard !wanted.isEmpty else {
                 post(.chunksFetched(wait, missing: []))
                 return
             }
-            let token = begin(.fetch(from: node, wait, wanted, got: []), isBackground: isBackground)
+            let token = begin(.fetch(from: node, wait, wanted, got: [], cached), isBackground: isBackground)
             // What was here already is told at once; the rest may take a while.
             if wanted.count < chunks.count {
                 post(.chunks(.arrived(wait, zip(chunks, have).filter(\.1).map { FetchedChunk($0.0.id, sentBytes: 0) })))
@@ -194,7 +198,7 @@ final class ChunkExchange: Sendable {
     func cancelFetch(_ wait: WaitToken) {
         state.withLock { state in
             state.pending = state.pending.filter { entry in
-                if case .fetch(_, wait, _, _) = entry.value { return false }
+                if case .fetch(_, wait, _, _, _) = entry.value { return false }
                 return true
             }
         }
@@ -206,7 +210,7 @@ final class ChunkExchange: Sendable {
             state.pending.filter { entry in
                 switch entry.value {
                 case .push(let to, _, _): to == peer
-                case .fetch(let from, _, _, _): from == peer
+                case .fetch(let from, _, _, _, _): from == peer
                 }
             }.map(\.key)
         }
@@ -273,7 +277,9 @@ final class ChunkExchange: Sendable {
     }
 
     /// Verifies and stores; true when all are durable. `readable` is called before that, when they can be read.
-    private func store(_ chunks: [ChunkReference], _ attachment: ByteBuffer?, readable: (() -> Void)? = nil) -> Bool {
+    private func store(
+        _ chunks: [ChunkReference], _ attachment: ByteBuffer?, cached: CacheOrder = CacheOrder(), readable: (() -> Void)? = nil
+    ) -> Bool {
         guard var bytes = attachment else { return chunks.isEmpty }
         do {
             var copies: [StoredChunk] = []
@@ -282,7 +288,11 @@ final class ChunkExchange: Sendable {
                     logger.warning("a peer sent a malformed chunk", metadata: ["chunk": "\(chunk)"])
                     return false
                 }
-                copies.append(stored)
+                if let group = cached.chunks.first(where: { $0.id == chunk.id })?.group {
+                    try store.putInReadCache(stored, for: group, isNear: cached.isNear)
+                } else {
+                    copies.append(stored)
+                }
             }
             // Hashes are checked there; they go to the disk as they came, compressed once.
             if let readable { try store.putForReaders(copies, readable: readable) } else { try store.put(copies) }
@@ -335,9 +345,9 @@ final class ChunkExchange: Sendable {
 
     private func tellArrived(_ token: UInt64, _ chunks: [ChunkReference], bytes: Int) {
         let wait: WaitToken? = state.withLock { state in
-            guard case .fetch(let from, let wait, let wanted, var got)? = state.pending[token] else { return nil }
+            guard case .fetch(let from, let wait, let wanted, var got, let cached)? = state.pending[token] else { return nil }
             for chunk in chunks { got.insert(chunk.id) }
-            state.pending[token] = .fetch(from: from, wait, wanted, got: got)
+            state.pending[token] = .fetch(from: from, wait, wanted, got: got, cached)
             return wait
         }
         if let wait, !chunks.isEmpty { post(.chunks(.arrived(wait, Self.shares(of: bytes, among: chunks)))) }
@@ -346,16 +356,21 @@ final class ChunkExchange: Sendable {
     /// The disk lost them before they were durable.
     private func forget(_ token: UInt64, _ chunks: [ChunkReference]) {
         state.withLock { state in
-            guard case .fetch(let from, let wait, let wanted, var got)? = state.pending[token] else { return }
+            guard case .fetch(let from, let wait, let wanted, var got, let cached)? = state.pending[token] else { return }
             for chunk in chunks { got.remove(chunk.id) }
-            state.pending[token] = .fetch(from: from, wait, wanted, got: got)
+            state.pending[token] = .fetch(from: from, wait, wanted, got: got, cached)
         }
     }
 
     private func fetched(_ token: UInt64, _ chunks: [ChunkReference], frames: UInt32, _ attachment: ByteBuffer?, from node: NodeID) {
         workers.run { [self] in
+            // What a cancelled fetch brings may not belong in the store.
+            guard case .fetch(_, _, _, _, let cached)? = state.withLock({ $0.pending[token] }) else {
+                _ = note(Arrival(node: node, token: token), frames: frames, ok: false)
+                return
+            }
             // Readers go on at once. Who counts on a copy asks the store, which waits for the disk (`ChunkStore.has`).
-            let ok = store(chunks, attachment) { self.tellArrived(token, chunks, bytes: attachment?.readableBytes ?? 0) }
+            let ok = store(chunks, attachment, cached: cached) { self.tellArrived(token, chunks, bytes: attachment?.readableBytes ?? 0) }
             if !ok { forget(token, chunks) }
             if note(Arrival(node: node, token: token), frames: frames, ok: ok) != nil { end(token, ok: true) }
         }

@@ -15,7 +15,8 @@ extension ChunkStore {
 
     /// The space for file content. With a bucket it is nominal, unless uploads are failing or the disk is full.
     package func contentSpace() throws(StorageError) -> DiskSpace {
-        let disk = try space()
+        let raw = try space()
+        let disk = DiskSpace(capacity: raw.capacity, free: min(raw.capacity, raw.free + (options.readCache?.totalBytes ?? 0)))
         guard let usage = bucketStatistics else { return disk }
         let local = disk.free + usage.localBytes - usage.backlogBytes
         guard local > 0, usage.uploadFailure == nil else {

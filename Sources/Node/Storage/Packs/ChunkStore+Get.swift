@@ -27,7 +27,7 @@ extension ChunkStore {
     /// The raw bytes, verified against their hash if they come from the disk. Throws `.missingChunk` or `.corruptChunk`.
     package func get(_ id: ChunkID) throws(StorageError) -> [UInt8] {
         if let cached = cache.get(id) { return cached }
-        let bytes = try load(id)
+        let bytes = try loadForReading(id)
         cache.put(id, bytes)
         return bytes
     }

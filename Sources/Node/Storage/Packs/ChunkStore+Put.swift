@@ -140,7 +140,9 @@ extension ChunkStore {
             }
         }
         let size = frames.reduce(0) { $0 + $1.frameSize }
-        if options.reserveBytes > 0, !usingReserve, try system.space(directory).free < options.reserveBytes + UInt64(size) {
+        if options.reserveBytes > 0, !usingReserve, try system.space(directory).free < options.reserveBytes + UInt64(size),
+            options.readCache?.freeDisk(options.reserveBytes + UInt64(size)) != true
+        {
             throw .noSpace(operation: "put", path: directory)
         }
         let pack = try packForAppending(size)

@@ -46,7 +46,7 @@ extension ChunkStore {
         // What was just written is in the cache, and not in the system's.
         let kept = try locate(id)?.codec == .stored ? cache.look(id) : nil
         // Not compressed, not there, or decayed: then it is set apart.
-        let raw = if let kept { kept } else { try load(id) }
+        let raw = if let kept { kept } else { try loadForReading(id) }
         return StoredChunk(reference: ChunkReference(id: id, length: UInt32(raw.count)), codec: .stored, payload: raw)
     }
 

@@ -27,6 +27,7 @@ package struct ChunkStoreOptions: Sendable {
     package var touchSpan: Duration = .seconds(450)
     /// Nil keeps all packs on the local disk.
     package var bucket: BucketOptions?
+    package var readCache: ReadCache?
     /// The clock by which ages are told; it never steps.
     package var now: @Sendable () -> Instant = { MonotonicClock.now }
     /// A fault built in on purpose; tests only.

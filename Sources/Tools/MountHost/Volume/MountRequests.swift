@@ -16,11 +16,14 @@ struct MountReply {
     let result: Result<FileValue, FileFailure>
     /// With a status: the volume's usage, or why it could not be measured.
     var usage: Result<VolumeUsage, FileFailure>?
+    /// The size of the mount's disk cache, if it has one.
+    var cacheBytes: UInt64?
 
     var bytes: [UInt8] {
         var writer = JSONWriter()
         writer.object { writer in
             writer.field("volume", volume)
+            if let cacheBytes { writer.field("cache_bytes", cacheBytes) }
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
             case .failure(let failure):
@@ -47,6 +50,7 @@ extension MountReply {
         let json = try JSON.document(bytes, of: "reply", values: 2_000_000)
         guard let report = json["volume"] else { throw JSON.invalid("volume", "is missing") }
         volume = try FilesystemReport(json: report)
+        cacheBytes = json["cache_bytes"]?.uint64
         if let outcome = json["outcome"] {
             result = .success(try FileOutcome(json: outcome).value)
         } else {
@@ -91,7 +95,7 @@ struct MountRequestHandler: Sendable {
                 }
             }
         } catch { result = .failure(error) }
-        return MountReply(volume: current, result: result, usage: usage).bytes
+        return MountReply(volume: current, result: result, usage: usage, cacheBytes: files.hasDiskCache ? settings.cache.limit : nil).bytes
     }
 
     /// Commits, and tags the last version that this mount has published or loaded.

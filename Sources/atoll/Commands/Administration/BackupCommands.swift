@@ -101,8 +101,11 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(name: .customLong("as"), help: ArgumentHelp("Restore one file system as NAME or ENVIRONMENT/NAME.", valueName: "name"))
     var newName: String?
 
+    @OptionGroup var regions: RegionOptions
+
     func run() async throws {
-        try await RestoreJob(directory: options.directory, selection: options.selection, backup: from, newName: newName, json: options.json)
-            .run(on: options.cluster, region: options.region)
+        var job = RestoreJob(directory: options.directory, selection: options.selection, backup: from, newName: newName, json: options.json)
+        (job.replicateTo, job.onDemand) = (regions.stored, regions.cached)
+        try await job.run(on: options.cluster, region: options.region)
     }
 }

@@ -10,7 +10,7 @@ import Primitives
 struct Volume: FilesystemCommandGroup {
     static let kind = FilesystemKind.volume
     static let configuration = CommandConfiguration(
-        commandName: "volume", abstract: "Manage volumes: replicated to every region, with changes published by commits.",
+        commandName: "volume", abstract: "Manage volumes: replicated across regions, with changes published by commits.",
         discussion: """
             Examples:
               atoll volume create models
@@ -22,7 +22,7 @@ struct Volume: FilesystemCommandGroup {
             VolumeRename.self,
             VolumeDelete.self, VolumeCommit.self, VolumeReload.self, VolumeHistory.self, VolumeDiff.self, VolumeRollback.self,
             VolumeConflicts.self, VolumeStatus.self, VolumeClone.self, VolumeConfigure.self, VolumePrune.self,
-            VolumeTag.self, VolumeTags.self, VolumeWatch.self,
+            VolumeTag.self, VolumeTags.self, VolumeWatch.self, VolumeRegions.self, VolumeWarm.self, VolumeImport.self,
         ])
 }
 
@@ -37,6 +37,7 @@ struct VolumeCreate: AsyncParsableCommand {
             Examples:
               atoll volume create models
               atoll volume create logs --home eu-west-1 --keep-for 30d
+              atoll volume create records --replicate-to eu-west-1
             """)
     @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
     @Option(help: "Home region, preferred for the leader (default: the client's region; see --region).") var home: String?
@@ -52,6 +53,7 @@ struct VolumeCreate: AsyncParsableCommand {
             Number of regions with Raft voters, nearest first. 5 (default) tolerates two region failures, 3 tolerates one and commits \
             faster, 1 tolerates none. Capped at 3 with fewer than five regions.
             """) var voterRegions: UInt32?
+    @OptionGroup var regions: RegionOptions
     @OptionGroup var retention: RetentionOptions
     @OptionGroup var quota: QuotaOptions
     @OptionGroup var root: RootOptions
@@ -72,9 +74,13 @@ struct VolumeCreate: AsyncParsableCommand {
         if let voterRegions, ![1, 3, 5].contains(voterRegions) {
             throw CommandFailure.usage("volume create", "--voter-regions \(voterRegions)", "must be 1, 3 or 5")
         }
+        if let voterRegions, let count = regions.stored?.count, count > 0, count < voterRegions {
+            throw CommandFailure.usage("volume create", "--voter-regions \(voterRegions)", "--replicate-to names only \(count)")
+        }
         var new = NewFilesystem(
             kind: .volume, name: name, environment: target.environment, region: home.map { RegionID($0) }, durability: durability)
         (new.maximumLag, new.maximumLagBytes, new.settings.voterRegions) = (maxLag, maxLagBytes, voterRegions)
+        (new.settings.replicateTo, new.settings.onDemand) = (regions.stored ?? [], regions.cached ?? [])
         new.retention = try retention.change("volume create")
         try quota.apply(to: &new, "volume create")
         try root.apply(to: &new, "volume create")

@@ -1,0 +1,34 @@
+import Catalog
+import FileAPI
+import Placement
+import Primitives
+
+// Keeping a volume within its regions.
+
+extension NodeState {
+    func refusalOfRegion(_ group: GroupID, _ operation: String) -> FileFailure {
+        .outsideRegions(
+            operation, volume: withRecord(of: group) { $0.label } ?? "\(group)", allowed: scope(of: group).names, from: settings.region)
+    }
+
+    /// Whether the volume's replicas have left the node's region. No fill would copy the chunks of a later commit from there.
+    func hasLeft(_ node: NodeID, _ group: GroupID) -> Bool {
+        guard let region = region(of: node) else { return false }
+        let isOutside = withRecord(of: group) { !$0.policy.scope.admits(region) && ($0.isSettled || !$0.policy.scope.mayHold(region)) }
+        guard isOutside == true else { return false }
+        // A clone gets its tree from the source's leader, which may be in any of the source's regions.
+        return withRecord(of: group) { $0.options.origin == nil } == true || progress(of: group)?.applied != VersionID(0)
+    }
+
+    /// Stops the pushes to regions that a volume has left. If it has left this one, ends its sessions, which would keep its chunks.
+    mutating func followScope(_ record: FilesystemRecord, into effects: inout [Effect]) {
+        pusher.restrict(record.group, to: record.policy.scope)
+        guard !record.policy.scope.admits(settings.region), !groups.contains(record.group) else { return }
+        for id in sessions.keys(where: { $0.group == record.group }) { closeSession(id, into: &effects) }
+    }
+
+    /// Whether a commit may still count on a placement: it is younger than `age`, and was made for the volume's present regions.
+    func isCurrent(_ placement: Placement, within age: Duration) -> Bool {
+        placement.started + age > now && placement.targets.scope.target == scope(of: placement.group).target
+    }
+}

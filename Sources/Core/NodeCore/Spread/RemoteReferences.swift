@@ -1,0 +1,82 @@
+import Namespace
+import Placement
+import Primitives
+
+/// The listing of one volume's references, from a replica on another node.
+struct RemoteScan {
+    let id: UInt64
+    let group: GroupID
+    let replica: NodeID
+    let placement: ChunkPlacement
+    var page: UInt32 = 0
+}
+
+/// Referenced chunks that belong on other nodes.
+struct SurplusCheck {
+    let group: GroupID
+    let placement: ChunkPlacement
+    let chunks: [ChunkReference]
+}
+
+/// What maintenance knows of the volumes whose content this node stores without having a replica.
+struct RemoteReferences {
+    /// The scans of this round that are ready for their next page.
+    var waiting: [RemoteScan] = []
+    /// Listings and checks of surplus copies in flight.
+    var checks = 0
+    var served = ServedScans()
+    /// The log index of each volume's last listing.
+    var positions = OrderedTable<GroupID, UInt64>()
+    /// Volumes whose chunks may be here although no local replica references them, until such a replica is confirmed as current.
+    private(set) var unreplicated = OrderedTable<GroupID, Bool>()
+    /// The chunks kept for these volumes by this round, the one before, and the last two requested ones. They play the part of the
+    /// earlier states that a replica marks.
+    private var (current, previous, requested, earlierRequested) = (MarkSet(), MarkSet(), MarkSet(), MarkSet())
+    private var isRequested = false
+    private var hasFailed = false
+
+    mutating func noteUnreplicated(_ group: GroupID) { unreplicated[group] = true }
+
+    mutating func forget(_ group: GroupID) { (unreplicated[group], positions[group]) = (nil, nil) }
+
+    /// After an incomplete round the marks accumulate, because they would not cover all volumes.
+    mutating func beginRound(isRequested: Bool) {
+        if self.isRequested { requested = current }
+        if !hasFailed { (previous, current) = (current, MarkSet()) }
+        (earlierRequested, self.isRequested) = (isRequested ? requested : MarkSet(), isRequested)
+        (waiting, hasFailed) = ([], false)
+    }
+
+    mutating func fail() { hasFailed = true }
+
+    mutating func keep(_ chunks: [ChunkReference]) { for chunk in chunks { current.insert(chunk.id.words.0) } }
+
+    func wasKept(_ chunk: ChunkID) -> Bool { [current, previous, earlierRequested].contains { $0.contains(chunk.words.0) } }
+}
+
+/// The listings that this node's replicas serve.
+struct ServedScans {
+    struct Entry {
+        let node: NodeID
+        let id: UInt64
+        let group: GroupID
+        let index: UInt64
+        var scan: ChunkScan
+        var page: UInt32 = 0
+        var used: Instant
+    }
+
+    private static let capacity = 4_096
+    private var entries: [Entry] = []
+
+    mutating func put(_ entry: Entry) {
+        if entries.count == Self.capacity { entries.removeFirst() }
+        entries.append(entry)
+    }
+
+    mutating func take(_ id: UInt64, of group: GroupID, for node: NodeID, page: UInt32) -> Entry? {
+        entries.firstIndex { ($0.node, $0.id, $0.group, $0.page) == (node, id, group, page) }.map { entries.remove(at: $0) }
+    }
+
+    mutating func expire(now: Instant) { entries.removeAll { $0.used + .seconds(120) < now } }
+}

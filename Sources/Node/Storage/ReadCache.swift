@@ -1,0 +1,150 @@
+package import Primitives
+
+/// Chunks that readers needed and that belong on other nodes, one file each. The store never reports them as durable.
+///
+/// Files are not synced; the store verifies each when it reads it. Chunks from this region have their own eighth of the capacity, so they
+/// cannot evict those that crossed regions.
+package final class ReadCache: @unchecked Sendable {
+    private struct Entry {
+        let group: GroupID
+        let size: UInt64
+    }
+
+    private struct Part {
+        let name: String
+        let capacity: UInt64
+        var entries = LRUTable<ChunkID, Entry>()
+        var bytes: UInt64 = 0
+    }
+
+    private let directory: String
+    private let system: any FileSystem = .posix
+    private let monitor = Monitor()
+    /// Near, then remote.
+    private var parts: [Part]
+    private var bytesByGroup: [GroupID: UInt64] = [:]
+
+    /// A nil `capacity` is a tenth of the disk.
+    package init(_ directory: String, capacity: UInt64?) throws(StorageError) {
+        self.directory = directory
+        try system.makeDirectories(directory)
+        let total = if let capacity { capacity } else { try system.space(directory).capacity / 10 }
+        parts = [Part(name: "near", capacity: total / 8), Part(name: "remote", capacity: total - total / 8)]
+        for name in try system.names(directory) {
+            let fields = name.split(separator: "-").map(String.init)
+            guard fields.count == 4, let id = Digest(hex: fields[0]), let group = UInt64(fields[1]), let size = UInt32(fields[2]),
+                let part = parts.firstIndex(where: { $0.name == fields[3] })
+            else { continue }
+            insert(id, Entry(group: GroupID(group), size: UInt64(size)), part)
+        }
+    }
+
+    /// The bytes available to chunks from other regions.
+    package var capacity: UInt64 { monitor.withLock { parts[1].capacity } }
+
+    var totalBytes: UInt64 { monitor.withLock { parts.reduce(0) { $0 + $1.bytes } } }
+
+    package func bytes(of group: GroupID) -> UInt64 { monitor.withLock { bytesByGroup[group] ?? 0 } }
+
+    /// Also marks the chunk as recently used.
+    func contains(_ id: ChunkID) -> Bool { use(id) != nil }
+
+    /// Unverified. A file that cannot be read is evicted.
+    func read(_ id: ChunkID) -> StoredChunk? {
+        guard let path = use(id) else { return nil }
+        if let file = try? system.file(path, .read), let bytes = try? file.read(at: 0, count: Int(min(file.size(), 64 << 20))),
+            let chunk = try? StoredChunk(xdr: bytes), chunk.reference.id == id
+        {
+            return chunk
+        }
+        remove(id)
+        return nil
+    }
+
+    /// Does nothing if the disk would have less than `reserve` free.
+    func store(_ chunk: StoredChunk, for group: GroupID, isNear: Bool, keepingFree reserve: UInt64) {
+        let (id, bytes, part) = (chunk.reference.id, chunk.xdrBytes, isNear ? 0 : 1)
+        let entry = Entry(group: group, size: UInt64(bytes.count + 4_095) & ~4_095)
+        guard !contains(id), freeDisk(reserve + entry.size) else { return }
+        let path = monitor.withLock { self.path(id, entry, part) }
+        guard let file = try? system.file(path, .create) else { return }
+        guard (try? file.write(bytes, at: 0)) != nil else { return (try? system.remove(path)) ?? () }
+        monitor.withLock { insert(id, entry, part) }
+    }
+
+    func remove(_ id: ChunkID) { monitor.withLock { for part in parts.indices { evict(id, part) } } }
+
+    /// Evicts the chunks of all other volumes, and returns them.
+    func retain(_ groups: Set<GroupID>) -> [ChunkID] {
+        let victims: [ChunkID] = monitor.withLock {
+            groups.isSuperset(of: bytesByGroup.keys)
+                ? [] : parts.flatMap { $0.entries.filter { !groups.contains($0.value.group) }.map(\.key) }
+        }
+        for id in victims { remove(id) }
+        return victims
+    }
+
+    /// Evicts until the disk has this much free space. False if it never does.
+    func freeDisk(_ bytes: UInt64) -> Bool {
+        while let free = try? system.space(directory).free {
+            if free >= bytes { return true }
+            guard let oldest = monitor.withLock({ parts.compactMap(\.entries.oldest?.key).first }) else { break }
+            remove(oldest)
+        }
+        return false
+    }
+
+    private func use(_ id: ChunkID) -> String? {
+        monitor.withLock { parts.indices.compactMap { part in parts[part].entries.use(id).map { path(id, $0, part) } }.first }
+    }
+
+    private func path(_ id: ChunkID, _ entry: Entry, _ part: Int) -> String {
+        "\(directory)/\(id.hex)-\(entry.group.rawValue)-\(entry.size)-\(parts[part].name)"
+    }
+
+    private func insert(_ id: ChunkID, _ entry: Entry, _ part: Int) {
+        if let known = parts[part].entries[id], path(id, known, part) == path(id, entry, part) { return }
+        evict(id, part)
+        parts[part].entries.insert(id, entry)
+        parts[part].bytes += entry.size
+        bytesByGroup[entry.group, default: 0] += entry.size
+        while parts[part].bytes > parts[part].capacity, let oldest = parts[part].entries.oldest?.key { evict(oldest, part) }
+    }
+
+    private func evict(_ id: ChunkID, _ part: Int) {
+        guard let entry = parts[part].entries.remove(id) else { return }
+        parts[part].bytes -= entry.size
+        let left = bytesByGroup[entry.group, default: entry.size] - entry.size
+        bytesByGroup[entry.group] = left == 0 ? nil : left
+        try? system.remove(path(id, entry, part))
+    }
+}
+
+extension ChunkStore {
+    /// Verifies a fetched chunk, and makes it readable without storing it.
+    package func putInReadCache(_ chunk: StoredChunk, for group: GroupID, isNear: Bool) throws(StorageError) {
+        cache.put(chunk.reference.id, try proved(chunk))
+        options.readCache?.store(chunk, for: group, isNear: isNear, keepingFree: options.reserveBytes + (16 << 20))
+    }
+
+    /// As `has`, but a copy in the read cache counts too.
+    package func canRead(_ ids: [ChunkID]) throws(StorageError) -> [Bool] {
+        zip(ids, try has(ids)).map { $1 || isInReadCache($0) }
+    }
+
+    package func isInReadCache(_ id: ChunkID) -> Bool { options.readCache?.contains(id) == true }
+
+    package func retainInReadCache(_ groups: [GroupID]) { for id in options.readCache?.retain(Set(groups)) ?? [] { cache.remove(id) } }
+
+    /// As `load`, and also finds a chunk in the read cache.
+    func loadForReading(_ id: ChunkID) throws(StorageError) -> [UInt8] {
+        do throws(StorageError) { return try load(id) } catch {
+            guard let readCache = options.readCache else { throw error }
+            if case .missingChunk = error, let bytes = cache.look(id) { return bytes }
+            guard let chunk = readCache.read(id) else { throw error }
+            if let bytes = try? proved(chunk) { return bytes }
+            readCache.remove(id)
+            throw error
+        }
+    }
+}

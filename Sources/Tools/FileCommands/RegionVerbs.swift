@@ -1,0 +1,79 @@
+import APIClient
+package import APISchema
+import Console
+import FileAPI
+import FileService
+import LocalCluster
+package import Primitives
+
+/// `volume regions` and `volume warm`.
+extension FilesystemVerb {
+    /// Shows the regions, after changing those that are given. With `waits` it returns once the content has moved.
+    package func regions(_ name: String, replicateTo: [String]?, onDemand: [String]?, home: String?, waits: Bool, json: Bool) async throws {
+        let report = try await run { connection in
+            let (found, client) = (try await find(name, connection), connection.client)
+            return try await FailureNames(found, operation).run {
+                var report =
+                    replicateTo == nil && onDemand == nil && home == nil
+                    ? try await client.regions(of: found.id)
+                    : try await client.setRegions(of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home)
+                if waits, report.isChanging { Terminal.error("Waiting for the content to move. Ctrl-C stops waiting; the move continues.") }
+                var polls = 0
+                while waits, report.isChanging {
+                    polls += 1
+                    if polls == 120 {
+                        Terminal.error(
+                            "Still moving. It cannot finish while a needed region is down or a version has lost content; see `atoll doctor`."
+                        )
+                    }
+                    try await Task.sleep(for: .milliseconds(500))
+                    report = try await client.regions(of: found.id)
+                }
+                return report
+            }
+        }
+        guard !json else { return Show.json { report.write(to: &$0) } }
+        var table = Table("Region", "Role", ">Copies", ">Nodes", ">Cached")
+        for region in report.regions {
+            let role = region.role.replacing("_", with: " ") + (region.name == report.home ? ", home" : "")
+            table.add(region.name, role, "\(region.copies)", "\(region.nodes)", region.cachedBytes.map { Show.bytes($0) } ?? "-")
+        }
+        table.show()
+        if report.isChanging { Terminal.error("Content is still moving; `atoll volume regions \(name) --wait` waits for it.") }
+    }
+
+    package func warm(_ name: String, _ text: String, version: VersionReference?, json: Bool) async throws {
+        let path = try path(text)
+        let total = try await run { connection in
+            let found = try await find(name, connection)
+            let version = try await connection.client.resolve(optional: version, in: found.id)
+            let size: UInt64? = try await session(found, connection, readOnly: true, version: version.map { .number($0) }) { files in
+                guard path.isRoot, case .statistics(let statistics) = try await files.perform(.statistics).value else { return nil }
+                return statistics.bytes
+            }
+            let progress = ProgressLine("warm \(name)", total: size)
+            defer { progress.end() }
+            var total = WarmReport()
+            repeat {
+                let cursor = total.nextCursor
+                var step = try await FailureNames(found, operation).run {
+                    try await connection.client.warm(found.id, path, version: version, cursor: cursor)
+                }
+                progress.add(Int(step.bytes))
+                (step.files, step.bytes) = (step.files + total.files, step.bytes + total.bytes)
+                total = step
+            } while total.nextCursor != nil
+            return total
+        }
+        Self.show(total, json: json)
+    }
+
+    package static func show(_ warmed: WarmReport, json: Bool) {
+        if let capacity = warmed.cacheBytes, warmed.bytes > capacity {
+            Terminal.error(
+                "warning: the cache holds about \(Show.bytes(capacity)), so some of this may have been evicted; enlarge it, or warm less")
+        }
+        guard !json else { return Show.json { warmed.write(to: &$0) } }
+        Terminal.line("Warmed \(warmed.files) \(warmed.files == 1 ? "file" : "files") of v\(warmed.version), \(Show.bytes(warmed.bytes)).")
+    }
+}

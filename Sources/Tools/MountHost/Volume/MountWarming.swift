@@ -1,0 +1,47 @@
+package import APISchema
+import Console
+import FileAPI
+import Foundation
+import Primitives
+
+/// `volume warm` of a mount point. Reading a file puts its chunks in the mount's disk cache.
+package enum MountWarming {
+    private static let operation = "volume warm"
+
+    package static func run(_ text: String, below path: String) async throws -> WarmReport {
+        let point = MountPoint(text)
+        guard let reply = try point.request(.sessionStatus, for: operation), case .session(let status) = try await reply.value(operation)
+        else {
+            throw CommandFailure(operation, point.path, "no volume is mounted there", hint: "see `findmnt -t fuse.atoll`")
+        }
+        guard let capacity = reply.cacheBytes else {
+            throw CommandFailure(operation, point.path, "the mount has no disk cache", hint: "mount it with --cache-size")
+        }
+        guard let relative = FilePath(path) else { throw CommandFailure.usage(operation, path, "a path cannot contain \"..\"") }
+        let progress = ProgressLine("warm \(point.path)", total: nil)
+        defer { progress.end() }
+        var (report, pending) = (WarmReport(), [point.path + relative.description])
+        var buffer = [UInt8](repeating: 0, count: 4 << 20)
+        while let next = pending.popLast() {
+            var found = stat()
+            guard lstat(next, &found) == 0 else { throw LocalFiles.failure("read", next) }
+            if found.st_mode & S_IFMT == S_IFDIR { pending += try LocalFiles.names(next, operation).map { next + "/" + $0 } }
+            guard found.st_mode & S_IFMT == S_IFREG else { continue }
+            try readWhole(next, into: &buffer, progress)
+            report.files += 1
+        }
+        (report.version, report.bytes, report.cacheBytes) = (status.version.rawValue, progress.done, capacity)
+        return report
+    }
+
+    private static func readWhole(_ path: String, into buffer: inout [UInt8], _ progress: ProgressLine) throws {
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { throw LocalFiles.failure("read", path) }
+        defer { close(file) }
+        // Pages that the kernel has would not reach the mount.
+        posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED)
+        while case let count = read(file, &buffer, buffer.count), count != 0 {
+            if count > 0 { progress.add(count) } else if errno != EINTR { throw LocalFiles.failure("read", path) }
+        }
+    }
+}

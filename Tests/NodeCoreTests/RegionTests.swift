@@ -1,0 +1,146 @@
+import Catalog
+import FileAPI
+import Namespace
+import NodeCore
+import Placement
+import Primitives
+import Testing
+
+/// Nodes 0 to 4 are in `us`, 5 to 7 in `eu`, and 8 to 10 in `ap`.
+@Suite struct RegionTests {
+    private let cluster = TestCluster(
+        [.init(name: "us", nodes: 5), .init(name: "eu", nodes: 3), .init(name: "ap", nodes: 3)], roundTrip: ClusterTests.roundTrip, seed: 4,
+        grace: .seconds(300), settings: UpkeepTests.settings)
+    private let files = (1...40).map { ClusterDriver.bytes(9_000, seed: $0) }
+
+    private func scope(_ stored: [String], _ onDemand: [String] = []) -> RegionScope {
+        RegionScope(stored: stored.map { RegionID($0) }, onDemand: onDemand.map { RegionID($0) })
+    }
+
+    /// Creates a volume, and commits `files` on node 5.
+    private func start(_ scope: RegionScope, home: String = "us") throws -> FilesystemID {
+        try #require(cluster.settle())
+        var policy = ReplicationPolicy.volume
+        policy.scope = scope
+        let id = try cluster.create(.volume, "v", region: home, on: 0, policy: policy)
+        cluster.run(for: .seconds(10))
+        let session = try cluster.open(id, on: 5)
+        for (index, bytes) in files.enumerated() { try cluster.put(bytes, as: "f\(index)", session, on: 5) }
+        _ = try cluster.commit(session, on: 5)
+        return id
+    }
+
+    private func move(_ id: FilesystemID, to region: String) throws {
+        let record = try #require(cluster.catalog.filesystems[id])
+        var policy = record.policy
+        policy.scope = scope([region])
+        let planner = ReplicaPlanner(
+            group: record.group, purpose: .volume, policy: policy, table: cluster.catalog.regionTable, keeping: record.plan)
+        let action = CatalogAction.setRegions(
+            record.group, policy.scope, try planner.plan(home: RegionID(region)), expectedRevision: record.planRevision)
+        _ = try cluster.change(action, on: 0).filesystem()
+    }
+
+    private func copies(on nodes: some Collection<Int>) -> Set<Int> {
+        Set(files.map { SHA256.hash($0) }.map { id in nodes.count { cluster.hosts[$0].chunks[id] != nil } })
+    }
+
+    private func stored(on nodes: some Collection<Int>) -> Int { nodes.reduce(0) { $0 + cluster.hosts[$1].chunks.count } }
+
+    @Test func aChunkEntersEachRegionOnceAndSpreadsOverAllItsNodes() throws {
+        _ = try start(.everywhere)
+        #expect(cluster.run(for: .seconds(600)) { stored(on: 5...7) == 80 })
+        #expect(cluster.crossings == ["us": 40, "ap": 40])
+        #expect(cluster.hosts.allSatisfy { !$0.chunks.isEmpty })
+
+        // A lost copy is repaired, a new node takes its share, and neither crosses regions.
+        cluster.hosts[try #require((0...4).first { cluster.hosts[$0].state.view.groups.count == 1 })].chunks = [:]
+        let nodes = [0, 1, 2, 3, 4, cluster.join("us")]
+        cluster.run(for: .seconds(60))
+        #expect(cluster.run(for: .seconds(600)) { stored(on: nodes) == 80 })
+        #expect(copies(on: nodes) == [2] && stored(on: nodes.suffix(1)) > 0)
+        #expect(cluster.crossings == ["us": 40, "ap": 40])
+    }
+
+    @Test func anOnDemandRegionCachesAndNeverCounts() throws {
+        let id = try start(scope(["us"], ["eu", "ap"]))
+        #expect(copies(on: 0...4) == [2])
+        #expect(cluster.crossings["ap"] == nil)
+        let readers = try (8...10).map { node in
+            let session = try cluster.open(id, on: node)
+            return (node, session, try cluster.openFile("f0", .read, session, on: node).handle)
+        }
+        let reads = readers.map { node, session, handle in
+            let read = FileOperation.read(handle: handle, offset: 0, length: 9_000)
+            return (node, cluster.begin(on: node) { .operation($0, session, read, payload: nil, deadline: cluster.now + .seconds(30)) })
+        }
+        for (node, read) in reads {
+            guard case .outcome(_, let buffer?)? = cluster.wait(read, on: node) else { throw CancellationError() }
+            #expect(cluster.hosts[node].buffers[buffer] == files[0])
+        }
+        #expect(cluster.crossings["ap"] == 1 && stored(on: 8...10) == 0)
+        #expect(cluster.run(for: .seconds(600)) { stored(on: 5...7) == 0 })
+    }
+
+    @Test(arguments: [false, true]) func aRemovedRegionKeepsItsCopiesUntilTheNewOneHasThem(transfersFail: Bool) throws {
+        let id = try start(scope(["us"], ["eu"]))
+        let refusal = #expect(throws: FileFailure.self) { try cluster.open(id, on: 8) }
+        #expect(refusal?.cause.contains("us, eu") == true)
+        cluster.isStarved = { transfersFail && $0 >= 8 }
+        try move(id, to: "ap")
+        if transfersFail {
+            cluster.run(for: .seconds(200))
+            #expect(copies(on: 0...4) == [2])
+        }
+
+        cluster.isStarved = { _ in false }
+        #expect(cluster.run(for: .seconds(900)) { stored(on: 0...7) == 0 && cluster.isSettled })
+        #expect(copies(on: 8...10) == [2])
+        // After its gateway has failed, a second holder fetches for itself.
+        #expect(cluster.crossings["ap", default: 0] <= (transfersFail ? 80 : 40))
+        #expect((0...7).allSatisfy { cluster.hosts[$0].state.namespace(of: id) == nil })
+        #expect(try CatalogState(xdr: cluster.catalog.xdrBytes).filesystems[id]?.policy.scope == scope(["ap"]))
+    }
+
+    @Test func aLateCommitFromARemovedRegionIsNotApplied() throws {
+        let id = try start(scope(["us"], ["eu"]))
+        let session = try cluster.open(id, on: 5)
+        try cluster.put([1], as: "late", session, on: 5)
+        let leader = try #require(cluster.leader(of: id))
+        let before = try #require(cluster.hosts[leader].state.namespace(of: id)).version
+        cluster.pause(5)
+        _ = cluster.begin(on: 5) { .operation($0, session, .commit(CommitOptions()), payload: nil, deadline: cluster.now + .seconds(600)) }
+        try move(id, to: "us")
+        try #require(cluster.run(for: .seconds(120)) { cluster.catalog.filesystems[id]?.policy.scope == scope(["us"]) })
+        cluster.resume(5)
+        cluster.run(for: .seconds(10))
+        #expect(Set((0...4).compactMap { cluster.hosts[$0].state.namespace(of: id)?.version }) == [before])
+    }
+
+    @Test func aSessionKeepsItsContentWhenPlacementChanges() throws {
+        let id = try start(scope(["us"], ["eu", "ap"]))
+        _ = try cluster.open(id, on: 8)
+        let writer = try cluster.open(id, on: 0)
+        for index in files.indices { try cluster.put([1], as: "f\(index)", writer, on: 0) }
+        _ = try cluster.commit(writer, on: 0)
+        _ = try cluster.perform(.prune(.keep(1)), writer, on: 0)
+        let nodes = Array(0...4) + [cluster.join("us"), cluster.join("us")]
+        cluster.run(for: .seconds(250))
+        #expect(copies(on: nodes) == [2])
+    }
+
+    @Test func drainingNodesKeepTheSecondCopy() throws {
+        _ = try start(scope(["eu"]), home: "eu")
+        for node in [7, 8] as [UInt64] { _ = try cluster.change(.drainNode(NodeID(node)), on: 0).get() }
+        cluster.run(for: .seconds(250))
+        #expect(copies(on: 5...7).allSatisfy { $0 >= 2 })
+    }
+
+    @Test func anOnDemandWriterReplacesATargetThatFails() throws {
+        let id = try start(scope(["us"], ["eu"]))
+        let session = try cluster.open(id, on: 5)
+        cluster.fail(try #require((0...4).first { cluster.hosts[$0].state.namespace(of: id) == nil }))
+        for index in 100..<120 { try cluster.put(ClusterDriver.bytes(9_000, seed: UInt64(index)), as: "f\(index)", session, on: 5) }
+        #expect(try cluster.commit(session, on: 5).changes == 20)
+    }
+}
