@@ -98,11 +98,16 @@ import Testing
         for index in 0..<4 { try put(cluster, session, "f\(index)", [UInt8(index)], on: 0) }
         _ = try cluster.perform(.commit(CommitOptions()), session, on: 0)
         let sweeps = cluster.hosts[0...2].map { $0.state.counters.sweeps }
+        // The test cluster stores a chunk when its fetch begins, where a repeated call would find it too early.
+        var inTransit = cluster.hosts[3].chunks
         cluster.run(for: .seconds(60)) {
-            zip(cluster.hosts, sweeps).allSatisfy { $0.state.counters.sweeps > $1 + 3 } || cluster.hosts[0].replies[request] != nil
+            inTransit.merge(cluster.hosts[3].chunks) { first, _ in first }
+            cluster.hosts[3].chunks = [:]
+            return zip(cluster.hosts, sweeps).allSatisfy { $0.state.counters.sweeps > $1 + 3 } || cluster.hosts[0].replies[request] != nil
         }
         #expect(zip(cluster.hosts, sweeps).allSatisfy { $0.state.counters.sweeps > $1 + 3 }, "nothing was swept meanwhile")
         #expect(kept() == before)
+        cluster.hosts[3].chunks = inTransit
         cluster.slowness = { _ in .zero }
         guard case .outcome? = cluster.wait(request, on: 0, limit: .seconds(120)) else {
             Issue.record("there is no clone")
