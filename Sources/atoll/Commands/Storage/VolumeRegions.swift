@@ -29,7 +29,7 @@ struct VolumeRegions: AsyncParsableCommand {
 
             Examples:
               atoll volume regions records
-              atoll volume regions records --replicate-to eu-west-1,us-east-1 --on-demand ap-northeast-1 --wait
+              atoll volume regions records --replicate-to eu-west-1,us-east-1 --wait
             """)
     @Argument(help: "Volume name.") var name: String
     @OptionGroup var regions: RegionOptions
