@@ -12,6 +12,8 @@ import httpx
 from clusters import PLAIN_HTTP, wait_for
 
 PEER_PORT, HTTP_PORT = 7400, 7480
+#: Without repetition, because several deployments run at once.
+NETWORKS = (f"127.{100 + number // 256}.{number % 256}" for number in random.sample(range(151 * 256), 10_000))
 
 
 def atoll(*arguments, check=True, variables=None, **options):
@@ -68,7 +70,7 @@ class Deployment:
         self.directory = Path(directory)
         self.authority = self.directory / "authority"
         atoll("ca", "init", self.authority)
-        network = f"127.{random.randint(100, 250)}.{random.randint(0, 255)}"
+        network = next(NETWORKS)
         self.nodes = [Node(self.directory / f"node-{number}", number, f"{network}.{number}") for number in range(1, count + 1)]
         peers = [f"{node.host}:{PEER_PORT}" for node in self.nodes]
         founders = [
