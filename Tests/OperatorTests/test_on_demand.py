@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -93,3 +94,10 @@ def test_the_region_writes_but_never_counts_for_durability(volume):
     volume.node.kill()
     assert volume.home("GET", f"{volume.url}/files/file").content == data
     volume.home("PUT", f"{volume.url}/files/later", content=os.urandom(MIB), wait="all")
+
+
+@pytest.mark.long
+def test_concurrent_reads_may_exceed_the_cache(volume):
+    files = {f"file-{number}": volume.put(f"file-{number}", 12 * MIB) for number in range(24)}
+    with ThreadPoolExecutor(len(files)) as pool:
+        assert all(fetched >= 1 for fetched in pool.map(volume.fetched_by_reading, files, files.values()))

@@ -34,7 +34,7 @@ extension NodeState {
                             hint: "check the object store; cached data is still readable"))
                 }
                 attempt += 1
-                guard attempt < 4 else {
+                guard attempt < (isSpread(group) ? 8 : 4) else {
                     throw .failure(
                         FileFailure(
                             .ioError, operation: "read", object: "chunk \(chunks[0].hex)", cause: "it disappeared after it was fetched"))
@@ -56,7 +56,8 @@ extension NodeState {
                 try awaitGateways(chunks, of: group, number: number, isBackground: isBackground, &progress)
             }
         }
-        let mayCache = !isBackground || progress.background.isGateway
+        // Concurrent reads that exceed the caches evict each other's chunks. A surplus copy stays until it is collected.
+        let mayCache = !isBackground && attempt < 3 || progress.background.isGateway
         _ = try step(place, &progress) { node, token in
             let wants = node.wants(chunks, of: group, mayCache: mayCache, isBackground: isBackground)
             // The request that asks is being run; what ends at once ends after it.

@@ -27,9 +27,11 @@ extension APIRoutes {
         let parts = (try request.argument("cursor") ?? "0").split(separator: ":", maxSplits: 1)
         guard let offset = parts.first.flatMap({ UInt64($0) }) else { throw JSON.invalid("cursor", "must be a next_cursor") }
         let cursor = parts.count > 1 ? try TreeCursor(text: String(parts[1])) : TreeCursor()
+        // Reads in flight must not evict each other.
+        let width = max(1, min(Self.warmedAtOnce, Int(service.readCache(of: record.group).capacity / (4 * UInt64(APILimits.windowBytes)))))
         var report = try await inSession(request, readOnly: true, version: cursor.version > 0 ? VersionID(cursor.version) : nil) {
             session, _, _ in
-            try await Self.warm(root, after: cursor, offset: offset, in: session)
+            try await Self.warm(root, after: cursor, offset: offset, width: width, in: session)
         }
         let region = await service.status().region
         if !record.policy.scope.stores(region) {
@@ -40,7 +42,7 @@ extension APIRoutes {
     }
 
     /// `offset` is within the first entry after `cursor`.
-    private static func warm(_ root: FilePath, after cursor: TreeCursor, offset: UInt64, in session: ServerSession) async throws
+    private static func warm(_ root: FilePath, after cursor: TreeCursor, offset: UInt64, width: Int, in session: ServerSession) async throws
         -> WarmReport
     {
         guard case .session(let status) = try await session.perform(.sessionStatus).value,
@@ -59,7 +61,7 @@ extension APIRoutes {
                     entry = top.type == .directory ? try await walker.next()?.attributes : nil
                     continue
                 }
-                if started >= warmedAtOnce { try await group.next() }
+                if started >= width { try await group.next() }
                 let length = min(file.size - start, UInt64(APILimits.windowBytes))
                 group.addTask { try await read(file.inode, at: start, length: UInt32(length), session) }
                 (started, offset, report.bytes) = (started + 1, start + length, report.bytes + length)
