@@ -12,7 +12,10 @@ from contextlib import closing
 from pathlib import Path
 
 import av
+import ml_dtypes
+import numpy
 import pytest
+from safetensors.numpy import save_file
 
 import atoll
 from clusters import REGIONS
@@ -110,6 +113,20 @@ def test_datasette_serves_only_complete_editions(run, cluster, tmp_path):
     with closing(sqlite3.connect(tmp_path / "report.db")) as database:
         assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
         assert database.execute("SELECT count(*), sum(square = n * n) FROM squares").fetchall() == [(3000, 3000)]
+
+
+def test_a_sharded_model_loads_in_another_region(run, tmp_path):
+    save_file({"weight": numpy.random.default_rng(1).random((300, 300)), "step": numpy.array(7)}, tmp_path / "1.safetensors")
+    save_file({"bias": numpy.ones(5, ml_dtypes.bfloat16), "empty": numpy.ones(0)}, tmp_path / "2.safetensors")
+    output = run("model_weights", "--model", tmp_path)
+    places = ["local disk", f"volume in {REGIONS[-1]}"]
+    assert re.findall(r"(.*?) +(cold|warm) ", output) == [(place, cache) for place in places for cache in ("cold", "warm")]
+    assert "all 4 tensors are equal" in output
+
+
+@pytest.mark.long
+def test_a_published_model_is_downloaded_by_name(run):
+    assert "all 104 tensors are equal" in run("model_weights", "--model", "sentence-transformers/all-MiniLM-L6-v2")
 
 
 def test_both_kinds_are_timed_from_every_region(run, cluster):
