@@ -91,8 +91,8 @@ def test_a_run_that_cannot_work_creates_nothing(cluster, name, tmp_path, options
         ({"timeout": 0}, "invalid timeout"),
         ({"retries": -1}, "invalid number of retries"),
         ({"region": []}, "invalid region"),
-        ({"image": object()}, "argument 'image' of @app.function.. is not supported"),
-        ({"keep_warm": 1}, "argument 'keep_warm'"),
+        ({"image": object()}, "invalid image"),
+        ({"colour": 1}, "argument 'colour' of @app.function.. is not supported"),
     ],
 )
 def test_bad_arguments_fail_by_name(options, message):
@@ -107,12 +107,12 @@ def test_misuse_is_explained():
         (function.remote, "its app is not running"),
         (function, r"\.remote\(\) to run the function in a worker"),
         (lambda: app.function(print), "needs parentheses"),
-        (lambda: app.function()(lambda: (yield)), "is a generator"),
+        (app.function()(lambda: (yield)).remote, "is a generator"),
     ]:
         with pytest.raises(InvalidError, match=message):
             attempt()
-    with pytest.raises(UnsupportedError, match=r"atoll\.Image is not supported"):
-        atoll.Image.debian_slim()
+    with pytest.raises(UnsupportedError, match=r"atoll\.Sandbox is not supported"):
+        atoll.Sandbox.create()
 
 
 def test_each_resource_hint_warns_once(monkeypatch):

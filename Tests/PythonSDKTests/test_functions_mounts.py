@@ -165,3 +165,10 @@ def test_two_apps_use_one_mount_path_and_the_last_removes_it(tmp_path):
             assert in_second.remote(os.listdir, path) == ["two"]
         assert [entry.path for entry in one.listdir("/")] == ["one"]
     assert not path.exists()
+
+
+def test_with_options_replaces_the_volumes_and_keeps_the_network_file_systems(tmp_path):
+    app, paths = atoll.App(), [tmp_path / each for each in ("old", "new", "share")]
+    with atoll.Volume.ephemeral() as old, atoll.Volume.ephemeral() as new, atoll.NetworkFileSystem.ephemeral() as share, app.run():
+        run = runner(app, volumes={paths[0]: old}, network_file_systems={paths[2]: share}).with_options(volumes={paths[1]: new})
+        assert run.remote(lambda: list(map(os.path.ismount, paths))) == [False, True, True]

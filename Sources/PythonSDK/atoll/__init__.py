@@ -3,15 +3,34 @@
 from typing import TYPE_CHECKING
 
 from . import exception
+from ._declarations import missing as _missing
+from ._declarations.classes import Cls, parameter
+from ._declarations.decorators import (
+    asgi_app,
+    batched,
+    concurrent,
+    enter,
+    exit,
+    fastapi_endpoint,
+    method,
+    web_endpoint,
+    web_server,
+    wsgi_app,
+)
+from ._image.image import Image
+from ._image.patterns import FilePatternMatcher
 from ._output import enable_output
 from ._process import is_local
+from ._serving.schedule import Cron, Period
 from ._watch import Watch
 from .app import App, Stub
 from .client import Client
 from .cloud_bucket_mount import CloudBucketMount
+from .dict import Dict
 from .exception import Error
 from .functions import Function, FunctionCall
 from .network_file_system import NetworkFileSystem, SharedVolume
+from .queue import Queue
 from .records import (
     Change,
     Conflict,
@@ -37,14 +56,21 @@ __all__ = [
     "Change",
     "Client",
     "CloudBucketMount",
+    "Cls",
     "Conflict",
+    "Cron",
+    "Dict",
     "Error",
     "FileEntry",
     "FileEntryType",
+    "FilePatternMatcher",
     "Function",
     "FunctionCall",
+    "Image",
     "ImportResult",
     "NetworkFileSystem",
+    "Period",
+    "Queue",
     "Receipt",
     "RegionInfo",
     "Retries",
@@ -58,11 +84,22 @@ __all__ = [
     "VolumeRegions",
     "WarmResult",
     "Watch",
+    "asgi_app",
+    "batched",
+    "concurrent",
     "enable_output",
+    "enter",
     "exception",
+    "exit",
+    "fastapi_endpoint",
     "is_local",
+    "method",
+    "parameter",
+    "web_endpoint",
+    "web_server",
+    "wsgi_app",
 ]
 
 # Type checkers should go on reporting unknown names.
 if not TYPE_CHECKING:
-    from ._unsupported import module_attribute as __getattr__  # noqa: F401
+    __getattr__ = _missing.install()

@@ -1,37 +1,54 @@
-"""`python -m atoll run FILE.py[::NAME] [OPTION ...]`: runs a file's entrypoint inside its app."""
+"""`python -m atoll run` calls a file's entrypoint inside its app. `serve` keeps the app running, for web endpoints and schedules."""
 
 import argparse
 import asyncio
 import contextlib
+import importlib
 import inspect
+import math
 import os
 import re
+import signal
 import sys
+import time
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from datetime import datetime, timezone
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from . import __version__, _output
+from . import __version__, _output, _unsupported
+from ._declarations.classes import Method
 from ._runtime import importing
+from ._serving.scheduler import Scheduler
 from .app import App
-from .exception import Error
+from .exception import Error, ImageBuildError
 from .functions import Function
 
 _TYPES: dict[str, type] = {"str": str, "int": int, "float": float, "bool": bool, "Path": Path}
 _INTERRUPTED = 130
+_TICK_S = 0.1
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m atoll", description="Run Python functions with Atoll's file systems mounted.")
     parser.add_argument("--version", action="version", version=__version__)
-    run = parser.add_subparsers(dest="command", required=True).add_parser("run", help="run a file's entrypoint inside its app")
-    run.add_argument("-e", "--env", help="environment (default: ATOLL_ENVIRONMENT, else main)")
-    run.add_argument("--workspace", help="workspace of the environment (default: ATOLL_WORKSPACE, else default)")
-    run.add_argument("-q", "--quiet", action="store_true", help="do not report the start of the app and its workers")
+    commands = parser.add_subparsers(dest="command", required=True)
+    run = commands.add_parser("run", help="run a file's entrypoint inside its app")
+    serve = commands.add_parser("serve", help="serve a file's web endpoints on loopback and run its schedules, until Ctrl-C")
+    for command in (run, serve):
+        command.add_argument("-e", "--env", help="environment (default: ATOLL_ENVIRONMENT, else main)")
+        command.add_argument("--workspace", help="workspace of the environment (default: ATOLL_WORKSPACE, else default)")
+        command.add_argument("-q", "--quiet", action="store_true", help="do not report the start of the app and its workers")
+        command.add_argument("-m", dest="is_module", action="store_true", help="the target is a module, such as package.main, not a file")
+    serve.add_argument("--port", type=int, default=0, help="port of the first endpoint; the others follow it (default: free ports)")
+    serve.add_argument("--timeout", type=float, default=math.inf, help="stop after this many seconds")
+    serve.add_argument("target", metavar="FILE.py[::APP]", help="APP is the app's variable; needed if the file has several")
     run.add_argument("target", metavar="FILE.py[::NAME]", help="NAME is an entrypoint or function; needed if the file has several")
     run.add_argument("options", nargs=argparse.REMAINDER, help="the entrypoint's parameters, as --name value; see FILE.py --help")
+    if sys.argv[1:2] == ["deploy"]:
+        parser.error(_unsupported.message("deploy", "deploy"))
     arguments = parser.parse_args()
     # As variables, so that they also apply to what the module does while it is imported.
     for name, value in (("ATOLL_ENVIRONMENT", arguments.env), ("ATOLL_WORKSPACE", arguments.workspace)):
@@ -39,7 +56,13 @@ def main() -> int:
             os.environ[name] = value
     try:
         with contextlib.nullcontext() if arguments.quiet else _output.enable_output():
-            _run(run, arguments.target, arguments.options)
+            file, _, name = arguments.target.partition("::")
+            sys.argv = [file, *getattr(arguments, "options", ())]
+            module = _load(commands.choices[arguments.command], file, arguments.is_module)
+            if arguments.command == "run":
+                _run(*_choose(run, module, file, name), f"{run.prog} {arguments.target}", arguments.options)
+            else:
+                _serve(_served_app(serve, module, file, name), arguments.port, arguments.timeout)
     except KeyboardInterrupt:
         _output.notice("interrupted")
         return _INTERRUPTED
@@ -49,19 +72,66 @@ def main() -> int:
     return 0
 
 
-def _run(parser: argparse.ArgumentParser, target: str, options: list[str]) -> None:
-    file, _, name = target.partition("::")
+def _load(parser: argparse.ArgumentParser, file: str, is_module: bool) -> ModuleType:
+    if is_module:
+        return importlib.import_module(file)
     if not file.endswith(".py") or not os.path.isfile(file):
         parser.error(f"{file} is not a Python file")
     path = Path(file).absolute()
-    sys.argv = [file, *options]
     sys.path.insert(0, str(path.parent))
     stem = re.sub(r"\W", "_", path.stem)
     is_taken = stem in sys.modules or stem in sys.stdlib_module_names
-    app, entry = _choose(parser, importing.load(f"{stem}_app" if is_taken else stem, str(path)), file, name)
+    return importing.load(f"{stem}_app" if is_taken else stem, str(path))
+
+
+def _served_app(parser: argparse.ArgumentParser, module: ModuleType, file: str, name: str) -> App:
+    apps = {value: key for key, value in vars(module).items() if isinstance(value, App) and name in ("", key)}
+    outermost = [app for app in apps if not any(app in other._included for other in apps)]
+    if not outermost:
+        parser.error(f"{file} has no App" + (f" in the variable {name}" if name else ""))
+    if len(outermost) > 1:
+        parser.error(f"{file} has several apps; choose one: {', '.join(f'{file}::{apps[app]}' for app in outermost)}")
+    served = [each for each in outermost[0]._functions if each._marks.web or each._options.schedule]
+    if not served:
+        parser.error(f"{file} has no web endpoint and no schedule; use `python -m atoll run {file}`")
+    for function in served:
+        function._check_supported()
+    return outermost[0]
+
+
+def _serve(app: App, first_port: int, timeout: float) -> None:
+    # An invalid schedule fails before anything is built.
+    Scheduler(app._functions, datetime.now(timezone.utc))
+    with app._running(None, None, first_port=first_port), contextlib.suppress(KeyboardInterrupt):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, signal.default_int_handler)
+        scheduler, deadline = Scheduler(app._functions, datetime.now(timezone.utc)), time.monotonic() + timeout
+        _list_endpoints(app, _output.notice)
+        for function, due in scheduler.due.items():
+            _output.status(f"{function.name} is first due at {due:%Y-%m-%d %H:%M:%S} UTC")
+        while app._run is not None and time.monotonic() < deadline:
+            app._run.check_running()
+            scheduler.tick(datetime.now(timezone.utc))
+            time.sleep(_TICK_S)
+
+
+def _list_endpoints(app: App, report: Callable[[str], None]) -> None:
+    for function in app._functions:
+        if function._marks.web is not None:
+            report(f"serving {function._marks.web.label or function.name} at {function._runner().web_url(function)}")
+
+
+def _run(app: App, entry: Callable[..., Any], program: str, options: list[str]) -> None:
     raw = entry._raw if isinstance(entry, Function) else entry
-    values = vars(_parser_for(raw, f"{parser.prog} {target}").parse_args(options))
+    parameters = list(inspect.signature(raw).parameters.values())
+    if isinstance(entry, Method):
+        parameters[:1] = entry._instance._cls._signature().parameters.values()
+    values = vars(_parser_for(raw, parameters, program).parse_args(options))
+    if isinstance(entry, Method):
+        instance = entry._instance._cls(**{name: values.pop(name) for name in entry._parameter_names() if name in values})
+        entry = getattr(instance, entry._method)
     with app.run():
+        _list_endpoints(app, _output.status)
         if isinstance(entry, Function):
             if (result := entry.remote(**values)) is not None:
                 print(result)
@@ -71,13 +141,19 @@ def _run(parser: argparse.ArgumentParser, target: str, options: list[str]) -> No
 
 def _choose(parser: argparse.ArgumentParser, module: ModuleType, file: str, name: str) -> tuple[App, Callable[..., Any]]:
     apps = list(dict.fromkeys(value for value in vars(module).values() if isinstance(value, App)))
+    # An included function runs in the app that includes it.
+    apps.sort(key=lambda app: len(app._included))
     entrypoints = {key: (app, raw) for app in apps for key, raw in app._entrypoints.items()}
-    functions: dict[str, tuple[App, Callable[..., Any]]] = {each.name: (app, each) for app in apps for each in app._functions}
+    functions: dict[str, tuple[App, Callable[..., Any]]] = {
+        each.name: (app, each) for app in apps for each in app._functions if not each._marks.web
+    }
     choices = {**functions, **entrypoints}
+    if not choices and any(app._functions for app in apps):
+        parser.error(f"{file} has only web endpoints; use `python -m atoll serve {file}`")
     if not choices:
         parser.error(f"{file} has no @app.local_entrypoint() and no @app.function()")
     if name:
-        if (chosen := choices.get(name.rpartition(".")[2])) is None:
+        if (chosen := choices.get(name) or choices.get(name.rpartition(".")[2])) is None:
             parser.error(f"{file} has no entrypoint or function {name!r}; it has {', '.join(choices)}")
         return chosen
     defaults = entrypoints or functions
@@ -86,9 +162,9 @@ def _choose(parser: argparse.ArgumentParser, module: ModuleType, file: str, name
     return next(iter(defaults.values()))
 
 
-def _parser_for(raw: Callable[..., Any], program: str) -> argparse.ArgumentParser:
+def _parser_for(raw: Callable[..., Any], parameters: Iterable[inspect.Parameter], program: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog=program, description=inspect.getdoc(raw), allow_abbrev=False)
-    for parameter in inspect.signature(raw).parameters.values():
+    for parameter in parameters:
         if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
             continue
         flag, kind = f"--{parameter.name.replace('_', '-')}", _type_of(parameter)
@@ -120,6 +196,8 @@ def _report(error: Exception) -> None:
     while frame is not None and frame.tb_frame.f_globals.get("__name__", "").partition(".")[0] in ("atoll", "importlib", "contextlib"):
         frame = frame.tb_next
     if frame is None and isinstance(error, Error):
+        if isinstance(error, ImageBuildError) and isinstance(error.__cause__, Exception):
+            _report(error.__cause__)
         _output.notice(str(error))
     else:
         traceback.print_exception(type(error), error, frame if frame or isinstance(error, SyntaxError) else error.__traceback__)

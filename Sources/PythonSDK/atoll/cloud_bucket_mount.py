@@ -3,6 +3,7 @@
 import re
 from dataclasses import KW_ONLY, dataclass
 
+from . import _unsupported
 from .exception import InvalidError
 from .secret import Secret
 
@@ -20,11 +21,14 @@ class CloudBucketMount:
     key_prefix: str | None = None
     secret: Secret | None = None
     _: KW_ONLY
+    oidc_auth_role_arn: str | None = None
     read_only: bool = False
     requester_pays: bool = False
     force_path_style: bool = False
 
     def __post_init__(self) -> None:
+        if self.oidc_auth_role_arn is not None:
+            _unsupported.refuse("argument 'oidc_auth_role_arn' of CloudBucketMount", "oidc_auth_role_arn")
         if not _matches(r"[A-Za-z0-9][A-Za-z0-9._-]{0,254}", self.bucket_name):
             raise InvalidError(f"invalid bucket_name {self.bucket_name!r}: expected a name without s3:// or a path")
         # The message omits the URL, which may contain a password.

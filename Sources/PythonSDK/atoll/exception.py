@@ -49,6 +49,14 @@ class ExecutionError(Error):
     """A worker, mount or transfer failed."""
 
 
+class ImageBuildError(ExecutionError):
+    """An image's packages, files or build function failed."""
+
+
+class InputCancellation(BaseException):
+    """Raised in a running method when its worker must stop, so that the exit hooks can run."""
+
+
 class RemoteError(Error):
     """A function raised an exception that could not be pickled. The message has its traceback."""
 
@@ -63,6 +71,10 @@ class VolumeUploadTimeoutError(TimeoutError):
 
 class FunctionTimeoutError(TimeoutError):
     """A call ran longer than its function's `timeout`, and its worker was killed."""
+
+
+class OutputExpiredError(TimeoutError):
+    """The running app has no call with this id, or no longer keeps its result."""
 
 
 class VolumeMountError(Error, RuntimeError):
@@ -99,3 +111,7 @@ class DeprecationError(UserWarning):
 
 class ResourceHintWarning(UserWarning):
     """Warning category for ignored resource hints such as `gpu`."""
+
+
+class ImageWarning(UserWarning):
+    """Warning category for image steps that are skipped because they need a container."""

@@ -4,23 +4,30 @@ import asyncio
 import builtins
 import concurrent.futures
 import contextlib
+import functools
 import inspect
+import os
+import queue
 import sys
-from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
-from typing import Any, Generic, ParamSpec, Protocol, TypeVar
+from collections.abc import AsyncIterable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar
 
-from . import _fork, _unsupported
+from . import _fork, _threads, _unsupported
 from ._aio import Blocking, Stream, blocking, blocking_on_user, immediate
+from ._binding import active_runs
+from ._declarations import marks
 from ._runtime import importing, mapping, parent_link
 from ._runtime.definition import Definition
-from ._runtime.options import Mounts, Options
+from ._runtime.options import Mounts, Options, checked_inputs
 from ._runtime.pickling import dumps
 from ._runtime.protocol import Outcome
 from ._runtime.run import AppRun
 from .cloud_bucket_mount import CloudBucketMount
-from .exception import ExecutionError, InvalidError
+from .exception import ExecutionError, InvalidError, UnsupportedError
 from .network_file_system import NetworkFileSystem
 from .retries import Retries
+from .secret import Secret
 from .volume import Volume
 
 P = ParamSpec("P")
@@ -38,8 +45,8 @@ class _Get(Generic[R]):
         self._owner = _fork.Owner("a FunctionCall", "get its result in the process that spawned it")
         self._future = future
 
-    def __call__(self, timeout: float | None = None) -> R:
-        self._owner.check()
+    def __call__(self, timeout: float | None = None, *, index: int = 0) -> R:
+        self._check(index)
         try:
             outcome = self._future.result(timeout)
         except concurrent.futures.TimeoutError:
@@ -49,8 +56,8 @@ class _Get(Generic[R]):
         result: R = outcome.unwrap()
         return result
 
-    async def aio(self, timeout: float | None = None) -> R:
-        self._owner.check()
+    async def aio(self, timeout: float | None = None, *, index: int = 0) -> R:
+        self._check(index)
         loop, finished = asyncio.get_running_loop(), asyncio.Event()
 
         def wake(future: object) -> None:
@@ -65,6 +72,43 @@ class _Get(Generic[R]):
             raise builtins.TimeoutError(f"the call has not finished after {timeout} s")
         return self()
 
+    def _check(self, index: int) -> None:
+        self._owner.check()
+        if index != 0:
+            raise InvalidError(f"invalid index {index!r}: a call has one result")
+
+
+def _gather(*function_calls: "FunctionCall[Any]") -> list[Any]:
+    """The calls' results, in order. The first failure is raised at once, and the other calls continue."""
+    finished: queue.SimpleQueue[int] = queue.SimpleQueue()
+    for index, call in enumerate(function_calls):
+        if not isinstance(call, FunctionCall):
+            raise InvalidError(f"gather() takes the results of spawn(), not {type(call).__name__}; unpack a list with *")
+        call.get._owner.check()
+        call._future.add_done_callback(functools.partial(lambda index, done: finished.put(index), index))
+    results: dict[int, Any] = {}
+    while len(results) < len(function_calls):
+        _threads.checkpoint()
+        try:
+            index = finished.get(timeout=0.2)
+        except queue.Empty:
+            continue
+        results[index] = function_calls[index].get()
+    return [results[index] for index in sorted(results)]
+
+
+def _from_id(function_call_id: str, client: object = None) -> "FunctionCall[Any]":
+    """A call that the running app has spawned, in any of its processes."""
+    runner = parent_link.current or (active_runs[-1] if active_runs else None)
+    if not isinstance(runner, parent_link.ParentLink | AppRun):
+        raise UnsupportedError(
+            "FunctionCall.from_id() is not supported outside the call's running app; store results in a volume or a Dict"
+        )
+    return FunctionCall(runner.find(function_call_id), function_call_id)
+
+
+gather = Blocking(_gather, waits_for_user=True)
+
 
 class FunctionCall(Generic[R]):
     """A call started by `spawn`. It is cancelled if its app ends first.
@@ -72,15 +116,22 @@ class FunctionCall(Generic[R]):
     `get(timeout=None)` waits for its result. If the timeout passes it raises the built-in `TimeoutError`, and the call goes on.
     """
 
-    def __init__(self, future: concurrent.futures.Future[Outcome]) -> None:
+    gather = gather
+    from_id = Blocking(_from_id)
+
+    def __init__(self, future: concurrent.futures.Future[Outcome], object_id: str = "") -> None:
+        self.object_id = object_id
         self._future = future
         self.get: _Get[R] = _Get(future)
 
     @blocking
-    def cancel(self) -> None:
-        """Drop the call, and kill its worker if it has begun."""
+    def cancel(self, terminate_containers: bool = False) -> None:
+        """Drop the call, and end its worker if it has begun. A concurrent `async` call is cancelled as a task instead."""
         self.get._owner.check()
         self._future.cancel()
+
+    if not TYPE_CHECKING:
+        __getattr__ = _unsupported.members("get_call_graph iter logs num_inputs")
 
 
 class _Remote(Generic[P, R]):
@@ -97,7 +148,7 @@ class _Remote(Generic[P, R]):
             future.cancel()
 
     async def aio(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
-        call = await self._function.spawn.aio(*args, **kwargs)
+        call = FunctionCall[R](await _threads.in_thread(lambda: self._function._submit(args, kwargs)))
         try:
             return await call.get.aio()
         finally:
@@ -108,14 +159,35 @@ class Function(Definition, Generic[P, R]):
     """What `@app.function()` makes of a function. `remote` runs it in a worker and returns its result."""
 
     def __init__(self, raw: Callable[P, Any], name: str, tag: str, options: Options, app: _App | None) -> None:
+        self._marks = marks.of(raw)
         if inspect.isgeneratorfunction(raw) or inspect.isasyncgenfunction(raw):
-            raise InvalidError(f"function {name} is a generator, which is not supported; return a list instead")
+            self._marks = replace(self._marks, is_generator=True)
+        self._is_async = inspect.iscoroutinefunction(raw)
         self.name = name
         self.__doc__ = raw.__doc__
         self._raw = raw
         self._tag = tag
         self._options = options
         self._app = app
+
+    @staticmethod
+    def from_name(app_name: str, name: str, **lookup: object) -> Any:
+        """Unsupported. The lookup is lazy, so the first use raises."""
+        return _unsupported.placeholder("Function.from_name()", "lookup")
+
+    @blocking
+    def get_web_url(self) -> str | None:
+        """The loopback URL of a web endpoint, while its app runs. None for any other function."""
+        if self._marks.web is None:
+            return None
+        self._check_supported()
+        return self._runner().web_url(self)
+
+    @property
+    def web_url(self) -> str | None:
+        """Deprecated: `get_web_url`."""
+        _unsupported.deprecated("Function.web_url", "Function.get_web_url()")
+        return self.get_web_url()
 
     @property
     def remote(self) -> _Remote[P, R]:
@@ -132,7 +204,8 @@ class Function(Definition, Generic[P, R]):
         """Start a call and return at once."""
 
         def start(*args: P.args, **kwargs: P.kwargs) -> FunctionCall[R]:
-            return FunctionCall(self._submit(args, kwargs))
+            id = f"fc-{os.urandom(11).hex()}"
+            return FunctionCall(self._submit(args, kwargs, id), id)
 
         return Blocking(start)
 
@@ -148,6 +221,7 @@ class Function(Definition, Generic[P, R]):
         kwargs: Mapping[str, Any] | None = None,
         order_outputs: bool = True,
         return_exceptions: bool = False,
+        wrap_returned_exceptions: bool | None = None,
     ) -> Stream[Any]:
         """Call the function in parallel, as the built-in `map` would. Calls start when the results are first iterated."""
         arguments = zip(*map(mapping.blocking_iterable, inputs), strict=False)
@@ -161,6 +235,7 @@ class Function(Definition, Generic[P, R]):
         kwargs: Mapping[str, Any] | None = None,
         order_outputs: bool = True,
         return_exceptions: bool = False,
+        wrap_returned_exceptions: bool | None = None,
     ) -> Stream[Any]:
         """As `map`, with each input unpacked into arguments."""
 
@@ -178,6 +253,20 @@ class Function(Definition, Generic[P, R]):
         for _ in self.map(*inputs, kwargs=kwargs, order_outputs=False, return_exceptions=ignore_exceptions):
             pass
 
+    @blocking_on_user
+    def spawn_map(self, *inputs: Iterable[Any], kwargs: Mapping[str, Any] | None = None) -> None:
+        """Start a call for each input, without waiting. Failures are printed, and results are dropped."""
+        runner = self._runner()
+
+        def report(call: concurrent.futures.Future[Outcome]) -> None:
+            # An app that ends reports its unfinished calls in one line.
+            if not (isinstance(runner, AppRun) and call.result() is runner._ending):
+                call.result().report(f"a call of {self.name}")
+
+        for args in zip(*map(mapping.blocking_iterable, inputs), strict=False):
+            _threads.checkpoint()
+            self._submit(args, kwargs or {}).add_done_callback(report)
+
     def with_options(
         self,
         *,
@@ -188,20 +277,27 @@ class Function(Definition, Generic[P, R]):
         retries: int | Retries | None = None,
         max_containers: int | None = None,
         scaledown_window: float | None = None,
+        env: Mapping[str, str | None] | None = None,
+        secrets: Collection[Secret] | None = None,
         **other: object,
     ) -> "Function[P, R]":
-        """The same function with other settings, and so with other workers. A mount replaces the one that has its path."""
-        _unsupported.check_arguments("with_options()", other)
-        options = self._options.updated(
-            network_file_systems=network_file_systems,
-            volumes=volumes,
-            region=region,
-            timeout=timeout,
-            retries=retries,
-            max_containers=max_containers,
-            scaledown_window=scaledown_window,
+        """The same function with other settings, and so with other workers.
+
+        `volumes`, `network_file_systems` and `secrets` each replace the earlier value. `env` is added to it.
+        """
+        other.update(network_file_systems=network_file_systems, volumes=volumes, region=region, timeout=timeout, retries=retries)
+        other.update(max_containers=max_containers, scaledown_window=scaledown_window, env=env, secrets=secrets)
+        return self._variant(self._options.overridden(other))
+
+    def with_concurrency(self, *, max_inputs: int, target_inputs: int | None = None) -> "Function[P, R]":
+        _unsupported.check_arguments("with_concurrency()", {"target_inputs": target_inputs})
+        return self._variant(replace(self._options, max_inputs=checked_inputs(max_inputs)))
+
+    if not TYPE_CHECKING:
+        lookup = from_id = _unsupported.placeholder("looking up a Function", "lookup")
+        __getattr__ = _unsupported.members(
+            "autoscaler get_current_stats hydrate info keep_warm logs metrics object_id remote_gen stats update_autoscaler with_batching"
         )
-        return Function(self._raw, self.name, self._tag, options, self._app)
 
     def __call__(self, /, *args: object, **kwargs: object) -> None:
         raise InvalidError(f"call {self.name}.remote() to run the function in a worker, or {self.name}.local() to run it here")
@@ -218,11 +314,36 @@ class Function(Definition, Generic[P, R]):
             return _import, (module.__name__, file, name), {"_options": self._options}
         return object.__new__, (Function,), {**self.__dict__, "_app": None}
 
-    def _submit(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> concurrent.futures.Future[Outcome]:
+    def _variant(self, options: Options) -> "Function[P, R]":
+        variant = object.__new__(type(self))
+        vars(variant).update(vars(self), _options=options)
+        return variant
+
+    def _submit(self, args: Sequence[Any], kwargs: Mapping[str, Any], id: str | None = None) -> concurrent.futures.Future[Outcome]:
+        if self._marks.web is not None:
+            raise InvalidError(f"{self.name} is a web endpoint; send a request to its get_web_url(), or call .local()")
+        call = self._call(dumps((args, dict(kwargs)), f"the arguments of {self.name}"))
+        return self._runner().submit(self, call, id)
+
+    def _runner(self) -> parent_link.ParentLink | AppRun:
         runner = parent_link.current or (self._app and self._app._run)
         if not runner:
             raise InvalidError(f"cannot call {self.name} remotely: its app is not running; use `with app.run():` or `python -m atoll run`")
-        return runner.submit(self, dumps((args, dict(kwargs)), f"the arguments of {self.name}"))
+        return runner
+
+    # A worker uses the next four. A class's methods override them.
+
+    def _enter(self, wait: Callable[[Any], object]) -> None:
+        """Run the enter hooks. `wait` runs a coroutine."""
+
+    def _exit_hooks(self) -> list[Callable[[], Any]]:
+        return []
+
+    def _target(self, method: str) -> Callable[..., Any]:
+        return self._raw
+
+    def _parameter_names(self) -> list[str]:
+        return []
 
 
 def _import(module: str, file: str, name: str) -> Function[..., Any]:

@@ -1,10 +1,12 @@
 """The part of a function that the runtime needs to start workers for it."""
 
-from .. import _mounts
+from .. import _mounts, _unsupported
 from .._api.catalog import Record
+from .._declarations.marks import Marks
 from ..client import Client
-from .options import Options, check_distinct
-from .protocol import Settings
+from ..exception import UnsupportedError
+from .options import INPUTS_MAX, Options, check_distinct
+from .protocol import Call, Settings
 
 
 class Definition:
@@ -13,6 +15,40 @@ class Definition:
     name: str
     _tag: str
     _options: Options
+    _marks: Marks
+    _is_async: bool
+    # A method's name, and the pickled arguments of its class.
+    _method = ""
+    _parameters = b""
+
+    @property
+    def _endpoint(self) -> tuple[str, str, bytes]:
+        return self._tag, self._method, self._parameters
+
+    @property
+    def _has_own_server(self) -> bool:
+        return self._marks.web is not None and self._marks.web.kind == "server"
+
+    @property
+    def _max_inputs(self) -> int:
+        if self._has_own_server:
+            # Its calls are connections, which a client may keep open while they are idle.
+            return INPUTS_MAX
+        return 1 if self._options.is_single_use else self._options.max_inputs
+
+    def _check_supported(self) -> None:
+        if self._options.refusal is not None:
+            raise UnsupportedError(f"cannot call {self.name}: {self._options.refusal}")
+        if self._marks.is_generator and self._marks.web is None:
+            _unsupported.refuse(f"{self.name} is a generator, and a remote call of one", "generator")
+        if self._marks.web is not None and self._marks.web.requires_proxy_auth:
+            _unsupported.refuse(f"requires_proxy_auth of {self.name}", "requires_proxy_auth")
+        if self._max_inputs > 1 and not all(bucket.read_only for bucket in self._options.buckets.values()):
+            _unsupported.refuse(f"a writable CloudBucketMount for the concurrent calls of {self.name}", "concurrent_bucket")
+
+    def _call(self, arguments: bytes) -> Call:
+        self._check_supported()
+        return Call(arguments, self._method, self._is_async or self._marks.web is not None, self._marks.is_batched, self._marks.web)
 
     def _is_resolved(self) -> bool:
         return all(handle.is_hydrated for handle in self._options.mounts.values())
@@ -33,5 +69,24 @@ class Definition:
         options = self._options
         mounts = tuple((path, _mounts.Source(handle._record(), handle._pinned_options())) for path, handle in options.mounts.items())
         check_distinct({path: source.record.id for path, source in mounts})
-        limits = (options.timeout, options.retries, options.max_workers, options.idle_timeout)
-        return Settings(self._tag, self.name, mounts, tuple(options.buckets.items()), options.regions, *limits)
+        return Settings(
+            tag=self._tag,
+            name=self.name.removesuffix(f".{self._method}"),
+            mounts=mounts,
+            buckets=tuple(options.buckets.items()),
+            regions=options.regions,
+            timeout=options.timeout,
+            retries=options.retries,
+            # Only one process can listen on the server's port.
+            max_workers=1 if self._has_own_server else options.max_workers,
+            idle_timeout=options.idle_timeout,
+            parameters=self._parameters,
+            env=options.env,
+            secrets=options.secrets,
+            has_declared_secrets=options.has_declared_secrets,
+            has_image=options.image is not None,
+            has_exit_hooks=options.has_exit_hooks or self._marks.web is not None,
+            startup_timeout=options.startup_timeout,
+            max_inputs=self._max_inputs,
+            is_single_use=options.is_single_use and not self._has_own_server,
+        )

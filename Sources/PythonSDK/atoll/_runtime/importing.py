@@ -4,7 +4,22 @@ import importlib
 import importlib.util
 import os
 import sys
+from importlib.machinery import ModuleSpec
 from types import ModuleType
+
+# The files of the modules that the search path does not lead to, by name.
+located: dict[str, str] = {}
+
+
+class _Finder:
+    def find_spec(self, name: str, path: object, target: object = None) -> ModuleSpec | None:
+        return importlib.util.spec_from_file_location(name, located[name]) if name in located else None
+
+
+def adopt(modules: dict[str, str]) -> None:
+    """Lets a worker unpickle references to the modules that the app's process has `located`."""
+    located.update(modules)
+    sys.meta_path.insert(0, _Finder())
 
 
 def load(name: str, file: str) -> ModuleType:
@@ -26,4 +41,5 @@ def load(name: str, file: str) -> ModuleType:
     except BaseException:
         del sys.modules[name]
         raise
+    located[name] = file
     return module

@@ -1,13 +1,16 @@
 """The validated arguments of `app.function`."""
 
+import inspect
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
-from .. import _names
+from .. import _names, _unsupported, secret
 from .._handle import Handle
+from .._image.recipe import Recipe
+from .._serving.schedule import Cron, Period
 from ..cloud_bucket_mount import CloudBucketMount
 from ..exception import InvalidError
 from ..network_file_system import NetworkFileSystem
@@ -16,6 +19,13 @@ from ..volume import Volume
 
 H = TypeVar("H", bound=Handle | CloudBucketMount)
 Mounts: TypeAlias = Mapping[str, H] | Mapping[PurePosixPath, H] | Mapping[str | PurePosixPath, H]
+
+INPUTS_MAX = 1000
+_WORKERS_MAX = 256
+# Older spellings of arguments.
+_RENAMED = {"shared_volumes": "network_file_systems", "concurrency_limit": "max_containers", "container_idle_timeout": "scaledown_window"}
+# Ignoring these would change what a function does or may do. The values are their defaults.
+_REFUSED = {"block_network": False, "restrict_modal_access": False, "proxy": False, "mounts": False, "allow_pickle": True}
 
 
 @dataclass(frozen=True)
@@ -27,6 +37,64 @@ class Options:
     retries: Retries = field(default_factory=lambda: Retries(max_retries=0))
     max_workers: int | None = None
     idle_timeout: float = 60
+    image: Recipe | None = None
+    env: tuple[tuple[str, str], ...] = field(default=(), repr=False)
+    secrets: tuple[secret.Secret, ...] = ()
+    # False once `with_options` has replaced them.
+    has_declared_secrets: bool = True
+    schedule: Period | Cron | None = None
+    startup_timeout: float = 0
+    max_inputs: int = 1
+    is_single_use: bool = False
+    # Also set for a web endpoint, whose application shuts down with the worker.
+    has_exit_hooks: bool = False
+    # The message of the `UnsupportedError` that a remote call raises.
+    refusal: str | None = None
+
+    def declared(self, caller: str, arguments: Mapping[str, Any], stacklevel: int = 4) -> "Options":
+        """As `updated`, for all of Modal's arguments, including old, ignored and unsupported ones."""
+        options, other = self, {name: value for name, value in arguments.items() if name not in ("serialized", "include_source")}
+        for old, new in _RENAMED.items():
+            if old in other:
+                _unsupported.deprecated(f"{old}=", f"{new}=", stacklevel)
+                other[new] = other.pop(old)
+        if other.pop("allow_cross_region_volumes", None) is not None:
+            _unsupported.deprecated(
+                "allow_cross_region_volumes=", "region= to choose where workers run; every region is allowed", stacklevel
+            )
+        if (single := other.pop("secret", None)) is not None:
+            _unsupported.deprecated("secret=", "secrets=[...]", stacklevel)
+            other["secrets"] = [single, *(other.get("secrets") or ())]
+        if (count := other.pop("allow_concurrent_inputs", None)) is not None:
+            _unsupported.deprecated("allow_concurrent_inputs=", "@concurrent(max_inputs=...)", stacklevel)
+            options = replace(options, max_inputs=checked_inputs(count))
+        if (count := other.pop("max_inputs", None)) is not None:
+            if count != 1:
+                raise InvalidError(f"invalid max_inputs {count!r} of {caller}: expected 1; use @concurrent(max_inputs=...) for concurrency")
+            _unsupported.deprecated("max_inputs=1", "single_use_containers=True", stacklevel)
+            other["single_use_containers"] = True
+        if other.pop("is_generator", None):
+            options = replace(options, refusal=_unsupported.message("a remote call of a generator", "generator"))
+        for name, default in _REFUSED.items():
+            if bool(other.pop(name, default)) != default:
+                options = replace(options, refusal=_unsupported.message(f"argument {name!r} of {caller}", name))
+        known = {name: other.pop(name) for name in inspect.signature(self.updated).parameters if name in other}
+        _unsupported.check_arguments(caller, other, stacklevel)
+        return options.updated(**known)
+
+    def overridden(self, arguments: Mapping[str, Any]) -> "Options":
+        """For `with_options`: `volumes`, `network_file_systems` and `secrets` each replace the earlier value, unless they are empty."""
+        if fixed := arguments.keys() & {"image", "schedule"}:
+            raise InvalidError(f"with_options() cannot change the {min(fixed)}; declare another function")
+        kept = {
+            path: each
+            for path, each in self.mounts.items()
+            if not arguments.get("volumes" if isinstance(each, Volume) else "network_file_systems")
+        }
+        options = replace(self, mounts=kept, buckets={} if arguments.get("volumes") else self.buckets)
+        if arguments.get("secrets"):
+            options = replace(options, secrets=(), has_declared_secrets=False)
+        return options.declared("with_options()", arguments, stacklevel=5)
 
     def updated(
         self,
@@ -38,8 +106,14 @@ class Options:
         retries: int | Retries | None = None,
         max_containers: int | None = None,
         scaledown_window: float | None = None,
+        image: Recipe | None = None,
+        env: Mapping[str, str | None] | None = None,
+        secrets: Collection[secret.Secret] | None = None,
+        schedule: Period | Cron | None = None,
+        startup_timeout: float | None = None,
+        single_use_containers: bool | None = None,
     ) -> "Options":
-        """None keeps a setting. A mount replaces the one that has its path."""
+        """None keeps a setting. A mount replaces the one that has its path. Variables and secrets are added."""
         added = _checked(network_file_systems, NetworkFileSystem, "network_file_systems") + _checked(volumes, Volume, "volumes")
         paths = [path for path, _ in added]
         if repeated := [path for path in paths if paths.count(path) > 1]:
@@ -57,17 +131,35 @@ class Options:
                 raise InvalidError(f"invalid region {region!r}: expected a name or a list of names")
             options = replace(options, regions=regions)
         if timeout is not None:
-            options = replace(options, timeout=_seconds("timeout", timeout))
+            options = replace(options, timeout=checked_seconds("timeout", timeout))
         if scaledown_window is not None:
-            options = replace(options, idle_timeout=_seconds("scaledown_window", scaledown_window))
+            options = replace(options, idle_timeout=checked_seconds("scaledown_window", scaledown_window))
         if retries is not None:
             policy = retries if isinstance(retries, Retries) else Retries(max_retries=retries, backoff_coefficient=1)
             options = replace(options, retries=policy)
         if max_containers is not None:
-            if not isinstance(max_containers, int) or not 1 <= max_containers <= 256:
-                raise InvalidError(f"invalid max_containers {max_containers!r}: expected an integer from 1 to 256")
-            options = replace(options, max_workers=max_containers)
-        return options
+            if not isinstance(max_containers, int) or max_containers < 1:
+                raise InvalidError(f"invalid max_containers {max_containers!r}: expected a positive integer")
+            options = replace(options, max_workers=min(max_containers, _WORKERS_MAX))
+        if not isinstance(image, Recipe | None):
+            raise InvalidError(f"invalid image: expected an Image, not {type(image).__name__}; use Image.debian_slim()")
+        if not isinstance(schedule, Period | Cron | None):
+            raise InvalidError(f"invalid schedule {schedule!r}: expected a Period or a Cron")
+        return replace(
+            options,
+            image=image or self.image,
+            env=tuple(dict(self.env + secret._checked_items(env or {}, "env")).items()),
+            secrets=self.secrets + secret._checked_list(secrets or ()),
+            schedule=schedule or self.schedule,
+            startup_timeout=self.startup_timeout if startup_timeout is None else checked_seconds("startup_timeout", startup_timeout),
+            is_single_use=self.is_single_use if single_use_containers is None else bool(single_use_containers),
+        )
+
+
+def checked_inputs(count: object) -> int:
+    if not isinstance(count, int) or count < 1:
+        raise InvalidError(f"invalid max_inputs {count!r}: expected a positive integer")
+    return min(count, INPUTS_MAX)
 
 
 def check_distinct(identities: Mapping[str, object]) -> None:
@@ -101,7 +193,7 @@ def _check_together(mounts: Mapping[str, Handle | CloudBucketMount]) -> None:
     check_distinct({path: (each.name, each.environment, id(each.client)) if each.name else id(each) for path, each in bindings.items()})
 
 
-def _seconds(parameter: str, value: float) -> float:
+def checked_seconds(parameter: str, value: float) -> float:
     if not isinstance(value, (int, float)) or math.isnan(value) or not 0 < value <= 7 * 86_400:
         raise InvalidError(f"invalid {parameter} {value!r}: expected seconds, more than 0 and at most a week")
     return value

@@ -14,6 +14,7 @@ import cloudpickle
 import tblib.pickling_support
 
 from .._binding import Binding, active_runs
+from .._image import imports
 from .._process import is_local
 from ..exception import Error, InvalidError
 
@@ -82,6 +83,8 @@ def _set_state(setter: Callable[[Any, Any], object], value: type | FunctionType,
     if is_local() and value in _sent:
         return
     setter(value, state)
+    if isinstance(value, FunctionType) and value.__module__ == "__main__":
+        value.__globals__.update(imports.script_globals | value.__globals__)
     # Plain pickle, and so shelve and multiprocessing, look up the script's classes and functions by name.
     if not is_local() and value.__module__ == "__main__" and value.__qualname__.isidentifier():
         setattr(sys.modules["__main__"], value.__qualname__, value)

@@ -8,34 +8,34 @@ from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass, field
 
 from ..exception import FunctionTimeoutError, ResourceExhaustedError
-from .protocol import Callers, Outcome, Settings
+from .protocol import Call, Callers, Outcome, Settings, WebConnection
+from .seats import Seats
 from .worker import Worker
 
 _WAITING_CALLS = 100_000
+_RUNNING_CALLS = 1024
 
 
 @dataclass(eq=False)
 class _Job:
-    arguments: bytes
+    call: Call
     callers: Callers
+    connection: WebConnection | None
     future: Future[Outcome] = field(default_factory=Future)
     is_over: threading.Event = field(default_factory=threading.Event)
-    # Set while a worker runs it.
-    worker: Worker | None = None
 
 
 class Pool:
-    """Each worker has a thread, which runs calls until it has been idle for `settings.idle_timeout`.
+    """Each thread has a seat in a worker, and runs calls until it has been idle for `settings.idle_timeout`.
 
-    A call goes to an idle worker, else to a new one, else into the queue. Cancelling a running call's future kills its worker.
+    A call goes to an idle thread, else to a new one, else into the queue. Cancelling a running call's future interrupts it.
     `stop` is also given whether to report a failed final commit, which a caller may have seen already.
     """
 
     def __init__(self, settings: Settings, size: int, start: Callable[[], Worker], stop: Callable[[Worker, bool], None]) -> None:
         self._settings = settings
-        self._size = size
-        self._start = start
-        self._stop = stop
+        self._size = min(size * settings.max_inputs, _RUNNING_CALLS)
+        self._seats = Seats(settings.max_inputs, size, start, stop)
         self._changed = threading.Condition()
         self._waiting: collections.deque[_Job] = collections.deque()
         self._open: set[_Job] = set()
@@ -44,8 +44,8 @@ class Pool:
         self._idle = 0
         self._ending: Outcome | None = None
 
-    def submit(self, arguments: bytes, callers: Callers) -> Future[Outcome]:
-        job = _Job(arguments, callers)
+    def submit(self, call: Call, callers: Callers, connection: WebConnection | None = None) -> Future[Outcome]:
+        job = _Job(call, callers, connection)
         with self._changed:
             if self._ending is not None:
                 job.future.set_result(self._ending)
@@ -86,8 +86,6 @@ class Pool:
         with self._changed:
             self._open.discard(job)
             job.is_over.set()
-            if job.worker is not None:
-                job.worker.kill()
 
     def _serve(self, first: _Job) -> None:
         worker: Worker | None = None
@@ -101,7 +99,7 @@ class Pool:
                 _resolve(job, outcome)
             job = self._next()
         if worker is not None:
-            self._stop(worker, True)
+            self._seats.leave(worker, True)
 
     def _next(self) -> _Job | None:
         with self._changed:
@@ -115,36 +113,32 @@ class Pool:
     def _run(self, job: _Job, worker: Worker | None) -> tuple[Worker | None, Outcome | None]:
         """Run a call with its retries. Returns the worker that is left for the next call, and no outcome if the call was cancelled."""
         retries = self._settings.retries
-        for attempt in range(retries.max_retries + 1):
+        # A web request cannot be read twice.
+        last = 0 if job.connection else retries.max_retries
+        for attempt in range(last + 1):
             if job.is_over.wait(retries.delay(attempt - 1) if attempt else 0):
                 return worker, None
             if worker is not None and not worker.is_usable:
-                self._stop(worker, True)
+                self._seats.leave(worker, True)
                 worker = None
             try:
-                worker = worker or self._start()
-                outcome = self._attempt(job, worker)
+                worker = worker or self._seats.take()
+                outcome = worker.call(job.call, job.callers, job.future, job.connection)
+                if self._settings.is_single_use or not worker.is_usable:
+                    # Idle threads may have seats in it too.
+                    worker.stop_if_idle()
+                    self._seats.leave(worker, True)
+                    worker = None
             except Exception as error:
                 outcome = Outcome.of_error(error.with_traceback(None))
                 if worker is not None:
                     # Unless the caller gets this error, a failed final commit must be reported when the app ends.
-                    is_hidden = job.is_over.is_set() or attempt < retries.max_retries or isinstance(error, FunctionTimeoutError)
-                    self._stop(worker, is_hidden)
+                    is_hidden = job.is_over.is_set() or attempt < last or isinstance(error, FunctionTimeoutError)
+                    self._seats.leave(worker, is_hidden)
                     worker = None
             if outcome.traceback is None:
                 break
         return worker, outcome
-
-    def _attempt(self, job: _Job, worker: Worker) -> Outcome:
-        with self._changed:
-            job.worker = worker
-            if job.is_over.is_set():
-                worker.kill()
-        try:
-            return worker.call(job.arguments, job.callers)
-        finally:
-            with self._changed:
-                job.worker = None
 
 
 def _resolve(job: _Job, outcome: Outcome) -> None:

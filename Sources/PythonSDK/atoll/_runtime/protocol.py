@@ -1,18 +1,24 @@
 """The messages between an app's process and its workers. User objects travel as bytes, so only their receiver unpickles them."""
 
+import os
 import pickle
+import socket
 import threading
 import traceback
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
+from multiprocessing import reduction
 from multiprocessing.connection import Connection
 from typing import Any, TypeAlias
 
+from .. import _output
 from .._api.catalog import Record
+from .._declarations.marks import Web
 from .._mounts import Source
 from ..client import Client
 from ..cloud_bucket_mount import CloudBucketMount
 from ..exception import ExecutionError, RemoteError
 from ..retries import Retries
+from ..secret import Secret
 from .pickling import drop_columns, dumps, dumps_error
 
 
@@ -29,6 +35,15 @@ class Settings:
     retries: Retries
     max_workers: int | None
     idle_timeout: float
+    parameters: bytes
+    env: tuple[tuple[str, str], ...] = field(repr=False)
+    secrets: tuple[Secret, ...]
+    has_declared_secrets: bool
+    has_image: bool
+    has_exit_hooks: bool
+    startup_timeout: float
+    max_inputs: int
+    is_single_use: bool
 
     @property
     def mount_paths(self) -> list[str]:
@@ -58,6 +73,11 @@ class Outcome:
         except Exception:
             return Outcome(pickle.dumps(RemoteError(text)), text)
 
+    def report(self, subject: str) -> None:
+        """Print the failure of a call that has no caller to raise it in."""
+        if self.traceback is not None:
+            _output.notice(f"{subject} failed: {self.traceback.rstrip()}")
+
     def unwrap(self) -> Any:
         try:
             value = pickle.loads(self.value)
@@ -76,7 +96,7 @@ class Started:
     """From a worker, once its mounts are in place."""
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class Setup:
     """To a worker, before its first call. `records` has the file systems of the app's functions, by tag and mount path."""
 
@@ -85,18 +105,67 @@ class Setup:
     function: bytes
     records: dict[str, dict[str, Record]]
     argv: list[str]
+    # Of the image, `env` and secrets.
+    variables: dict[str, str]
+    workdir: str | None
+    image: str
+    imports: list[tuple[str, str]]
+    modules: dict[str, str]
+    urls: dict[tuple[str, str, bytes], str]
 
 
 @dataclass(frozen=True)
 class Call:
-    """To a worker, which answers with an `Outcome`."""
+    """To a worker, which sends a `Reply`. A web request has the `descriptor` of its connection instead of arguments."""
 
     arguments: bytes
+    method: str
+    is_async: bool
+    is_batched: bool
+    web: Web | None
+    number: int = 0
+    descriptor: int | None = None
+
+
+@dataclass
+class WebConnection:
+    """The app's side of a web request."""
+
+    client: socket.socket
+    has_response: bool = False
+
+
+@dataclass(frozen=True)
+class Responding:
+    """From a worker, before it writes to a call's connection."""
+
+    number: int
+
+
+@dataclass(frozen=True)
+class Retiring:
+    """From a worker that must get no more calls."""
 
 
 @dataclass(frozen=True)
 class Stop:
-    """To an idle worker."""
+    """To a worker. One that has exit hooks interrupts its calls; any other must be idle."""
+
+
+@dataclass(frozen=True)
+class Stopped:
+    """From a worker, after its exit hooks."""
+
+    failure: str | None
+
+
+@dataclass(frozen=True)
+class Find:
+    """From a worker that wants a spawned call's outcome. The reply to `receipt` comes at once, but after that of a finished call."""
+
+    number: int
+    receipt: int
+    id: str
 
 
 @dataclass(frozen=True)
@@ -106,7 +175,8 @@ class Submit:
     number: int
     settings: Settings
     function: bytes | None
-    arguments: bytes
+    call: Call
+    id: str | None
 
 
 @dataclass(frozen=True)
@@ -135,16 +205,31 @@ class Channel:
         with self._lock:
             try:
                 self._connection.send(message)
+                if isinstance(message, Call) and message.descriptor is not None:
+                    with self._as_socket() as channel:
+                        reduction.sendfds(channel, [message.descriptor])
             except OSError:
                 return
 
     def receive(self) -> object:
         """None once the other side has gone."""
         try:
-            return self._connection.recv()
+            message = self._connection.recv()
+            if isinstance(message, Call) and message.descriptor is not None:
+                with self._as_socket() as channel:
+                    (descriptor,) = reduction.recvfds(channel, 1)
+                os.set_inheritable(descriptor, False)
+                return replace(message, descriptor=descriptor)
+            return message
         except (EOFError, OSError):
             return None
 
     def close(self) -> None:
         with self._lock:
             self._connection.close()
+
+    def _as_socket(self) -> socket.socket:
+        duplicate = socket.socket(fileno=os.dup(self.fileno()))
+        # After `socket.setdefaulttimeout`, the constructor makes the channel non-blocking.
+        duplicate.setblocking(True)
+        return duplicate

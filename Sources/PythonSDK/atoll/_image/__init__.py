@@ -1,0 +1,1 @@
+"""Images: their steps, and the cached environments that are built from them."""

@@ -1,0 +1,148 @@
+"""Builds the images of one run of an app."""
+
+import functools
+import importlib.util
+import inspect
+import os
+import posixpath
+import sys
+import threading
+import warnings
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from pathlib import Path, PurePath
+from types import CodeType
+
+from .. import _output
+from .._runtime.definition import Definition
+from .._runtime.mount_points import MountPoints
+from .._runtime.pickling import dumps
+from ..exception import Error, ImageBuildError, ImageWarning, UnsupportedError
+from . import files, recipe
+from .cache import Cache
+from .environment import Environment
+from .packages import Installation, Installer
+
+# Modal's working directory.
+_HOME = "/root"
+
+
+class Builder:
+    """`call` runs a function with pickled arguments in a new worker, and waits for its final commit. `checkpoint` raises to cancel."""
+
+    def __init__(self, points: MountPoints, call: Callable[[Definition, Environment, bytes], None], checkpoint: Callable[[], None]) -> None:
+        self._call = call
+        self._cache = Cache(checkpoint)
+        self._installer = Installer(points, checkpoint)
+        self._lock = threading.Lock()
+        self._built: dict[recipe.Recipe | None, Environment] = {None: Environment()}
+        self._warned: set[str] = set()
+
+    def review(self, images: Iterable[recipe.Recipe | None]) -> None:
+        """Raise for an unsupported step, and list the skipped ones in one warning."""
+        steps = [step for image in images if image is not None for step in image._steps]
+        for step in steps:
+            if isinstance(step, recipe.Refused):
+                raise UnsupportedError(step.message)
+        skipped = dict.fromkeys(step.description for step in steps if isinstance(step, recipe.Skipped))
+        if new := [description for description in skipped if description not in self._warned]:
+            self._warned.update(new)
+            message = f"skipping image steps that need a container: {'; '.join(new)}. Install what they provide on this machine"
+            warnings.warn_explicit(message, ImageWarning, "atoll", 0)
+
+    def environment(self, image: recipe.Recipe | None) -> Environment:
+        if image is not None and image not in self._built:
+            with self._lock:
+                self.review([image])
+                try:
+                    self._built[image] = self._built.get(image) or self._build(image)
+                except OSError as error:
+                    raise error if isinstance(error, Error) else ImageBuildError(f"cannot build the image: {error}") from None
+        return self._built[image]
+
+    def close(self) -> None:
+        self._cache.close()
+
+    def _build(self, image: recipe.Recipe) -> Environment:
+        state, force, force_packages = Environment(), False, False
+        installations: list[Installation] = []
+        layer: Path | None = None
+
+        def with_packages() -> Environment:
+            if not installations:
+                return state
+            key = recipe.digest(sys.version, os.path.realpath(sys.executable), [each.key for each in installations])
+            venv = self._cache.get(key, functools.partial(self._installer.build, installations), force=force_packages)
+            return replace(state, venv=str(venv))
+
+        for step in image._steps:
+            match step:
+                case recipe.ForceBuild():
+                    force = True
+                case recipe.Variables(values):
+                    state = replace(state, variables={**state.variables, **values})
+                case recipe.Workdir(path):
+                    state = replace(state, workdir=posixpath.normpath(posixpath.join(state.workdir or _HOME, path)))
+                case recipe.LocalFiles(_, target, ignore):
+                    state = _with_files(state, files.listed(step), [posixpath.dirname(target) if ignore is None else target])
+                case recipe.Modules(names):
+                    _check_modules(names)
+                case recipe.Install():
+                    installations.append(Installation(step, state))
+                    force_packages = force
+                case recipe.RunFunction():
+                    key = recipe.digest(layer, [each.key for each in installations], _function_key(step, state))
+                    layer = self._cache.get(key, functools.partial(self._run_function, step, with_packages), force=force)
+                    if saved := files.listed(recipe.LocalFiles(str(layer), "/", lambda path: False)):
+                        state = _with_files(state, saved, state.private_directories(()))
+        return replace(with_packages(), identity=image._identity)
+
+    def _run_function(self, step: recipe.RunFunction, prepare: Callable[[], Environment], layer: Path) -> None:
+        environment, name = prepare(), step.runner.name
+        _output.status(f"running {name} to build an image")
+        directories = environment.private_directories(step.runner._settings().mount_paths)
+        args = (functools.partial(step.raw, *step.args, **step.kwargs), directories, environment.files, str(layer))
+        try:
+            self._call(step.runner, environment, dumps((args, {}), f"function {name} or its arguments"))
+        except Exception as error:
+            raise ImageBuildError(f"cannot build the image: {name} failed: {error!r}") from error
+
+
+def _with_files(state: Environment, added: dict[str, str], directories: list[str]) -> Environment:
+    # A program that adds files to Modal's working directory opens them by relative paths.
+    workdir = state.workdir or (_HOME if any(Path(path).is_relative_to(_HOME) for path in directories) else None)
+    state = replace(state, files={**state.files, **added}, directories=(*state.directories, *directories), workdir=workdir)
+    files.check_size(state.files)
+    return state
+
+
+def _check_modules(names: Iterable[str]) -> None:
+    """Workers have the caller's module search path, so there is nothing to copy."""
+    for name in names:
+        try:
+            is_found = name in sys.modules or importlib.util.find_spec(name) is not None
+        except ImportError:
+            is_found = False
+        if not is_found:
+            raise ImageBuildError(f"cannot add module {name!r} to the image: it cannot be imported here; install it or set PYTHONPATH")
+
+
+def _function_key(step: recipe.RunFunction, state: Environment) -> str:
+    """Covers the function's code and the plain values that it refers to, but neither the functions that it calls nor secrets."""
+    raw, settings = inspect.unwrap(step.raw), step.runner._settings()
+    names: set[str] = set()
+    code = _described(raw.__code__, names)
+    referenced = [*(raw.__globals__.get(name) for name in sorted(names)), *(cell.cell_contents for cell in raw.__closure__ or ())]
+    values = [value for value in referenced if isinstance(value, (str, bytes, int, float, PurePath, tuple, list, dict))]
+    arguments = dumps((step.args, step.kwargs, raw.__defaults__, raw.__kwdefaults__), f"the arguments of {settings.name}")
+    mounts = [(path, source.record.id, source.options) for path, source in settings.mounts]
+    contents = sorted((path, files.content_digest(source)) for path, source in state.files.items())
+    return recipe.digest(code, values, arguments, mounts, settings.buckets, settings.env, state.variables, state.workdir, contents)
+
+
+def _described(constant: object, names: set[str]) -> object:
+    """Code without its line numbers and addresses. Collects the names that it uses."""
+    if isinstance(constant, CodeType):
+        names.update(constant.co_names)
+        return constant.co_name, constant.co_code, constant.co_names, [_described(each, names) for each in constant.co_consts]
+    return sorted(map(repr, constant)) if isinstance(constant, frozenset) else constant

@@ -1,0 +1,1 @@
+"""Web endpoints and schedules."""

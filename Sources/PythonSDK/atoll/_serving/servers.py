@@ -1,0 +1,129 @@
+"""The server behind a web endpoint, in a worker: uvicorn, or the function's own."""
+
+import asyncio
+import contextlib
+import inspect
+import socket
+import urllib.parse
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from .. import _unsupported
+from .._declarations.marks import Web
+from ..exception import ExecutionError, InvalidError
+from . import ports
+
+_SHUTDOWN_TIMEOUT_S = 5
+_RELAY_BYTES = 1 << 18
+
+
+class Server:
+    """Relays connections to a loopback address."""
+
+    def __init__(self, host: str, port: int) -> None:
+        self._address = (host, port)
+        # The ASGI tasks of each relayed connection, by its local port.
+        self._handlers: dict[int, list[asyncio.Task[Any]]] = {}
+
+    async def handle(self, client: socket.socket, on_response: Callable[[], None]) -> None:
+        """Returns when the response is complete and its handler has returned. Raises `OSError` if the server has gone."""
+        with socket.socket(socket.AF_INET6 if ":" in self._address[0] else socket.AF_INET) as server:
+            for each in (client, server):
+                each.setblocking(False)
+                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await asyncio.get_running_loop().sock_connect(server, self._address)
+            port = server.getsockname()[1]
+            tasks = self._handlers[port] = []
+            upload = asyncio.create_task(_copy(client, server, None))
+            try:
+                await _copy(server, client, on_response)
+                with contextlib.suppress(OSError):
+                    server.shutdown(socket.SHUT_RDWR)
+                await asyncio.gather(*tasks, return_exceptions=True)
+            finally:
+                del self._handlers[port]
+                for task in (upload, *tasks):
+                    task.cancel()
+                await asyncio.wait([upload, *tasks])
+
+    async def stop(self) -> None:
+        """A function's own server ends with the worker's process group."""
+
+
+class _Uvicorn(Server):
+    def __init__(self, application: Any, parameters: Sequence[str]) -> None:
+        uvicorn = _unsupported.optional("uvicorn", "serve a web endpoint")
+        self._application = application
+        self._parameters = set(parameters)
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        super().__init__(*self._listener.getsockname())
+        config = uvicorn.Config(self._call, interface="asgi3", log_level="warning", timeout_graceful_shutdown=_SHUTDOWN_TIMEOUT_S)
+        self._server = uvicorn.Server(config)
+
+    async def start(self) -> None:
+        async def serve() -> None:
+            with contextlib.suppress(SystemExit):
+                await self._server.serve([self._listener])
+
+        self._task = asyncio.create_task(serve())
+        # The function's timeout bounds this wait.
+        while not self._server.started:
+            if self._task.done():
+                raise ExecutionError("the web application failed to start; see its output") from self._task.exception()
+            await asyncio.sleep(0.005)
+
+    async def stop(self) -> None:
+        self._server.should_exit = True
+        await self._task
+
+    async def _call(self, scope: dict[str, Any], receive: Any, send: Any) -> None:
+        async def send_and_close(message: dict[str, Any]) -> None:
+            # A connection that stayed open would occupy the worker.
+            if message["type"] == "http.response.start":
+                headers = [pair for pair in message.get("headers", ()) if pair[0].lower() != b"connection"]
+                message = {**message, "headers": [*headers, (b"connection", b"close")]}
+            await send(message)
+
+        if scope.get("client") and (task := asyncio.current_task()):
+            self._handlers.get(scope["client"][1], []).append(task)
+        if named := self._parameters.intersection(urllib.parse.parse_qs(scope.get("query_string", b"").decode("latin-1"))):
+            _unsupported.refuse(f"the class parameter {min(named)!r} in a URL", "web_parameters")
+        await self._application(scope, receive, send_and_close)
+
+
+def start(web: Web, target: Callable[..., Any], parameters: Sequence[str], threads: int, wait: Callable[[Any], Any]) -> Server:
+    """`wait` runs a coroutine on the worker's event loop. `target` is called outside that loop, so it may use `asyncio.run`."""
+    application = _route(web, target) if web.kind == "fastapi" else target()
+    if inspect.isawaitable(application):
+        application = wait(application)
+    if web.kind == "server":
+        return Server(ports.await_listener(web.port, web.startup_timeout, lambda seconds: wait(asyncio.sleep(seconds))), web.port)
+    if not callable(application):
+        raise InvalidError(f"{target.__name__} returned {type(application).__name__}; it must return its {web.kind.upper()} application")
+    if web.kind == "wsgi":
+        application = _unsupported.optional("a2wsgi", "serve a WSGI application").WSGIMiddleware(application, workers=threads)
+    server = _Uvicorn(application, parameters)
+    wait(server.start())
+    return server
+
+
+def _route(web: Web, target: Callable[..., Any]) -> Any:
+    application = _unsupported.optional("fastapi", "serve a FastAPI endpoint").FastAPI(openapi_url="/openapi.json" if web.docs else None)
+    application.add_api_route("/", target, methods=[web.method])
+    return application
+
+
+async def _copy(source: socket.socket, sink: socket.socket, before_first: Callable[[], None] | None) -> None:
+    """If `before_first` is never called, the sink stays open for the gateway's error response."""
+    loop = asyncio.get_running_loop()
+    with contextlib.suppress(OSError):
+        while data := await loop.sock_recv(source, _RELAY_BYTES):
+            if before_first is not None:
+                before_first()
+                before_first = None
+            await loop.sock_sendall(sink, data)
+            # Neither call suspends while the sockets are ready.
+            await asyncio.sleep(0)
+    if before_first is None:
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_WR)

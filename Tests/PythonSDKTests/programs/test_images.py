@@ -1,0 +1,235 @@
+"""Images: packages, files, build functions and the cache. The packages are local wheels."""
+
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import pytest
+from launching import content, started, wheel, write
+
+import atoll
+from atoll.exception import ImageBuildError, ImageWarning, InvalidError, UnsupportedError
+from clusters import wait_for
+from test_workers import processes
+
+pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
+
+BASE = atoll.Image.debian_slim()
+
+
+@pytest.fixture(autouse=True)
+def cache(tmp_path, monkeypatch):
+    for name, value in {"XDG_CACHE_HOME": tmp_path / "cache", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": tmp_path}.items():
+        monkeypatch.setenv(name, str(value))
+    return tmp_path / "cache/atoll/images"
+
+
+def call(image, work=None, **options):
+    """Builds the image, and runs `work` in it."""
+    app = atoll.App(image=image)
+    function = app.function(**options)(lambda: work())
+    with app.run():
+        return work and function.remote()
+
+
+def test_packages_override_the_callers_and_are_cached(tmp_path):
+    def look():
+        import iniconfig
+
+        return iniconfig.version, subprocess.check_output(["iniconfig"], text=True), sys.prefix, os.environ["MODE"]
+
+    package = wheel(tmp_path, "iniconfig", "99")
+    image = BASE.uv_pip_install(["iniconfig==99"]).env({"MODE": "fast"})
+    version, printed, prefix, mode = call(image, look)
+    assert (version, printed, mode) == ("99", "99\n", "fast") and prefix != sys.prefix
+    package.unlink()
+    call(image.env({"MODE": "slow"}))
+
+
+@pytest.mark.parametrize("command", [[], pytest.param(["-m", "atoll", "run"], marks=pytest.mark.long)])
+def test_imports_need_to_succeed_only_in_their_image(cluster, tmp_path, command):
+    wheel(tmp_path, "only_there", "1")
+    source = """
+        def prepare():
+            print("prepared", version)
+
+        image = modal.Image.debian_slim().pip_install("only_there").run_function(prepare)
+        broken = modal.Image.debian_slim().env({"A": "b"})
+        with image.imports():
+            from only_there import version
+        with broken.imports():
+            import nowhere
+
+        @app.function(image=broken)
+        def fail():
+            pass
+
+        @app.function(image=image)
+        def look():
+            try:
+                fail.remote()
+            except ImportError as error:
+                return version, error.name
+
+        @app.local_entrypoint()
+        def main():
+            print(*look.remote())
+
+        if __name__ == "__main__":
+            with app.run():
+                main()
+    """
+    result = cluster.python(*command, write(tmp_path / "my-app.py", source))
+    assert result.stdout == "prepared 1\n1 nowhere\n", result.stderr
+
+
+def test_local_files_are_private_copies_beside_the_machines_own(tmp_path, name):
+    source, existing, work = tmp_path / "source", tmp_path / "existing", tmp_path / "new/work"
+    for path in (source / "sub/a.txt", source / "sub/b.log", source / "local_module.py", existing / "kept", existing / "replaced"):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"# {path.name}")
+    image = BASE.add_local_dir(source, work, ignore=["**/*.log"]).add_local_file(source / "sub/a.txt", existing / "replaced")
+
+    def look():
+        __import__("local_module")
+        Path("sub/a.txt").write_text("changed")
+        Path("data/out").write_text("stored")
+        return os.getcwd(), os.listdir("sub"), [path.read_text() for path in sorted(existing.iterdir())]
+
+    with atoll.Volume.ephemeral() as volume:
+        assert call(image.workdir(work), look, volumes={work / "data": volume}) == (str(work), ["a.txt"], ["# kept", "# a.txt"])
+        assert content(volume, "out") == "stored"
+        with pytest.raises(InvalidError, match="would hide the image's file"):
+            call(image, volumes={work / "sub": volume})
+    assert [path.read_text() for path in (source / "sub/a.txt", existing / "replaced")] == ["# a.txt", "# replaced"]
+    assert not work.parent.exists()
+
+
+@pytest.mark.parametrize("parent", ["/", "/root", tempfile.gettempdir()])
+@pytest.mark.long
+def test_a_file_directly_in_a_system_directory(tmp_path, name, parent):
+    (tmp_path / "file").write_text("text")
+    target = Path(parent, name)
+    with atoll.Volume.ephemeral() as volume:
+        found = call(
+            BASE.add_local_file(tmp_path / "file", target), lambda: (target.read_text(), os.getcwd()), volumes={tmp_path / "v": volume}
+        )
+    assert found == ("text", "/root" if parent == "/root" else os.getcwd()) and not target.exists()
+
+
+def test_a_build_function_runs_once_for_each_volume_and_keeps_its_files(tmp_path, cache):
+    def download(text):
+        with (tmp_path / "runs").open("a") as runs:
+            runs.write(os.environ["TOKEN"][0])
+        for path in (tmp_path / "data/model", Path("index")):
+            path.write_text(text)
+
+    def image(volume):
+        secrets = [atoll.Secret.from_dict({"TOKEN": "hunter2"})]
+        return BASE.workdir(tmp_path / "work").run_function(download, args=["v1"], volumes={tmp_path / "data": volume}, secrets=secrets)
+
+    with atoll.Volume.ephemeral() as first, atoll.Volume.ephemeral() as second:
+        call(image(first))
+        assert call(image(first), lambda: (Path("index").read_text(), os.environ.get("TOKEN"))) == ("v1", None)
+        call(image(second))
+        assert content(first, "model") == content(second, "model") == "v1"
+    assert (tmp_path / "runs").read_text() == "hh"
+    assert not any(b"hunter2" in path.read_bytes() for path in cache.rglob("*") if path.is_file())
+
+
+def test_a_failed_build_is_not_cached_and_hides_secrets(cache):
+    with pytest.raises(ImageBuildError, match=r"No matching distribution found for absent\*\*\*\*") as caught:
+        call(BASE.pip_install("absent${TOKEN}", secrets=[atoll.Secret.from_dict({"TOKEN": "hunter2"})]))
+    assert "hunter2" not in str(caught.value)
+    with pytest.raises(ImageBuildError, match="ZeroDivisionError"):
+        call(BASE.run_function(lambda: 1 / 0))
+    assert list(cache.glob("*/*")) == []
+
+
+@pytest.mark.parametrize("ending", [signal.SIGKILL, *(pytest.param(each, marks=pytest.mark.long) for each in (signal.SIGINT, None))])
+def test_a_second_process_waits_for_a_build_and_repeats_an_interrupted_one(cluster, tmp_path, cache, ending):
+    wheel(tmp_path, "slow", "1")
+    # pip blocks while it reads this.
+    os.mkfifo(gate := tmp_path / "constraints")
+    source = """
+        @app.function(image=modal.Image.debian_slim().pip_install("slow", index_url="file:///hunter2", extra_options="-c constraints"))
+        def look():
+            return "version " + __import__("slow").version
+    """
+    command = ["-m", "atoll", "run", write(tmp_path / "job.py", source)]
+    with started(cluster, tmp_path, *command) as first, gate.open("w") as writer, started(cluster, tmp_path, *command) as second:
+        wait_for(lambda: "waiting for another process" in second.log.read_text())
+        assert not any(b"hunter2" in line for line in processes(first.marker))
+        gate.unlink()
+        gate.touch()
+        if ending is None:
+            writer.close()
+        else:
+            first.send_signal(ending)
+        wait_for(lambda: not processes(first.marker))
+        assert second.wait(120) == 0 and "version 1" in second.log.read_text()
+        assert ("installing" in second.log.read_text()) == (ending is not None)
+    assert len(list(cache.glob("*/build-*"))) == 1
+
+
+@pytest.mark.long
+def test_changed_requirements_and_force_build_leave_a_running_app_alone(tmp_path, cache):
+    def version():
+        return __import__("changing").version
+
+    wheel(tmp_path, "changing", "1")
+    (requirements := tmp_path / "requirements.txt").write_text("# any\nchanging\n")
+    app = atoll.App(image=BASE.pip_install_from_requirements(requirements))
+    running = app.function()(version)
+    with app.run():
+        wheel(tmp_path, "changing", "2")
+        assert call(BASE.pip_install_from_requirements(requirements, force_build=True), version) == "2"
+        assert running.remote() == "1"
+    assert call(BASE.pip_install_from_requirements(requirements), version) == "2"
+    assert len(list(cache.glob("*/build-*"))) == 1
+    requirements.write_text("changing==1")
+    assert call(BASE.pip_install_from_requirements(requirements), version) == "1"
+
+
+@pytest.mark.long
+def test_other_sources_of_packages(tmp_path, monkeypatch):
+    """uv comes from the package index."""
+    monkeypatch.delenv("PIP_NO_INDEX")
+    monkeypatch.setattr("atoll._image.packages._has_recent_pip", lambda: False)
+    _, _, added = (wheel(tmp_path, name, "1") for name in ("by_project", "by_uv", "by_path"))
+    (tmp_path / "pyproject.toml").write_text('[project]\ndependencies = []\noptional-dependencies = {more = ["by_project"]}')
+    image = (
+        BASE.pip_install_from_pyproject(tmp_path / "pyproject.toml", ["more"], extra_options="--no-index")
+        .uv_pip_install("by_uv", find_links=str(tmp_path), extra_options="--no-index --offline --index-strategy unsafe-best-match")
+        .add_local_file(added, f"{tmp_path}/inside/", copy=True)
+        .pip_install(f"{tmp_path}/inside/{added.name}")
+    )
+    assert call(image, lambda: [__import__(name).version for name in ("by_project", "by_uv", "by_path")]) == ["1"] * 3
+
+
+def test_one_warning_lists_the_skipped_steps(tmp_path):
+    app = atoll.App()
+    app.function(image=atoll.Image.from_registry("cuda:12", add_python="3.12").apt_install("git"))(print)
+    app.function(image=atoll.Image.debian_slim("3.1").apt_install("git").run_commands(f"touch {tmp_path}/ran", "KEY=hunter2 make"))(print)
+    with pytest.warns(ImageWarning) as caught, app.run():
+        pass
+    (text,) = [str(each.message) for each in caught if each.category is ImageWarning]
+    assert "from_registry(cuda:12); apt_install(git); Python 3.1 (" in text and "run_commands(touch ..., KEY ...)" in text
+    assert not (tmp_path / "ran").exists()
+
+
+@pytest.mark.parametrize(
+    ("image", "error", "message"),
+    [
+        (BASE.uv_sync(), UnsupportedError, "use pip_install_from_requirements"),
+        (BASE.add_local_dir("/no/such", "/assets"), ImageBuildError, "no such directory"),
+        (BASE.pip_install_from_requirements("/no/such"), ImageBuildError, "No such file"),
+        (BASE.add_local_python_source("no.such"), ImageBuildError, "cannot be imported"),
+    ],
+)
+def test_a_bad_step_fails_when_the_app_starts(image, error, message):
+    with pytest.raises(error, match=message):
+        call(image)

@@ -1,0 +1,207 @@
+"""Web endpoints, and `python -m atoll serve`."""
+
+import asyncio
+import contextlib
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import httpx
+import pytest
+from launching import content, started, write
+from websockets.sync.client import connect
+
+import atoll
+from atoll._serving import ports
+from atoll.exception import ExecutionError
+from clusters import PLAIN_HTTP, wait_for
+
+pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
+
+
+@pytest.fixture
+def http():
+    with httpx.Client(timeout=60, **PLAIN_HTTP) as client:
+        yield client
+
+
+def test_the_endpoints_and_methods_of_a_class_share_its_object(http, tmp_path, name):
+    app, volume = atoll.App(), atoll.Volume.from_name(name, create_if_missing=True)
+
+    @app.cls(volumes={tmp_path: volume}, max_containers=1)
+    @atoll.concurrent(max_inputs=4)
+    class Site:
+        total: int = atoll.parameter(default=0)
+
+        @atoll.fastapi_endpoint(method="POST")
+        def add(self, amount: int):
+            self.total += amount
+
+        @atoll.method()
+        def state(self):
+            return self.total, self.add.get_web_url()
+
+        @atoll.asgi_app()
+        def site(self):
+            import fastapi
+
+            @contextlib.asynccontextmanager
+            async def lifespan(_):
+                yield
+                (tmp_path / "total").write_text(str(self.total))
+
+            asyncio.run(asyncio.sleep(0))
+            web, messages = fastapi.FastAPI(lifespan=lifespan), asyncio.Queue()
+
+            @web.websocket("/")
+            async def post(peer: fastapi.WebSocket):
+                await peer.accept()
+                messages.put_nowait(await peer.receive_text())
+
+            async def events():
+                yield "first\n"
+                yield await messages.get()
+
+            web.get("/")(lambda: fastapi.responses.StreamingResponse(events()))
+            return web
+
+    with app.run():
+        add, site = Site().add.get_web_url(), Site().site.get_web_url()
+        assert [http.post(f"{add}?{query}").status_code for query in ("amount=2", "amount=x", "amount=1&total=5")] == [200, 422, 500]
+        assert Site().state.remote() == (2, add) and add.startswith("http://127.0.0.1:")
+        with http.stream("GET", site) as response:
+            lines = response.iter_lines()
+            assert next(lines) == "first"
+            with connect(site.replace("http", "ws"), proxy=None) as peer:
+                peer.send("second")
+            assert list(lines) == ["second"]
+    assert content(volume, "total") == "2"
+
+
+def test_a_wsgi_endpoint_survives_failures(http, tmp_path, capsys):
+    app = atoll.App()
+
+    @app.function(max_containers=1, retries=1)
+    @atoll.wsgi_app()
+    def echo():
+        (tmp_path / "ready").stat()
+
+        def application(request, start):
+            if request["PATH_INFO"] == "/crash":
+                os._exit(3)
+            start("200 OK", [])
+            return [request["wsgi.input"].read()]
+
+        return application
+
+    with app.run():
+        url, body = echo.get_web_url(), os.urandom(3 << 20)
+        assert http.get(url).status_code == 500 and "FileNotFoundError" in capsys.readouterr().err
+        (tmp_path / "ready").touch()
+        # A connection without a request does not occupy the only worker.
+        with socket.create_connection(("127.0.0.1", httpx.URL(url).port)), ThreadPoolExecutor(4) as threads:
+            assert all(threads.map(lambda _: http.post(url, content=body).content == body, range(4)))
+        assert http.get(f"{url}/crash").status_code == 500 and "exit status 3" in capsys.readouterr().err
+
+
+def test_a_request_times_out(http):
+    app = atoll.App()
+    slow = app.function(timeout=0.1)(atoll.asgi_app()(lambda: time.sleep(600)))
+    with app.run():
+        assert http.get(slow.get_web_url()).status_code == 504
+
+
+@pytest.mark.long
+def test_a_handler_that_never_returns_does_not_outlive_its_timeout(http, tmp_path):
+    app = atoll.App()
+
+    @app.function(timeout=5, max_containers=1)
+    @atoll.concurrent(max_inputs=2)
+    @atoll.fastapi_endpoint()
+    def sleep(seconds: int):
+        time.sleep(seconds)
+        return os.getpid()
+
+    with app.run():
+        pid = http.get(sleep.get_web_url(), params={"seconds": 0}).json()
+        assert http.get(sleep.get_web_url(), params={"seconds": 600}).status_code == 504
+        assert not os.path.exists(f"/proc/{pid}")
+
+
+def test_a_functions_own_server(http, tmp_path, capsys):
+    app, taken = atoll.App(), socket.create_server(("127.0.0.1", 0))
+    port = taken.getsockname()[1]
+    (tmp_path / "page").write_text("served")
+
+    @app.function()
+    @atoll.web_server(port, startup_timeout=60)
+    def files():
+        subprocess.Popen([sys.executable, "-m", "http.server", "--bind", "127.0.0.1", str(port)], cwd=tmp_path)
+
+    with app.run():
+        with taken:
+            assert http.get(files.get_web_url()).status_code == 500 and "it is in use" in capsys.readouterr().err
+        assert http.get(f"{files.get_web_url()}/page").text == "served"
+    ports.check_free(port)
+
+
+@pytest.mark.parametrize(
+    ("address", "message"), [("0" * 8, "listens on 0.0.0.0"), ("0" * 32, "listens on ::"), (None, "no server listens")]
+)
+def test_a_server_must_listen_on_loopback(tmp_path, monkeypatch, address, message):
+    (tmp_path / "tcp").write_text(f"header\n0: {address}:1F40 0:0 0A\n" if address else "header\n")
+    monkeypatch.setattr(ports, "_TABLES", [tmp_path / "tcp"])
+    with pytest.raises(ExecutionError, match=message):
+        ports.await_listener(8000, 0, time.sleep)
+
+
+@pytest.mark.parametrize(("ending", "status"), [(signal.SIGTERM, 0), (signal.SIGINT, 0), (signal.SIGKILL, -9), ("stop", 1)])
+@pytest.mark.long(ending=[signal.SIGINT, signal.SIGKILL, "stop"])
+def test_serve_runs_endpoints_and_schedules(cluster, http, tmp_path, name, ending, status):
+    source = f"""
+        volume = modal.Volume.from_name("{name}", create_if_missing=True)
+
+        @app.function(volumes={{here / "data": volume}}, schedule=modal.Period(seconds=0.2))
+        def refresh():
+            (here / "data/news").touch()
+            volume.commit()
+
+        @app.function(volumes={{here / "data": volume}})
+        @modal.fastapi_endpoint(label="news")
+        def index():
+            volume.reload()
+            return os.listdir(here / "data")
+    """
+    with started(cluster, tmp_path, "-m", "atoll", "serve", write(tmp_path / "news.py", source)) as server:
+        url = wait_for(lambda: re.search(r"serving news at (\S+)\n", server.log.read_text()))[1]
+        wait_for(lambda: http.get(url).json() == ["news"])
+        if ending == "stop":
+            cluster.cli("app", "stop", re.search(r"running as (\S+)", server.log.read_text())[1], "--yes")
+        else:
+            server.send_signal(ending)
+        assert server.wait(120) == status and "Traceback" not in server.log.read_text()
+    assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.parametrize(
+    ("command", "source", "status", "message"),
+    [
+        ("serve", "", 2, "no web endpoint and no schedule"),
+        ("serve", "other = modal.App()", 2, "has several apps"),
+        ("serve", "app.function(schedule=modal.Cron('61 * * * *'))(lambda: 0)", 1, "bad minute"),
+        ("serve", "app.function()(modal.asgi_app(requires_proxy_auth=True)(lambda: 0))", 1, "check a token in the endpoint"),
+        ("serve --port 70000", "app.function()(modal.asgi_app()(lambda: 0))", 1, "choose another with --port"),
+        ("serve --timeout 0", "app.function()(modal.asgi_app()(lambda: 0))", 0, "has ended"),
+        ("run", "app.function()(modal.asgi_app()(lambda: 0))", 2, "python -m atoll serve"),
+        ("deploy", "", 2, "python -m atoll serve"),
+    ],
+)
+@pytest.mark.long(status=2)
+def test_command_line(cluster, tmp_path, command, source, status, message):
+    result = cluster.python("-m", "atoll", *command.split(), write(tmp_path / "job.py", source))
+    assert result.returncode == status and message in result.stderr and "Traceback" not in result.stderr, result.stderr
