@@ -8,20 +8,47 @@ import re
 import sqlite3
 import subprocess
 import threading
-from contextlib import closing
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import av
+import httpx
 import ml_dtypes
 import numpy
 import pytest
 from safetensors.numpy import save_file
 
 import atoll
-from clusters import REGIONS
-from tiers import count
+from clusters import PLAIN_HTTP, REGIONS, wait_for
+from programs.launching import started
+from tiers import LONG, count
 
 EXAMPLES = Path(__file__).parents[2] / "docs/examples"
+
+
+@pytest.fixture(autouse=True)
+def images(tmp_path_factory, monkeypatch):
+    """The quick tier only looks up an image's packages, and its workers use those of the tests' environment."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "example-cache"))
+    if not LONG:
+        monkeypatch.setenv("PIP_DRY_RUN", "1")
+        monkeypatch.setenv("PIP_NO_DEPS", "1")
+
+
+@contextmanager
+def served(cluster, folder, example):
+    """Yields a client of the example's web endpoint."""
+    with started(cluster, folder, "-B", "-m", "atoll", "serve", EXAMPLES / f"{example}.py") as process:
+
+        def announcement():
+            assert process.poll() is None
+            return re.search(r"serving \S+ at (\S+)\n", process.log.read_text())
+
+        with httpx.Client(base_url=wait_for(announcement, 240)[1], timeout=120, **PLAIN_HTTP) as web:
+            yield web
+        process.terminate()
+        assert process.wait(60) == 0
 
 
 @pytest.fixture
@@ -70,6 +97,29 @@ def test_killed_training_resumes_in_another_region(run):
     assert resumed == uninterrupted == pytest.approx([3, 2], abs=0.05)
 
 
+def test_served_podcast_indexes_its_feed_and_starts_one_job(cluster, site, tmp_path, monkeypatch):
+    monkeypatch.setenv("PODCAST_FEED", f"{site}/feed.xml")
+    monkeypatch.setenv("REFRESH_SECONDS", "1")
+    (tmp_path / "feed.xml").write_text("<rss/>")
+    (tmp_path / "next.xml").write_text(f'<rss><channel><item><title>Pilot</title><enclosure url="{site}/1.wav"/></item></channel></rss>')
+    with served(cluster, tmp_path, "podcast_transcriber") as web, ThreadPoolExecutor() as pool:
+        assert (web.get("/episodes").json(), web.post("/episodes/unknown").status_code) == ({}, 404)
+        (tmp_path / "next.xml").replace(tmp_path / "feed.xml")
+        ((episode, entry),) = wait_for(lambda: web.get("/episodes").json()).items()
+        url = f"/episodes/{episode}"
+        assert (entry["title"], web.get(url).json()["state"]) == ("Pilot", "new")
+
+        # The audio is still missing.
+        assert web.post(url).json()["started"]
+        wait_for(lambda: web.get(url).json()["state"] == "failed")
+
+        subprocess.run(["flite", "-voice", "awb", "-t", "Good morning everyone.", "-o", tmp_path / "1.wav"], check=True)
+        assert sum(pool.map(lambda _: web.post(url).json()["started"], range(4))) == 1
+        assert "good morning" in wait_for(lambda: web.get(url).json()["transcript"])
+        assert not web.post(url).json()["started"]
+
+
+@pytest.mark.long
 def test_podcast_is_transcribed_once(run, cluster):
     store = atoll.NetworkFileSystem.from_name("example-podcasts", client=cluster.client())
     output = run("podcast_transcriber")
@@ -113,6 +163,22 @@ def test_datasette_serves_only_complete_editions(run, cluster, tmp_path):
     with closing(sqlite3.connect(tmp_path / "report.db")) as database:
         assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
         assert database.execute("SELECT count(*), sum(square = n * n) FROM squares").fetchall() == [(3000, 3000)]
+
+
+@pytest.mark.long
+def test_served_datasette_is_built_and_rebuilt_on_schedule(cluster, name, tmp_path, monkeypatch):
+    cluster.cli("environment", "create", name)
+    monkeypatch.setenv("ATOLL_ENVIRONMENT", name)
+    monkeypatch.setenv("REBUILD_SECONDS", "3")
+    with served(cluster, tmp_path, "datasette_rebuild") as web:
+
+        def edition():
+            ((number, rows),) = web.get("/report.json", params={"sql": "SELECT edition, count(*) FROM squares GROUP BY 1"}).json()["rows"]
+            assert rows == 1000 * number
+            return number
+
+        first = edition()
+        wait_for(lambda: edition() > first)
 
 
 def test_a_sharded_model_loads_in_another_region(run, tmp_path):

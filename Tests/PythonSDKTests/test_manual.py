@@ -8,7 +8,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/guides/python.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/guides/python.md", "docs/reference/python-collections.md"])
 def test_page_prints_what_it_says(cluster, name, tmp_path, page):
     program = "\n".join(re.findall(r"^```python\n(.*?)^```$", (ROOT / page).read_text(), re.DOTALL | re.MULTILINE))
     expected = re.findall(r"^ *print\(.*\)  # (.*)$", program, re.MULTILINE)
