@@ -23,10 +23,10 @@ LAYERS = {
     # References to file systems and buckets, with their file operations and mounts.
     "handles": "cloud_bucket_mount fsspec network_file_system volume volume_mount "
     "_batch _binding _bucket_import _copy _fsspec _handle _mount_lookup _mount_requests _mounts _objects _watch",
-    # Data structures on a network file system.
-    "collections": "dict queue _collections",
     # Apps, functions and their workers.
     "function runtime": "app functions _declarations _image _runtime _serving",
+    # Data structures on a network file system.
+    "collections": "dict queue _collections",
     # `import atoll` and `python -m atoll`.
     "entry points": "__init__ __main__ _cli",
 }

@@ -32,8 +32,15 @@ def work(root):
     data.commit()
     return os.getuid(), os.getcwd(), os.path.isfile("/etc/passwd"), os.access("/", os.W_OK)
 
+image = atoll.Image.debian_slim().add_local_file("/etc/passwd", "/root/users").add_local_file("/etc/passwd", f"/{sys.argv[1]}/users")
+
+@app.function(image=image, network_file_systems={"/root/cache": cache})
+def look():
+    return sorted(os.listdir()), os.listdir("cache"), os.listdir(f"/{sys.argv[1]}")
+
 with app.run():
     print(*work.remote(f"/{sys.argv[1]}/data"))
+    assert look.remote() == (["cache", "users"], ["file"], ["users"])
 """
 
 

@@ -18,6 +18,7 @@ from ._declarations.decorators import (
     wsgi_app,
 )
 from ._image.image import Image
+from ._image.mount import Mount
 from ._image.patterns import FilePatternMatcher
 from ._output import enable_output
 from ._process import is_local
@@ -68,6 +69,7 @@ __all__ = [
     "FunctionCall",
     "Image",
     "ImportResult",
+    "Mount",
     "NetworkFileSystem",
     "Period",
     "Queue",

@@ -38,6 +38,8 @@ _ALTERNATIVES = {
     "function": "workers print to the app's output, and `atoll app list` counts them",
     "web_parameters": "an endpoint serves the class's defaults, so make the value an argument of the method",
     "concurrent_bucket": "pass read_only=True, or write to the bucket in a function that runs one call at a time",
+    "container_app": "name the object, as in Dict.from_name(), and use it as a global variable",
+    "build": "images are built when the app starts, so use Image.run_function() for work that must come first",
     "oidc_auth_role_arn": "pass access keys in secret=",
 }
 _ADVICE = {name: advice for names, advice in _ALTERNATIVES.items() for name in names.split()}

@@ -43,6 +43,12 @@ class Secret:
         """The nearest such file in or above `path`, by default the working directory. It is read when a worker starts."""
         return Secret(_dotenv=(os.path.abspath(path or "."), filename))
 
+    @staticmethod
+    def lookup(name: str, *, environment_name: str | None = None, required_keys: Sequence[str] = (), client: object = None) -> "Secret":
+        """Deprecated: `from_name`."""
+        _unsupported.deprecated("Secret.lookup()", "Secret.from_name()")
+        return Secret.from_name(name, required_keys=required_keys)
+
     @property
     def name(self) -> str | None:
         return self._name

@@ -1,6 +1,7 @@
 """Schedules, patterns, and the errors of declarations. Nothing here needs a cluster."""
 
 import sys
+import weakref
 from concurrent.futures import Future
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 
 import atoll
 from atoll._runtime.protocol import Outcome
+from atoll._runtime.spawned import SpawnedCalls
 from atoll._serving.scheduler import Scheduler
 from atoll.exception import InvalidError, UnsupportedError
 
@@ -50,6 +52,14 @@ def test_scheduled_calls_neither_overlap_nor_pile_up_and_outlast_failures(capsys
     assert count_after(100) == 2 and "KeyError: 'feed'" in capsys.readouterr().err
     calls[1].set_result(Outcome.of_result(None))
     assert list(map(count_after, (101, 102))) == [2, 3]
+
+
+def test_a_kept_result_does_not_keep_its_call_and_so_its_arguments():
+    calls, call = SpawnedCalls(), Future()
+    calls.add("id", call)
+    call.set_result(Outcome.of_result(1))
+    call = weakref.ref(call)
+    assert call() is None and calls.find("id").result().unwrap() == 1
 
 
 def test_ignore_patterns(tmp_path):

@@ -47,6 +47,8 @@ def test_packages_override_the_callers_and_are_cached(tmp_path):
     assert (version, printed, mode) == ("99", "99\n", "fast") and prefix != sys.prefix
     package.unlink()
     call(image.env({"MODE": "slow"}))
+    with atoll.Volume.ephemeral() as volume, pytest.raises(InvalidError, match="set XDG_CACHE_HOME"):
+        call(image, volumes={tmp_path / "cache": volume})
 
 
 @pytest.mark.parametrize("command", [[], pytest.param(["-m", "atoll", "run"], marks=pytest.mark.long)])
@@ -126,6 +128,7 @@ def test_a_build_function_runs_once_for_each_volume_and_keeps_its_files(tmp_path
             runs.write(os.environ["TOKEN"][0])
         for path in (tmp_path / "data/model", Path("index")):
             path.write_text(text)
+        Path("link").symlink_to(tmp_path / "data/model")
 
     def image(volume):
         secrets = [atoll.Secret.from_dict({"TOKEN": "hunter2"})]
@@ -133,7 +136,7 @@ def test_a_build_function_runs_once_for_each_volume_and_keeps_its_files(tmp_path
 
     with atoll.Volume.ephemeral() as first, atoll.Volume.ephemeral() as second:
         call(image(first))
-        assert call(image(first), lambda: (Path("index").read_text(), os.environ.get("TOKEN"))) == ("v1", None)
+        assert call(image(first), lambda: (Path("index").read_text(), os.path.islink("link"), os.getenv("TOKEN"))) == ("v1", True, None)
         call(image(second))
         assert content(first, "model") == content(second, "model") == "v1"
     assert (tmp_path / "runs").read_text() == "hh"
@@ -233,3 +236,19 @@ def test_one_warning_lists_the_skipped_steps(tmp_path):
 def test_a_bad_step_fails_when_the_app_starts(image, error, message):
     with pytest.raises(error, match=message):
         call(image)
+
+
+@pytest.mark.long
+def test_a_build_function_cannot_wait_for_the_app_that_waits_for_it():
+    other = atoll.App().function()(lambda: None)
+    with pytest.raises(ImageBuildError, match=r"use \.local"):
+        call(BASE.run_function(lambda: other.remote()))
+
+
+def test_the_older_mounts_add_files_to_the_image(tmp_path):
+    (tmp_path / "source").mkdir()
+    for file in "ab":
+        (tmp_path / "source" / file).touch()
+    with pytest.warns(UserWarning, match="Mount is deprecated"):
+        mount = atoll.Mount.from_local_dir(tmp_path / "source", remote_path=tmp_path / "assets", condition=lambda path: path.endswith("/a"))
+    assert call(BASE.env({"A": "b"}), lambda: (os.listdir(tmp_path / "assets"), os.environ["A"]), mounts=[mount]) == (["a"], "b")

@@ -74,6 +74,8 @@ def test_the_endpoints_and_methods_of_a_class_share_its_object(http, tmp_path, n
         add, site = Site().add.get_web_url(), Site().site.get_web_url()
         assert [http.post(f"{add}?{query}").status_code for query in ("amount=2", "amount=x", "amount=1&total=5")] == [200, 422, 500]
         assert Site().state.remote() == (2, add) and add.startswith("http://127.0.0.1:")
+        for origin in (site, "http://example.invalid"):
+            assert ("access-control-allow-origin" in http.post(add, headers={"Origin": origin}).headers) == (origin == site)
         with http.stream("GET", site) as response:
             lines = response.iter_lines()
             assert next(lines) == "first"

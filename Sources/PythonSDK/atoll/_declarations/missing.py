@@ -10,8 +10,8 @@ from types import ModuleType
 from .. import _unsupported, exception
 
 _NAMES = frozenset(
-    "Cluster Environment Mount OutboundPolicy OutboundRoute Probe Proxy Sandbox SandboxSnapshot SchedulerPlacement "  # noqa: SIM905
-    "Server Tunnel Workspace build clustered current_function_call_id current_input_id forward interact sessioned".split()
+    "Cluster Environment OutboundPolicy OutboundRoute Probe Proxy Sandbox SandboxSnapshot SchedulerPlacement "  # noqa: SIM905
+    "Server Tunnel Workspace build clustered container_app current_function_call_id current_input_id forward interact sessioned".split()
 )
 _MODULES = frozenset(
     "billing call_graph cls cluster config container_process environments experimental file_pattern_matcher gpu image "  # noqa: SIM905

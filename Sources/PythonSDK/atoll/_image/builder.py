@@ -93,7 +93,7 @@ class Builder:
                 case recipe.RunFunction():
                     key = recipe.digest(layer, [each.key for each in installations], _function_key(step, state))
                     layer = self._cache.get(key, functools.partial(self._run_function, step, with_packages), force=force)
-                    if saved := files.listed(recipe.LocalFiles(str(layer), "/", lambda path: False)):
+                    if saved := files.saved(layer):
                         state = _with_files(state, saved, state.private_directories(()))
         return replace(with_packages(), identity=image._identity)
 
@@ -101,7 +101,7 @@ class Builder:
         environment, name = prepare(), step.runner.name
         _output.status(f"running {name} to build an image")
         directories = environment.private_directories(step.runner._settings().mount_paths)
-        args = (functools.partial(step.raw, *step.args, **step.kwargs), directories, environment.files, str(layer))
+        args = (functools.partial(step.raw, *step.args, **step.kwargs), directories, str(layer))
         try:
             self._call(step.runner, environment, dumps((args, {}), f"function {name} or its arguments"))
         except Exception as error:

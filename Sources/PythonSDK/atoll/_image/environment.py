@@ -49,6 +49,8 @@ class Environment:
     def private_directories(self, mount_paths: Sequence[str]) -> list[str]:
         """The directories of which each process gets its own copy."""
         for mount in mount_paths:
+            if self.venv is not None and Path(self.venv).is_relative_to(mount):
+                raise InvalidError(f"cannot mount on {mount}: it would hide the image's packages; set XDG_CACHE_HOME to another directory")
             if hidden := next((path for path in self.files if f"{path}/".startswith(f"{mount}/")), None):
                 raise InvalidError(f"cannot mount on {mount}: it would hide the image's file {hidden}; choose another path")
         wanted = {*self.directories, *([self.workdir] if self.workdir else [])}

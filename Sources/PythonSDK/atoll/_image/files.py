@@ -1,7 +1,6 @@
 """The files of an image: local ones, and those that a build function writes beside them."""
 
 import asyncio
-import filecmp
 import hashlib
 import inspect
 import os
@@ -23,7 +22,7 @@ def listed(step: LocalFiles) -> dict[str, str]:
     if not (os.path.isfile if step.ignore is None else os.path.isdir)(step.source):
         raise ImageBuildError(f"cannot add {step.source} to the image: no such {'file' if step.ignore is None else 'directory'}")
     if step.ignore is None:
-        return {step.target: step.source}
+        return {step.target: os.path.realpath(step.source)}
     found = {}
     for folder, folders, names in os.walk(step.source, onerror=_raise):
         relative = Path(folder).relative_to(step.source)
@@ -31,18 +30,26 @@ def listed(step: LocalFiles) -> dict[str, str]:
             folders[:] = [name for name in folders if not step.ignore(relative / name)]
         for name in names:
             if not step.ignore(relative / name) and Path(folder, name).is_file():
-                found[str(step.target / relative / name)] = os.path.join(folder, name)
+                found[str(step.target / relative / name)] = os.path.realpath(Path(folder, name))
         if len(found) > _FILES_MAX:
             check_size(found)
     return found
 
 
+def saved(layer: Path) -> dict[str, str]:
+    """As `listed`, for what `call_and_save` has stored. Links stay links, because they often lead into a volume."""
+    paths = (Path(folder, name) for folder, folders, names in os.walk(layer) for name in (*folders, *names))
+    return {f"/{path.relative_to(layer)}": str(path) for path in paths if path.is_symlink() or path.is_file()}
+
+
 def check_size(files: Mapping[str, str]) -> None:
-    if len(files) > _FILES_MAX or sum(map(os.path.getsize, files.values())) > _BYTES_MAX:
+    if len(files) > _FILES_MAX or sum(os.lstat(path).st_size for path in files.values()) > _BYTES_MAX:
         raise ImageBuildError(f"an image holds at most {_FILES_MAX:,} files and {_BYTES_MAX >> 30} GiB; pass ignore=, or use a volume")
 
 
 def content_digest(path: str) -> str:
+    if os.path.islink(path):
+        return os.readlink(path)
     hasher = hashlib.sha256()
     with open(path, "rb") as file:
         while block := file.read(1 << 20):
@@ -50,23 +57,27 @@ def content_digest(path: str) -> str:
     return hasher.hexdigest()
 
 
-def call_and_save(call: Callable[[], object], directories: Sequence[str], files: Mapping[str, str], layer: str) -> None:
+def call_and_save(call: Callable[[], object], directories: Sequence[str], layer: str) -> None:
     """Runs in a worker, whose private `directories` end with it. Copies their new and changed files below `layer`."""
+
+    def scan() -> set[tuple[str, str]]:
+        return {(path, content_digest(path)) for each in directories for path in _on_device(each, os.stat(each).st_dev)}
+
+    before = scan()
     if inspect.iscoroutine(result := call()):
         asyncio.run(result)
-    for path in {path for directory in directories for path in _on_device(directory, os.stat(directory).st_dev)}:
-        if path not in files or not filecmp.cmp(path, files[path], shallow=False):
-            os.makedirs(layer + os.path.dirname(path), exist_ok=True)
-            shutil.copy2(path, layer + path)
+    for path, _ in scan() - before:
+        os.makedirs(layer + os.path.dirname(path), exist_ok=True)
+        shutil.copy2(path, layer + path, follow_symlinks=False)
 
 
 def _on_device(directory: str, device: int) -> Iterator[str]:
     """Skips mounts, which are volumes or the machine's own files."""
     for path in Path(directory).iterdir():
-        if os.path.exists(path) and path.stat().st_dev == device and path.name != "__pycache__":
-            if path.is_file():
+        if os.path.lexists(path) and path.lstat().st_dev == device and path.name != "__pycache__":
+            if path.is_symlink() or path.is_file():
                 yield str(path)
-            elif path.is_dir() and not path.is_symlink():
+            elif path.is_dir():
                 yield from _on_device(str(path), device)
 
 

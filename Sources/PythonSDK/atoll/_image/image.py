@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from .. import _unsupported, secret
 from .._names import PathLike
+from .._runtime.definition import BUILD_TAG
 from .._runtime.options import Options
 from ..exception import InvalidError
 from ..functions import Function
@@ -58,6 +59,8 @@ class Image(recipe.Recipe):
     @staticmethod
     def micromamba(python_version: str | None = None, force_build: bool = False, **container: object) -> "Image":
         return Image.debian_slim(python_version, force_build)._skip("micromamba", [], container)
+
+    conda = micromamba
 
     @staticmethod
     def from_name(name: str, **lookup: object) -> "Image":
@@ -120,7 +123,7 @@ class Image(recipe.Recipe):
         if not inspect.isfunction(raw_f):
             raise InvalidError(f"run_function() takes a plain function, not {raw_f!r}")
         settings = Options().declared("run_function()", {"timeout": timeout, **options})
-        runner: Function[..., None] = Function(files.call_and_save, raw_f.__name__, "build", settings, None)
+        runner: Function[..., None] = Function(files.call_and_save, raw_f.__name__, BUILD_TAG, settings, None)
         return self._then(recipe.RunFunction(runner, raw_f, tuple(args), dict(kwargs or {})), force=force_build)
 
     def imports(self) -> Imports:
@@ -135,6 +138,8 @@ class Image(recipe.Recipe):
 
     def micromamba_install(self, *packages: Names, **container: object) -> "Image":
         return self._skip("micromamba_install", _flattened(packages), container)
+
+    conda_install = micromamba_install
 
     def run_commands(self, *commands: Names, **container: object) -> "Image":
         return self._skip("run_commands", map(_first_word, _flattened(commands)), container)

@@ -37,7 +37,7 @@ class Installation:
         self.lines = [*step.packages, *(line for file in step.requirement_files for line in Path(file).read_text().splitlines())]
         if step.pyproject is not None:
             self.lines += _dependencies(step.pyproject, step.extras)
-        local = {**environment.files, **{line: line for line in self.lines if os.path.isfile(line)}}
+        local = {**environment.files, **{line: os.path.realpath(line) for line in self.lines if os.path.isfile(line)}}
         contents = sorted((path, files.content_digest(source)) for path, source in local.items())
         # A relative path means something else in another directory.
         paths = [os.path.abspath(text) for text in (*self.lines, *step.sources.values()) if os.path.exists(text)]

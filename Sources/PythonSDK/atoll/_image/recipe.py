@@ -88,11 +88,19 @@ class Recipe:
 
     @property
     def _identity(self) -> str:
-        """The same in every process that declares the image. It is no cache key, because it ignores the content of files."""
+        """The same in every process that declares the image. It is no cache key, because it ignores local files."""
         installs = [step for step in self._steps if isinstance(step, Install)]
         files = [Path(file).name for step in installs for file in (*step.requirement_files, step.pyproject or "")]
-        others = [step if isinstance(step, Skipped) else type(step).__name__ for step in self._steps]
+        others = [
+            step if isinstance(step, Skipped) else type(step).__name__ for step in self._steps if not isinstance(step, LocalFiles | Modules)
+        ]
         return digest([(step.packages, step.extras) for step in installs], files, others)
+
+
+def joined(*recipes: Recipe) -> Recipe:
+    result = Recipe()
+    result._steps = tuple(step for each in recipes for step in each._steps)
+    return result
 
 
 def digest(*parts: object) -> str:

@@ -8,6 +8,9 @@ from ..exception import UnsupportedError
 from .options import INPUTS_MAX, Options, check_distinct
 from .protocol import Call, Settings
 
+# The tag of an image's `run_function` step.
+BUILD_TAG = "build"
+
 
 class Definition:
     """A function's identity, options and mounts. The subclass `Function` sets them, and adds the methods that make calls."""
@@ -48,7 +51,9 @@ class Definition:
 
     def _call(self, arguments: bytes) -> Call:
         self._check_supported()
-        return Call(arguments, self._method, self._is_async or self._marks.web is not None, self._marks.is_batched, self._marks.web)
+        web = self._marks.web
+        is_async = self._is_async if web is None or web.kind == "fastapi" else web.kind != "wsgi"
+        return Call(arguments, self._method, is_async, self._marks.is_batched, web)
 
     def _is_resolved(self) -> bool:
         return all(handle.is_hydrated for handle in self._options.mounts.values())
@@ -86,7 +91,7 @@ class Definition:
             has_declared_secrets=options.has_declared_secrets,
             has_image=options.image is not None,
             has_exit_hooks=options.has_exit_hooks or self._marks.web is not None,
-            startup_timeout=options.startup_timeout,
+            startup_timeout=options.startup_timeout + (self._marks.web.startup_timeout if self._marks.web else 0),
             max_inputs=self._max_inputs,
             is_single_use=options.is_single_use and not self._has_own_server,
         )

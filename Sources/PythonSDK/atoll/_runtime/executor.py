@@ -66,7 +66,6 @@ class _Executor:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._awaited: asyncio.Future[Any] | None = None
         self._is_in_call = False
-        self._is_stopping = False
 
     def run(self) -> None:
         if self._setup.settings.has_exit_hooks:
@@ -89,7 +88,6 @@ class _Executor:
         return self._wait(asyncio.wrap_future(_threads.detached(self._link.inbox.get), loop=self._loop))
 
     def _interrupt(self, *signal_arguments: object) -> None:
-        self._is_stopping = True
         if self._is_in_call:
             self._is_in_call = False
             if self._awaited is None:
@@ -115,7 +113,7 @@ class _Executor:
         try:
             self._is_in_call = True
             try:
-                if self._is_stopping:
+                if self._link.is_stopping:
                     raise InputCancellation("the worker is stopping")
                 # Concurrent calls have only read-only buckets, which the first call mounts.
                 with contextlib.nullcontext() if is_concurrent and self._function else self._buckets.during_call():
@@ -127,7 +125,7 @@ class _Executor:
             outcome = self._failure(error)
         if outcome is not None:
             self._reply(call, outcome)
-        elif call.is_async:
+        elif call.is_async or call.web is not None:
             self._tasks[call.number] = self._event_loop().create_task(self._as_task(call, work))
         else:
             threading.Thread(target=self._on_thread, args=(call, work), name="atoll-call", daemon=True).start()
@@ -166,7 +164,7 @@ class _Executor:
         except BaseException:
             # Ending the worker ends what it has started, and gives the next request a new snapshot of the volumes.
             self._link.channel.send(Retiring())
-            self._is_stopping = True
+            self._link.is_stopping = True
             raise
         return self._servers[call.method]
 
@@ -202,9 +200,7 @@ class _Executor:
     def _reply(self, call: Call, outcome: Outcome) -> None:
         if call.descriptor is not None:
             os.close(call.descriptor)
-        for stream in (sys.stdout, sys.stderr):
-            with contextlib.suppress(OSError, ValueError):
-                stream.flush()
+        _flush_output()
         self._link.channel.send(Reply(call.number, outcome))
 
     def _exit(self) -> None:
@@ -221,7 +217,14 @@ class _Executor:
             except BaseException as error:
                 print_exception(_for_caller(error, hook.__qualname__))
                 failure = failure or f"the exit hook {hook.__qualname__} raised {error!r}"
+        _flush_output()
         self._link.channel.send(Stopped(failure))
+
+
+def _flush_output() -> None:
+    for stream in (sys.stdout, sys.stderr):
+        with contextlib.suppress(OSError, ValueError):
+            stream.flush()
 
 
 def _outcome(call: Call, result: Any) -> Outcome:

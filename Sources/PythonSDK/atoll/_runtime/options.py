@@ -5,11 +5,11 @@ import math
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar, cast
 
 from .. import _names, _unsupported, secret
 from .._handle import Handle
-from .._image.recipe import Recipe
+from .._image.recipe import Recipe, joined
 from .._serving.schedule import Cron, Period
 from ..cloud_bucket_mount import CloudBucketMount
 from ..exception import InvalidError
@@ -25,7 +25,7 @@ _WORKERS_MAX = 256
 # Older spellings of arguments.
 _RENAMED = {"shared_volumes": "network_file_systems", "concurrency_limit": "max_containers", "container_idle_timeout": "scaledown_window"}
 # Ignoring these would change what a function does or may do. The values are their defaults.
-_REFUSED = {"block_network": False, "restrict_modal_access": False, "proxy": False, "mounts": False, "allow_pickle": True}
+_REFUSED = {"block_network": False, "restrict_modal_access": False, "proxy": False, "allow_pickle": True}
 
 
 @dataclass(frozen=True)
@@ -78,13 +78,18 @@ class Options:
         for name, default in _REFUSED.items():
             if bool(other.pop(name, default)) != default:
                 options = replace(options, refusal=_unsupported.message(f"argument {name!r} of {caller}", name))
+        if mounts := other.pop("mounts", None):
+            parts = [other.get("image") or self.image or Recipe(), *(mounts if isinstance(mounts, Sequence) else [None])]
+            if not all(isinstance(part, Recipe) for part in parts):
+                raise InvalidError("invalid mounts: expected a list of Mount objects; pass file systems in volumes=")
+            other["image"] = joined(*cast(list[Recipe], parts))
         known = {name: other.pop(name) for name in inspect.signature(self.updated).parameters if name in other}
         _unsupported.check_arguments(caller, other, stacklevel)
         return options.updated(**known)
 
     def overridden(self, arguments: Mapping[str, Any]) -> "Options":
         """For `with_options`: `volumes`, `network_file_systems` and `secrets` each replace the earlier value, unless they are empty."""
-        if fixed := arguments.keys() & {"image", "schedule"}:
+        if fixed := arguments.keys() & {"image", "mounts", "schedule"}:
             raise InvalidError(f"with_options() cannot change the {min(fixed)}; declare another function")
         kept = {
             path: each

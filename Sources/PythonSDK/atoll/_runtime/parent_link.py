@@ -21,6 +21,7 @@ class ParentLink:
         self._owner = _fork.Owner("a running app", "use threads, map() or spawn()")
         self.channel = channel
         self.setup: Setup | None = None
+        self.is_stopping = False
         self.on_stop: Callable[[], None] = lambda: None
         # The parent has at most `max_inputs` calls in flight. None means that it has gone.
         self.inbox: queue.SimpleQueue[object] = queue.SimpleQueue()
@@ -82,6 +83,7 @@ class ParentLink:
                     self._pending.pop(message.number).set_result(message.outcome)
             else:
                 if isinstance(message, Stop):
+                    self.is_stopping = True
                     self.on_stop()
                 self.inbox.put(message)
         self.inbox.put(None)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass, field
 
-from ..exception import FunctionTimeoutError, ResourceExhaustedError
+from ..exception import ResourceExhaustedError
 from .protocol import Call, Callers, Outcome, Settings, WebConnection
 from .seats import Seats
 from .worker import Worker
@@ -133,7 +133,7 @@ class Pool:
                 outcome = Outcome.of_error(error.with_traceback(None))
                 if worker is not None:
                     # Unless the caller gets this error, a failed final commit must be reported when the app ends.
-                    is_hidden = job.is_over.is_set() or attempt < last or isinstance(error, FunctionTimeoutError)
+                    is_hidden = job.is_over.is_set() or attempt < last
                     self._seats.leave(worker, is_hidden)
                     worker = None
             if outcome.traceback is None:

@@ -73,6 +73,10 @@ class Outcome:
         except Exception:
             return Outcome(pickle.dumps(RemoteError(text)), text)
 
+    @staticmethod
+    def of_cancellation() -> "Outcome":
+        return Outcome.of_error(ExecutionError("the call was cancelled"))
+
     def report(self, subject: str) -> None:
         """Print the failure of a call that has no caller to raise it in."""
         if self.traceback is not None:
@@ -120,6 +124,7 @@ class Call:
 
     arguments: bytes
     method: str
+    # Whether cancelling a task ends the call.
     is_async: bool
     is_batched: bool
     web: Web | None

@@ -18,7 +18,7 @@ from .._serving.gateway import Gateway
 from ..client import Client
 from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError
 from . import importing, mount_points, spawned
-from .definition import Definition
+from .definition import BUILD_TAG, Definition
 from .pickling import dumps
 from .pool import Pool
 from .protocol import Call, Callers, Find, Outcome, Settings, Setup, Submit, WebConnection
@@ -167,6 +167,8 @@ class AppRun:
         if isinstance(message, Find):
             return self._spawned.find(message.id)
         settings = message.settings
+        if any(caller.tag == BUILD_TAG for caller in callers):
+            return spawned.failed(InvalidError(f"cannot call {settings.name} remotely while an image is built; use .local()"))
         # A module may declare other secrets when a worker imports it, as with `if atoll.is_local():`.
         if settings.has_declared_secrets and (declared := self._declared(settings)):
             settings = replace(settings, secrets=declared._options.secrets)

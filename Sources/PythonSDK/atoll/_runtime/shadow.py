@@ -65,7 +65,7 @@ def _mirror(directory: str, copy: str) -> None:
     for name in names:
         source, target = Path(directory, name), Path(copy, name)
         if os.path.lexists(target):
-            if source.is_dir() and target.is_dir():
+            if source.is_dir() and target.is_dir() and not target.is_symlink():
                 _mirror(str(source), str(target))
             continue
         if Path(copy).is_relative_to(source) and source.stat().st_dev == os.stat(copy).st_dev:
@@ -134,7 +134,7 @@ def _overlay(root: Path, directories: set[Path], files: dict[Path, str]) -> Iter
                 os.makedirs(copy / path.relative_to(root), exist_ok=True)
         for path, source in files.items():
             if path.is_relative_to(root):
-                shutil.copy2(source, copy / path.relative_to(root))
+                shutil.copy2(source, copy / path.relative_to(root), follow_symlinks=False)
         yield
         _mirror(str(root), copy)
         _move(copy, str(root))

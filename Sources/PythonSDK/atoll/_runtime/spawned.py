@@ -22,14 +22,19 @@ class SpawnedCalls:
 
     def add(self, id: str, call: Future[Outcome]) -> None:
         self._calls[id] = call
-        call.add_done_callback(lambda done: self._retain(id, 0 if done.cancelled() else len(done.result().value)))
+        call.add_done_callback(lambda done: self._retain(id, done))
 
     def find(self, id: str) -> Future[Outcome]:
         expired = OutputExpiredError(f"unknown call {id!r}: it belongs to another run of the app, or newer results have replaced it")
         return self._calls.get(id) or failed(expired)
 
-    def _retain(self, id: str, size: int) -> None:
+    def _retain(self, id: str, done: Future[Outcome]) -> None:
+        # The callbacks of the original refer to the call's arguments.
+        kept: Future[Outcome] = Future()
+        kept.set_result(Outcome.of_cancellation() if done.cancelled() else done.result())
+        size = len(kept.result().value)
         with self._lock:
+            self._calls[id] = kept
             self._finished.append((id, size))
             self._bytes += size
             while len(self._finished) > _RESULTS_MAX or (self._bytes > _RESULT_BYTES_MAX and len(self._finished) > 1):

@@ -86,6 +86,7 @@ class Worker:
         self._setup_lock = threading.Lock()
         self._stop_lock = threading.Lock()
         self._is_retired = False
+        self._hooks_done = threading.Event()
         self._is_warm = False
         self._has_ended = False
         self._interruption: str | None = None
@@ -141,7 +142,7 @@ class Worker:
         try:
             self._await_start(pending, wanted)
             if wanted.done():
-                return _cancelled()
+                return Outcome.of_cancellation()
             timeout = self.settings.timeout + (0 if self._is_warm else self.settings.startup_timeout)
             # A duplicate, because the gateway closes the connection as soon as the app ends.
             with connection.client.dup() if connection else contextlib.nullcontext() as client:
@@ -155,7 +156,7 @@ class Worker:
                 raise ExecutionError(f"the worker of {self.settings.name} in {self.region} ended during the call: {reason}")
             self._interrupt(number, is_task=call.is_async and self.settings.max_inputs > 1)
             late = FunctionTimeoutError(f"function {self.settings.name} exceeded its timeout of {timeout:g} s")
-            return _cancelled() if wanted.done() else Outcome.of_error(late)
+            return Outcome.of_cancellation() if wanted.done() else Outcome.of_error(late)
         finally:
             del self._pending[number]
 
@@ -179,14 +180,16 @@ class Worker:
             return self._failure
 
     def _stop(self) -> str | None:
-        timeout = _EXIT_HOOKS_TIMEOUT_S if self.settings.has_exit_hooks else _EXIT_TIMEOUT_S
         if not self._is_ending and not self.has_exited:
-            if self.settings.has_exit_hooks and self._setup is None:
+            has_hooks = self.settings.has_exit_hooks and self._setup is None
+            if has_hooks:
                 # `Stopped` replaces this.
-                self.hook_failure = f"the exit hooks of {self.settings.name} crashed or did not finish within {timeout} s"
-            self._send_or_kill(Stop(), timeout)
+                self.hook_failure = f"the exit hooks of {self.settings.name} crashed or did not finish within {_EXIT_HOOKS_TIMEOUT_S} s"
+            self._send_or_kill(Stop(), _EXIT_TIMEOUT_S)
+            if has_hooks and not self._hooks_done.wait(_EXIT_HOOKS_TIMEOUT_S):
+                self.kill()
         with contextlib.suppress(subprocess.TimeoutExpired):
-            self._process.wait(timeout)
+            self._process.wait(_EXIT_TIMEOUT_S)
         self.kill()
         try:
             self._process.wait(UNMOUNT_TIMEOUT_S * max(1, len(self.settings.mounts)))
@@ -261,6 +264,7 @@ class Worker:
                     pass
         finally:
             self._has_ended = True
+            self._hooks_done.set()
             self._wake_all()
             self._channel.close()
             self._process.stdout.close()
@@ -307,6 +311,10 @@ class Worker:
             self.retire()
         elif isinstance(message, Stopped):
             self.hook_failure = message.failure
+            self._hooks_done.set()
+            # The process would wait for the threads of an interrupted call.
+            if self._interruption is not None:
+                self.kill()
         elif isinstance(message, Submit | Find):
             number = message.number
             self._nested[number] = self._on_submit(message, self._callers)
@@ -318,8 +326,4 @@ class Worker:
 
     def _reply(self, number: int, done: Future[Outcome]) -> None:
         del self._nested[number]
-        self._channel.send(Reply(number, _cancelled() if done.cancelled() else done.result()))
-
-
-def _cancelled() -> Outcome:
-    return Outcome.of_error(ExecutionError("the call was cancelled"))
+        self._channel.send(Reply(number, Outcome.of_cancellation() if done.cancelled() else done.result()))

@@ -57,7 +57,9 @@ class _Uvicorn(Server):
         self._parameters = set(parameters)
         self._listener = socket.create_server(("127.0.0.1", 0))
         super().__init__(*self._listener.getsockname())
-        config = uvicorn.Config(self._call, interface="asgi3", log_level="warning", timeout_graceful_shutdown=_SHUTDOWN_TIMEOUT_S)
+        config = uvicorn.Config(
+            self._call, interface="asgi3", log_level="warning", proxy_headers=False, timeout_graceful_shutdown=_SHUTDOWN_TIMEOUT_S
+        )
         self._server = uvicorn.Server(config)
 
     async def start(self) -> None:
@@ -88,7 +90,9 @@ class _Uvicorn(Server):
             self._handlers.get(scope["client"][1], []).append(task)
         if named := self._parameters.intersection(urllib.parse.parse_qs(scope.get("query_string", b"").decode("latin-1"))):
             _unsupported.refuse(f"the class parameter {min(named)!r} in a URL", "web_parameters")
-        await self._application(scope, receive, send_and_close)
+        # The gateway reports a request that timed out.
+        with contextlib.suppress(asyncio.CancelledError):
+            await self._application(scope, receive, send_and_close)
 
 
 def start(web: Web, target: Callable[..., Any], parameters: Sequence[str], threads: int, wait: Callable[[Any], Any]) -> Server:
@@ -109,6 +113,9 @@ def start(web: Web, target: Callable[..., Any], parameters: Sequence[str], threa
 
 def _route(web: Web, target: Callable[..., Any]) -> Any:
     application = _unsupported.optional("fastapi", "serve a FastAPI endpoint").FastAPI(openapi_url="/openapi.json" if web.docs else None)
+    # The app's other endpoints have other ports. Pages from elsewhere must not read a service on this machine.
+    cors = _unsupported.optional("fastapi.middleware.cors", "serve a FastAPI endpoint", "fastapi").CORSMiddleware
+    application.add_middleware(cors, allow_origin_regex=r"http://(127\.0\.0\.1|localhost)(:\d+)?", allow_methods=["*"], allow_headers=["*"])
     application.add_api_route("/", target, methods=[web.method])
     return application
 
