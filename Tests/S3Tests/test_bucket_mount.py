@@ -121,6 +121,21 @@ def test_each_call_sees_the_writes_of_another_worker(minio, bucket, worker, path
     assert not os.path.ismount(path)
 
 
+@pytest.mark.long
+def test_exit_hooks_upload_and_concurrent_calls_read(cluster, minio, bucket, path):
+    app = atoll.App()
+
+    @app.cls(volumes={path: mount(minio, bucket)}, single_use_containers=True)
+    class Writer:
+        work = atoll.method()(lambda self: None)
+        save = atoll.exit()(lambda self: (path / "file").write_text("saved"))
+
+    read = app.function(volumes={path: mount(minio, bucket, read_only=True)})(lambda name: (path / name).read_text())
+    with app.run(client=cluster.client()):
+        Writer().work.remote()
+        assert list(read.with_concurrency(max_inputs=4).map(["file"] * 4)) == ["saved"] * 4
+
+
 def test_file_stays_open_for_reading_between_calls(minio, bucket, worker, path):
     minio.client.put_object(Bucket=bucket, Key="model", Body=b"data")
     call = worker({path: mount(minio, bucket)})

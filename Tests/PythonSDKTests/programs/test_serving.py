@@ -97,7 +97,8 @@ def test_a_wsgi_endpoint_survives_failures(http, tmp_path, capsys):
             if request["PATH_INFO"] == "/crash":
                 os._exit(3)
             start("200 OK", [])
-            return [request["wsgi.input"].read()]
+            # As Flask does, for a body of unknown length.
+            return [request["wsgi.input"].read()] if request.get("CONTENT_LENGTH") or request.get("wsgi.input_terminated") else []
 
         return application
 
@@ -108,6 +109,7 @@ def test_a_wsgi_endpoint_survives_failures(http, tmp_path, capsys):
         # A connection without a request does not occupy the only worker.
         with socket.create_connection(("127.0.0.1", httpx.URL(url).port)), ThreadPoolExecutor(4) as threads:
             assert all(threads.map(lambda _: http.post(url, content=body).content == body, range(4)))
+        assert http.post(url, content=iter([b"chunk", b"ed"])).text == "chunked"
         assert http.get(f"{url}/crash").status_code == 500 and "exit status 3" in capsys.readouterr().err
 
 

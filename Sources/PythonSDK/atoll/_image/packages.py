@@ -1,6 +1,7 @@
 """Installs an image's packages in a virtual environment."""
 
 import contextlib
+import ctypes
 import os
 import re
 import shlex
@@ -24,6 +25,7 @@ _COMMAND_TIMEOUT_S = 3600
 _KILL_TIMEOUT_S = 10
 _SHOWN_LINES = 20
 _READ_BYTES = 1 << 20
+_MFD_CLOEXEC = 1
 # These would let the installer see the caller's packages, or install elsewhere.
 _DROPPED_VARIABLES = ("PYTHONPATH", "PIP_TARGET", "PIP_PREFIX", "PIP_ROOT", "PIP_PYTHON")
 
@@ -74,8 +76,8 @@ class Installer:
         """`lines` are the command's input. They may contain passwords, so they are neither arguments nor on a disk."""
         variables = {name: value for name, value in (os.environ | environment.activated(secrets)).items() if name not in _DROPPED_VARIABLES}
         with (
-            open(os.memfd_create("requirements"), "w+b") as source,
-            open(os.memfd_create("log"), "w+b") as log,
+            open(_memory_file(), "w+b") as source,
+            open(_memory_file(), "w+b") as log,
             # Inside the environment, so that it is removed with the rest of a killed build.
             tempfile.TemporaryDirectory(dir=environment.venv, ignore_cleanup_errors=True) as scratch,
             environment.launching(self._points) as (prefix, held),
@@ -112,6 +114,14 @@ class Installer:
             lifeline.cut()
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(_KILL_TIMEOUT_S)
+
+
+def _memory_file() -> int:
+    """Interpreters that were built for an old glibc, such as conda's, lack `os.memfd_create`."""
+    descriptor: int = ctypes.CDLL(None, use_errno=True).memfd_create(b"atoll-build", _MFD_CLOEXEC)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
 
 
 def _has_recent_pip() -> bool:

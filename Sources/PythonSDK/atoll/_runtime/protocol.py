@@ -6,7 +6,6 @@ import socket
 import threading
 import traceback
 from dataclasses import dataclass, field, replace
-from multiprocessing import reduction
 from multiprocessing.connection import Connection
 from typing import Any, TypeAlias
 
@@ -200,6 +199,9 @@ class Channel:
 
     def __init__(self, descriptor: int) -> None:
         self._connection = Connection(descriptor)
+        # For passing descriptors. After `socket.setdefaulttimeout`, a new socket is non-blocking.
+        self._socket = socket.socket(fileno=os.dup(descriptor))
+        self._socket.setblocking(True)
         self._lock = threading.Lock()
 
     def fileno(self) -> int:
@@ -211,8 +213,7 @@ class Channel:
             try:
                 self._connection.send(message)
                 if isinstance(message, Call) and message.descriptor is not None:
-                    with self._as_socket() as channel:
-                        reduction.sendfds(channel, [message.descriptor])
+                    socket.send_fds(self._socket, [b"\0"], [message.descriptor])
             except OSError:
                 return
 
@@ -221,10 +222,10 @@ class Channel:
         try:
             message = self._connection.recv()
             if isinstance(message, Call) and message.descriptor is not None:
-                with self._as_socket() as channel:
-                    (descriptor,) = reduction.recvfds(channel, 1)
-                os.set_inheritable(descriptor, False)
-                return replace(message, descriptor=descriptor)
+                if not (descriptors := socket.recv_fds(self._socket, 1, 1)[1]):
+                    return None
+                os.set_inheritable(descriptors[0], False)
+                return replace(message, descriptor=descriptors[0])
             return message
         except (EOFError, OSError):
             return None
@@ -232,9 +233,4 @@ class Channel:
     def close(self) -> None:
         with self._lock:
             self._connection.close()
-
-    def _as_socket(self) -> socket.socket:
-        duplicate = socket.socket(fileno=os.dup(self.fileno()))
-        # After `socket.setdefaulttimeout`, the constructor makes the channel non-blocking.
-        duplicate.setblocking(True)
-        return duplicate
+            self._socket.close()

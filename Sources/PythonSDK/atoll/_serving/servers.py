@@ -105,10 +105,18 @@ def start(web: Web, target: Callable[..., Any], parameters: Sequence[str], threa
     if not callable(application):
         raise InvalidError(f"{target.__name__} returned {type(application).__name__}; it must return its {web.kind.upper()} application")
     if web.kind == "wsgi":
-        application = _unsupported.optional("a2wsgi", "serve a WSGI application").WSGIMiddleware(application, workers=threads)
+        application = _from_wsgi(application, threads)
     server = _Uvicorn(application, parameters)
     wait(server.start())
     return server
+
+
+def _from_wsgi(application: Callable[..., Any], threads: int) -> Any:
+    def call(request: dict[str, Any], start_response: object) -> Any:
+        # Without this, Flask treats a chunked body as empty.
+        return application({**request, "wsgi.input_terminated": True}, start_response)
+
+    return _unsupported.optional("a2wsgi", "serve a WSGI application").WSGIMiddleware(call, workers=threads)
 
 
 def _route(web: Web, target: Callable[..., Any]) -> Any:
