@@ -19,7 +19,7 @@ import Testing
         var buffer = attachment.encoded()
         #expect(Array(buffer: buffer) == chunks.flatMap(\.xdrBytes))
         #expect(attachment.bytes == buffer.readableBytes)
-        let read = chunks.map { buffer.readChunk($0.reference) }
+        let read = chunks.map { buffer.readChunk($0.reference)?.copy }
         #expect(read == chunks)
     }
 

@@ -137,8 +137,8 @@ extension ChunkStore {
     package func retainInReadCache(_ groups: [GroupID]) { for id in options.readCache?.retain(Set(groups)) ?? [] { cache.remove(id) } }
 
     /// As `load`, and also finds a chunk in the read cache.
-    func loadForReading(_ id: ChunkID) throws(StorageError) -> [UInt8] {
-        do throws(StorageError) { return try load(id) } catch {
+    func loadForReading(_ id: ChunkID, isScan: Bool = false) throws(StorageError) -> [UInt8] {
+        do throws(StorageError) { return try load(id, isScan: isScan) } catch {
             guard let readCache = options.readCache else { throw error }
             if case .missingChunk = error, let bytes = cache.look(id) { return bytes }
             guard let chunk = readCache.read(id) else { throw error }

@@ -15,10 +15,12 @@ struct ContentReader: Sendable {
 
     /// What is read by one thread, at least.
     private static let partBytes: UInt64 = 256 << 10
+    /// A read of this length is part of a scan, whose chunks are not worth a copy into the cache.
+    private static let scanBytes = 512 << 10
 
     let store: ChunkStore
-    /// How many share a long read, at most.
-    var threads = min(4, ProcessInfo.processInfo.activeProcessorCount)
+    /// The most threads that share a long read. Several reads are usually in flight, so one does not get all processors.
+    var threads = min(4, max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
 
     /// Where all of it is in memory; does not wait for a disk.
     func kept(_ extents: [Extent], at offset: UInt64, _ length: UInt32) -> ByteBuffer? {
@@ -58,7 +60,8 @@ struct ContentReader: Sendable {
         let groups = Self.groupedByChunk(extents, offset, offset + UInt64(out.count))
         if groups.contains(where: { $0.count > 1 }) { return try read(groups, at: offset, into: out) }
         let parts = parts(extents, offset, offset + UInt64(out.count))
-        guard parts.count > 1 else { return try store.read(extents, at: offset, into: out) }
+        let isScan = out.count >= Self.scanBytes
+        guard parts.count > 1 else { return try store.read(extents, at: offset, into: out, isScan: isScan) }
         let results = Mutex([Result<[ChunkReference], StorageError>](repeating: .success([]), count: parts.count))
         // Each thread writes to a part of its own, and all are over before this returns.
         nonisolated(unsafe) let out = out
@@ -66,7 +69,9 @@ struct ContentReader: Sendable {
             let (start, end) = (Int(parts[index].lowerBound - offset), Int(parts[index].upperBound - offset))
             let part = UnsafeMutableRawBufferPointer(rebasing: out[start..<end])
             let result: Result<[ChunkReference], StorageError>
-            do throws(StorageError) { result = .success(try store.read(extents, at: parts[index].lowerBound, into: part)) } catch {
+            do throws(StorageError) {
+                result = .success(try store.read(extents, at: parts[index].lowerBound, into: part, isScan: isScan))
+            } catch {
                 result = .failure(error)
             }
             results.withLock { $0[index] = result }

@@ -33,13 +33,13 @@ extension StoredChunk {
 
 extension ByteBuffer {
     /// Nil if the next bytes are not a stored form of `reference`. The store verifies the content.
-    mutating func readChunk(_ reference: ChunkReference) -> StoredChunk? {
+    mutating func readChunk(_ reference: ChunkReference) -> ReceivedChunk? {
         let expected = reference.xdrBytes
         guard readBytes(length: expected.count) == expected,
             let number = readInteger(as: UInt32.self), let codec = UInt8(exactly: number).flatMap(ChunkCodec.init(rawValue:)),
-            let length = readInteger(as: UInt32.self), let payload = readBytes(length: Int(length)),
-            readSlice(length: -payload.count & 3) != nil
+            let length = readInteger(as: UInt32.self), let payload = readSlice(length: Int(length)),
+            readSlice(length: -payload.readableBytes & 3) != nil
         else { return nil }
-        return StoredChunk(reference: reference, codec: codec, payload: payload)
+        return ReceivedChunk(reference: reference, codec: codec, payload: SharedBytes(payload))
     }
 }

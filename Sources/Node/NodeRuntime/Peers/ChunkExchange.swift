@@ -282,20 +282,20 @@ final class ChunkExchange: Sendable {
     ) -> Bool {
         guard var bytes = attachment else { return chunks.isEmpty }
         do {
-            var copies: [StoredChunk] = []
+            var copies: [ReceivedChunk] = []
             for chunk in chunks {
                 guard let stored = bytes.readChunk(chunk) else {
                     logger.warning("a peer sent a malformed chunk", metadata: ["chunk": "\(chunk)"])
                     return false
                 }
                 if let group = cached.chunks.first(where: { $0.id == chunk.id })?.group {
-                    try store.putInReadCache(stored, for: group, isNear: cached.isNear)
+                    try store.putInReadCache(stored.copy, for: group, isNear: cached.isNear)
                 } else {
                     copies.append(stored)
                 }
             }
             // Hashes are checked there; they go to the disk as they came, compressed once.
-            if let readable { try store.putForReaders(copies, readable: readable) } else { try store.put(copies) }
+            if let readable { try store.putForReaders(copies.map(\.copy), readable: readable) } else { try store.put(received: copies) }
             return true
         } catch {
             // The failing uploads are logged already.

@@ -13,7 +13,7 @@ final class DirectBlocks {
     deinit { memory.deallocate() }
 
     /// In huge pages where the system has some: of small ones a request to the disk takes only so many, and each is pinned by itself.
-    private static func allocate(_ count: Int) -> UnsafeMutableRawBufferPointer {
+    static func allocate(_ count: Int) -> UnsafeMutableRawBufferPointer {
         let huge = 2 << 20
         let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: (count + huge - 1) / huge * huge, alignment: huge)
         madvise(memory.baseAddress, memory.count, MADV_HUGEPAGE)

@@ -47,6 +47,8 @@ package protocol OpenFile: AnyObject, Sendable {
     func size() throws(StorageError) -> UInt64
     /// Reads until `out` is full or the file ends; the count of bytes read.
     func read(at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError) -> Int
+    /// Fills `out` without the page cache, if that is possible and worthwhile. Otherwise returns false.
+    func readDirect(at offset: UInt64, into out: UnsafeMutableRawBufferPointer) -> Bool
     /// Writes all the parts one after the other from `offset` on. After an error any number of bytes
     /// may have been written.
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError)
@@ -60,6 +62,7 @@ package protocol OpenFile: AnyObject, Sendable {
 }
 
 extension OpenFile {
+    package func readDirect(at offset: UInt64, into out: UnsafeMutableRawBufferPointer) -> Bool { false }
     package func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) { try write([blocks], at: offset) }
 }
 
@@ -111,15 +114,21 @@ extension FileSystem {
 final class File: Sendable {
     let path: String
     private let handle: any OpenFile
+    private let readsDirectly: Bool
 
-    init(_ path: String, _ handle: any OpenFile) {
+    init(_ path: String, _ handle: any OpenFile, readsDirectly: Bool = false) {
         self.path = path
         self.handle = handle
+        self.readsDirectly = readsDirectly
     }
+
+    /// The same file, for reads that should not fill the page cache.
+    var direct: File { File(path, handle, readsDirectly: true) }
 
     func size() throws(StorageError) -> UInt64 { try handle.size() }
     func read(at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError) -> Int {
-        try handle.read(at: offset, into: out)
+        if readsDirectly, handle.readDirect(at: offset, into: out) { return out.count }
+        return try handle.read(at: offset, into: out)
     }
     func write(_ parts: [UnsafeRawBufferPointer], at offset: UInt64) throws(StorageError) { try handle.write(parts, at: offset) }
     func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {

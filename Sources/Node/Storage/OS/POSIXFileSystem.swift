@@ -58,6 +58,7 @@ package struct POSIXFileSystem: FileSystem {
 private final class POSIXFile: OpenFile {
     private let path: String
     private let descriptor: Int32
+    private let access: Int32
     /// The same file with O_DIRECT, once that was wanted; negative where the file system does not take it.
     private let direct = Mutex<Int32?>(nil)
 
@@ -71,6 +72,7 @@ private final class POSIXFile: OpenFile {
         descriptor = Glibc.open(path, flags, 0o640)
         guard descriptor >= 0 else { throw SystemCall.error("open", path, errno) }
         self.path = path
+        access = flags & O_ACCMODE
     }
 
     deinit {
@@ -118,16 +120,25 @@ private final class POSIXFile: OpenFile {
         }
     }
 
-    func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {
-        let direct = direct.withLock { direct -> Int32 in
+    private var directDescriptor: Int32 {
+        direct.withLock { direct -> Int32 in
             if let direct { return direct }
             // A larger page would be shared with blocks that are being read.
             guard getpagesize() == DirectBlocks.size else { return -1 }
-            let opened = Glibc.open("/proc/self/fd/\(descriptor)", O_WRONLY | O_CLOEXEC | atoll_open_direct)
+            let opened = Glibc.open("/proc/self/fd/\(descriptor)", access | O_CLOEXEC | atoll_open_direct)
             // Where descriptors are short there may be one the next time.
             if opened >= 0 || errno != EMFILE && errno != ENFILE { direct = opened }
             return opened
         }
+    }
+
+    func readDirect(at offset: UInt64, into out: UnsafeMutableRawBufferPointer) -> Bool {
+        let direct = directDescriptor
+        return direct >= 0 && DirectReader.shared.read(direct, at: offset, into: out)
+    }
+
+    func writeDirect(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(StorageError) {
+        let direct = directDescriptor
         let written = direct < 0 ? 0 : pwrite(direct, blocks.baseAddress, blocks.count, off_t(offset))
         // EINVAL: the disk wants larger blocks.
         guard written >= 0 || errno == EINVAL || errno == EINTR else { throw SystemCall.error("write", path, errno) }

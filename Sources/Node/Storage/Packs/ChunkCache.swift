@@ -18,9 +18,11 @@ final class ChunkCache: @unchecked Sendable {
 
     func get(_ id: ChunkID) -> [UInt8]? {
         if let bytes = look(id) { return bytes }
-        monitor.withLock { misses += 1 }
+        countMisses(1)
         return nil
     }
+
+    func countMisses(_ count: Int) { monitor.withLock { misses += UInt64(count) } }
 
     /// For those who ask again where it is not there: that is no miss yet.
     func look(_ id: ChunkID) -> [UInt8]? {

@@ -30,7 +30,8 @@ extension ChunkIndex {
     /// Adds rows; a chunk that has one already keeps it, and the new frame is dead, or (`replacing`) takes the new one.
     /// Each pack's covered length moves to the end of the last row given here, or to `lengths`.
     func add(
-        _ rows: [(id: ChunkID, location: ChunkLocation)], lengths: [UInt64: UInt64] = [:], replacing: Bool = false
+        _ rows: [(id: ChunkID, location: ChunkLocation)], lengths: [UInt64: UInt64] = [:], replacing: Bool = false,
+        checksums known: [(id: ChunkID, value: UInt64)] = []
     ) throws(StorageError) {
         monitor.lock()
         defer { monitor.unlock() }
@@ -53,6 +54,7 @@ extension ChunkIndex {
                 release.bind(1, id)
                 try release.run()
             }
+            try checksums.add(known)
             try apply(deltas)
         }
     }

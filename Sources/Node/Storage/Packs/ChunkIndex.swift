@@ -52,6 +52,7 @@ final class ChunkIndex: @unchecked Sendable {
 
     let monitor = Monitor()
     let database: SQLiteDatabase
+    let checksums: ChecksumTable
     let select: SQLiteStatement
     let insert: SQLiteStatement
     let remove: SQLiteStatement
@@ -85,6 +86,7 @@ final class ChunkIndex: @unchecked Sendable {
         try database.execute(Self.schema)
         try database.execute("PRAGMA user_version=\(Self.version)")
         self.database = database
+        checksums = try ChecksumTable(database)
         select = try database.prepare("SELECT pack, offset, stored, raw, codec FROM chunks WHERE id = ?1")
         insert = try database.prepare("INSERT INTO chunks VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT(id) DO NOTHING")
         remove = try database.prepare("DELETE FROM chunks WHERE id = ?1 RETURNING pack, offset, stored, raw, codec")
@@ -129,6 +131,10 @@ final class ChunkIndex: @unchecked Sendable {
             found.append(try select.step() ? location(select) : nil)
         }
         return found
+    }
+
+    func checksum(_ id: ChunkID) throws(StorageError) -> UInt64? {
+        try monitor.withLock { () throws(StorageError) in try checksums.lookup(id) }
     }
 
     /// Where a chunk that was set apart lies.

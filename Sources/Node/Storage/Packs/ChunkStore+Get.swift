@@ -24,10 +24,12 @@ extension ChunkStore {
         }
     }
 
-    /// The raw bytes, verified against their hash if they come from the disk. Throws `.missingChunk` or `.corruptChunk`.
-    package func get(_ id: ChunkID) throws(StorageError) -> [UInt8] {
+    /// The raw bytes, verified if they come from the disk. Throws `.missingChunk` or `.corruptChunk`.
+    package func get(_ id: ChunkID) throws(StorageError) -> [UInt8] { try get(id, isScan: false) }
+
+    func get(_ id: ChunkID, isScan: Bool) throws(StorageError) -> [UInt8] {
         if let cached = cache.get(id) { return cached }
-        let bytes = try loadForReading(id)
+        let bytes = try loadForReading(id, isScan: isScan)
         cache.put(id, bytes)
         return bytes
     }
@@ -41,8 +43,8 @@ extension ChunkStore {
         }.isEmpty
     }
 
-    /// Reads and verifies a chunk, past the cache.
-    func load(_ id: ChunkID) throws(StorageError) -> [UInt8] {
+    /// Reads and verifies a chunk, past the cache. With `byHash`, a matching checksum is not enough.
+    func load(_ id: ChunkID, byHash: Bool = false, isScan: Bool = false) throws(StorageError) -> [UInt8] {
         // Compaction may move a chunk between look-up and open: then the second look-up finds it.
         for _ in 0..<4 {
             guard let location = try locate(id) else {
@@ -50,15 +52,24 @@ extension ChunkStore {
                 if let bytes = try? readAgain(id, pack: place.pack, offset: place.offset) { return bytes }
                 throw .corruptChunk(id, path: files.path(place.pack), offset: place.offset, what: "its data is corrupt")
             }
-            guard let file = try reader(location.pack) else { continue }
+            guard let (file, checksum) = try source(of: id, at: location, isScan: isScan) else { continue }
             do throws(StorageError) {
-                return try read(id, at: location, in: file)
+                return try read(id, at: location, in: file, checksum: byHash ? nil : checksum)
             } catch {
                 // Compaction may also move the chunk and truncate its pack during the read.
                 guard case .corruptChunk = error, let moved = try locate(id), !moved.isSame(as: location) else { throw error }
             }
         }
         throw .missingChunk(id)
+    }
+
+    /// The chunk's pack, and the checksum that may verify it there. Bytes from a bucket have none, because others can write to it.
+    func source(of id: ChunkID, at location: ChunkLocation, isScan: Bool) throws(StorageError) -> (file: File, checksum: UInt64?)? {
+        guard let file = try reader(location.pack) else { return nil }
+        guard ChecksumTable.covers(Int(location.rawLength)), file.path == files.path(location.pack) else { return (file, nil) }
+        // The kernel's readahead serves the short chunks of patches and batches better.
+        let isDirect = isScan && options.directBytes != nil && location.rawLength > 64 << 10
+        return (isDirect ? file.direct : file, try? index.checksum(id))
     }
 
     /// Reads a quarantined chunk at its old place and stores it again if it is intact. A read error can be transient, and this
@@ -78,8 +89,10 @@ extension ChunkStore {
 
     static let unreadable = "the disk cannot read it"
 
-    /// Reads the payload and proves it by its hash; what fails is set apart, so that a good copy can be put.
-    private func read(_ id: ChunkID, at location: ChunkLocation, in file: File, mayBeCached: Bool = true) throws(StorageError) -> [UInt8] {
+    /// Reads and verifies the payload. A corrupt chunk is quarantined, so that an intact copy can be stored.
+    private func read(_ id: ChunkID, at location: ChunkLocation, in file: File, checksum: UInt64? = nil, mayBeCached: Bool = true)
+        throws(StorageError) -> [UInt8]
+    {
         let start = location.offset + UInt64(ChunkFrame.headerSize)
         var problem: String?
         var raw: [UInt8] = []
@@ -103,7 +116,10 @@ extension ChunkStore {
                 if raw.count != Int(location.rawLength) { problem = "its bytes do not decompress" }
             }
         }
-        if problem == nil, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id { problem = "its data does not match its hash" }
+        let isIntact = checksum != nil && checksum == raw.withUnsafeBytes(CRC64.checksum)
+        if problem == nil, !isIntact, options.mutant != .packChecksumIgnored, SHA256.hash(raw) != id {
+            problem = "its data does not match its hash"
+        }
         guard let problem else { return raw }
         if mayBeCached, let original = uncachedReader(location.pack) { return try read(id, at: location, in: original, mayBeCached: false) }
         try setApart(id, at: location, because: problem)
@@ -151,11 +167,14 @@ extension ChunkStore {
     }
 
     /// Verifies chunks in the order of their names, about `budget` raw bytes of them, going on where the
-    /// last call stopped. Call it at the rate that the disk can spare.
+    /// last call stopped. Call it at the rate that the disk can spare. It verifies hashes, and records missing checksums.
     package func scrub(budget: Int) throws(StorageError) -> ScrubStep {
         compactor.lock()
         defer { compactor.unlock() }
         var step = ScrubStep()
+        var learned: [(id: ChunkID, value: UInt64)] = []
+        // A full disk must not stop the scrub; the next round tries again.
+        defer { if !learned.isEmpty { try? index.add([], checksums: learned) } }
         while step.bytes < budget {
             let rows = try index.rows(after: scrubCursor, limit: 32)
             guard !rows.isEmpty else {
@@ -169,7 +188,11 @@ extension ChunkStore {
                 step.bytes += Int(location.rawLength)
                 do throws(StorageError) {
                     // A bucket scrubs its own objects, and downloads cost money.
-                    if bucket?[location.pack] == nil { _ = try load(id) }
+                    if bucket?[location.pack] == nil, let checksum = try load(id, byHash: true).withUnsafeBytes(ChecksumTable.checksum),
+                        (try? index.checksum(id)) != checksum
+                    {
+                        learned.append((id, checksum))
+                    }
                 } catch {
                     guard case .corruptChunk(_, let path, let offset, let what) = error else {
                         if case .missingChunk = error { continue }

@@ -7,11 +7,14 @@ extension ChunkStore {
         let id: ChunkID
         let head: [UInt8]
         let payload: UnsafeRawBufferPointer
+        private(set) var checksum: UInt64?
 
-        init(id: ChunkID, codec: ChunkCodec, rawLength: Int, payload: UnsafeRawBufferPointer) {
+        /// `raw` must match `id`.
+        init(id: ChunkID, codec: ChunkCodec, raw: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer) {
             var head = [UInt8](repeating: 0, count: ChunkFrame.headerSize)
-            head.withUnsafeMutableBytes { ChunkFrame.writeHeader(into: $0, codec: codec, rawLength: rawLength, id: id, payload: payload) }
+            head.withUnsafeMutableBytes { ChunkFrame.writeHeader(into: $0, codec: codec, rawLength: raw.count, id: id, payload: payload) }
             self.init(id: id, head: head, payload: payload)
+            checksum = ChecksumTable.checksum(ofVerified: raw)
         }
 
         init(id: ChunkID, head: [UInt8], payload: UnsafeRawBufferPointer) {
@@ -66,7 +69,7 @@ extension ChunkStore {
             guard tickets[id] == nil else { continue }
             let compressed = borrowed[borrowed.count - 1].compress(bytes)
             frames.append(
-                NewFrame(id: id, codec: compressed == nil ? .stored : .zstd, rawLength: bytes.count, payload: compressed ?? bytes))
+                NewFrame(id: id, codec: compressed == nil ? .stored : .zstd, raw: bytes, payload: compressed ?? bytes))
             if compressed != nil { borrowed.append(compressors.borrow()) }
         }
         // The system need not keep what the cache has as it is, for readers and for other nodes.
@@ -123,7 +126,7 @@ extension ChunkStore {
         guard !new.isEmpty else { return found.map { ($0!, false) } }
         let ticket = try write(new, isDirect: isDirect) { id, location in
             pending[id] = PendingChunk(location: location, sequence: appended)
-            unindexed.append(UnindexedRow(id: id, location: location, sequence: appended))
+            unindexed.append(UnindexedRow(id: id, location: location, sequence: appended, checksum: new.first { $0.id == id }?.checksum))
         }
         return found.map { ($0 ?? ticket, $0 == nil) }
     }

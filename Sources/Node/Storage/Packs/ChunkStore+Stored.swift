@@ -29,9 +29,29 @@ package struct StoredChunk: Hashable, Sendable, XDRCodable {
     }
 }
 
+/// A `StoredChunk` that is still in the message that brought it.
+package struct ReceivedChunk: Sendable {
+    package let reference: ChunkReference
+    let codec: ChunkCodec
+    let payload: SharedBytes
+
+    package init(reference: ChunkReference, codec: ChunkCodec, payload: SharedBytes) {
+        (self.reference, self.codec, self.payload) = (reference, codec, payload)
+    }
+
+    init(_ chunk: StoredChunk) { self.init(reference: chunk.reference, codec: chunk.codec, payload: SharedBytes(chunk.payload)) }
+
+    package var copy: StoredChunk { StoredChunk(reference: reference, codec: codec, payload: payload.array) }
+}
+
 extension ChunkStore {
-    /// A chunk in its stored form, proved: compressed bytes by the checksum of their frame, as whoever takes them in proves
-    /// the name after decompressing; others by their name, as they came into the cache or are read.
+    /// Chunks that are hashed in one call, and appended in one.
+    static let hashedTogether = 8
+    /// A received batch of more bytes is bulk data, which would only displace other data from the page cache.
+    private static let directBatchBytes = 1 << 20
+
+    /// A chunk in its stored form. Compressed bytes are verified only by their frame's checksum, because the receiver hashes them
+    /// after decompressing. Other bytes are verified as in any read.
     package func getStored(_ id: ChunkID) throws(StorageError) -> StoredChunk {
         for _ in 0..<4 {
             guard let location = try locate(id), location.codec == .zstd, options.mutant != .packChecksumIgnored else { break }
@@ -53,22 +73,38 @@ extension ChunkStore {
     /// Takes in a chunk that another node had stored. Throws `.invalid` where it is not the chunk that it claims to be.
     package func stage(_ chunk: StoredChunk) throws(StorageError) -> StagedChunk {
         if let ticket = try known(chunk.reference.id) { return StagedChunk(reference: chunk.reference, ticket: ticket, isNew: false) }
-        _ = try proved(chunk)
-        return try stage(proved: chunk)
+        return try append([ReceivedChunk(chunk)], verified: [SharedBytes(try proved(chunk))])[0]
     }
 
-    private func stage(proved chunk: StoredChunk) throws(StorageError) -> StagedChunk {
-        let (ticket, isNew) = try chunk.payload.withBytes { payload throws(StorageError) in
-            try append([NewFrame(id: chunk.reference.id, codec: chunk.codec, rawLength: Int(chunk.reference.length), payload: payload)])[0]
-        }
-        return StagedChunk(reference: chunk.reference, ticket: ticket, isNew: isNew)
+    /// The chunks must differ. `raw` has their verified content.
+    private func append(_ chunks: [ReceivedChunk], verified raw: [SharedBytes], isDirect: Bool = false) throws(StorageError)
+        -> [StagedChunk]
+    {
+        let appended = try (raw + chunks.map(\.payload)).withMemories { memories in
+            let frames = chunks.enumerated().map { place, chunk in
+                NewFrame(id: chunk.reference.id, codec: chunk.codec, raw: memories[place], payload: memories[chunks.count + place])
+            }
+            return Result { () throws(StorageError) in try append(frames, isDirect: isDirect) }
+        }.get()
+        return zip(chunks, appended).map { StagedChunk(reference: $0.reference, ticket: $1.ticket, isNew: $1.isNew) }
     }
 
-    /// Takes in a batch with one sync; durable on return. Where it throws, some of them may have been stored.
-    package func put(_ batch: [StoredChunk]) throws(StorageError) {
+    package func put(_ batch: [StoredChunk]) throws(StorageError) { try put(received: batch.map(ReceivedChunk.init)) }
+
+    /// Verifies and stores a batch with one sync; durable on return. If it throws, some chunks may have been stored.
+    package func put(received batch: [ReceivedChunk]) throws(StorageError) {
         var last = StageTicket.durable
-        // All tickets count, not the last one alone: that may be of a chunk which was there already.
-        for chunk in batch { last = try last.merged(with: try stage(chunk).ticket) }
+        var (new, seen): ([ReceivedChunk], Set<ChunkID>) = ([], [])
+        for chunk in batch where seen.insert(chunk.reference.id).inserted {
+            // A known chunk may not be durable yet.
+            if let ticket = try known(chunk.reference.id) { last = try last.merged(with: ticket) } else { new.append(chunk) }
+        }
+        // With a bucket, the upload is about to read them again.
+        let isDirect = options.directBytes != nil && bucket == nil && new.map(\.payload).byteCount > Self.directBatchBytes
+        for start in stride(from: 0, to: new.count, by: Self.hashedTogether) {
+            let group = Array(new[start...].prefix(Self.hashedTogether))
+            for staged in try append(group, verified: try verify(group), isDirect: isDirect) { last = try last.merged(with: staged.ticket) }
+        }
         try sync(through: last)
     }
 
@@ -77,42 +113,55 @@ extension ChunkStore {
     /// are not what they claim to be. Where it throws after that, what the cache holds is still right.
     package func putForReaders(_ batch: [StoredChunk], readable: () -> Void) throws(StorageError) {
         var isHeld = true
+        var verified: [SharedBytes] = []
         for chunk in batch {
             let raw = try proved(chunk)
+            verified.append(SharedBytes(raw))
             if !cache.put(chunk.reference.id, raw) { isHeld = false }
         }
         if isHeld { readable() }
         var last = StageTicket.durable
         // A chunk in an unreachable bucket is stored already, and must not wait for space in the backlog.
-        for chunk in batch where !isCold([chunk.reference.id], usingMemory: false) {
-            last = try last.merged(with: try stage(proved: chunk).ticket)
+        for (chunk, raw) in zip(batch, verified) where !isCold([chunk.reference.id], usingMemory: false) {
+            last = try last.merged(with: try append([ReceivedChunk(chunk)], verified: [raw])[0].ticket)
         }
         if !isHeld { readable() }
         try sync(through: last)
     }
 
-    /// The raw bytes of a chunk that came from elsewhere, proved by its name.
+    /// The raw bytes of a chunk from another node, verified by their hash.
     func proved(_ chunk: StoredChunk) throws(StorageError) -> [UInt8] {
-        let length = Int(chunk.reference.length)
-        guard length <= ChunkPolicy.largestChunk else {
-            throw .tooLarge(what: "a chunk", size: length, limit: ChunkPolicy.largestChunk)
-        }
-        guard chunk.payload.count <= length, let raw = raw(of: chunk), SHA256.hash(raw) == chunk.reference.id else {
-            throw .invalid(operation: "put of a received chunk", what: "the data does not match chunk \(chunk.reference.id.hex)")
+        let raw = try decompressed(ReceivedChunk(chunk)) ?? chunk.payload
+        guard SHA256.hash(raw) == chunk.reference.id else { throw Self.mismatch(chunk.reference) }
+        return raw
+    }
+
+    /// As `proved`, for up to `hashedTogether` chunks.
+    private func verify(_ chunks: [ReceivedChunk]) throws(StorageError) -> [SharedBytes] {
+        let raw = try chunks.map { chunk throws(StorageError) in try decompressed(chunk).map { SharedBytes($0) } ?? chunk.payload }
+        for (chunk, hash) in zip(chunks, raw.withMemories(SHA256.hash(each:))) where hash != chunk.reference.id {
+            throw Self.mismatch(chunk.reference)
         }
         return raw
     }
 
-    /// Nil where the bytes do not decompress to the length claimed.
-    private func raw(of chunk: StoredChunk) -> [UInt8]? {
+    /// Nil if the payload is not compressed. Throws unless the raw bytes have the announced length.
+    private func decompressed(_ chunk: ReceivedChunk) throws(StorageError) -> [UInt8]? {
         let length = Int(chunk.reference.length)
-        guard chunk.codec == .zstd else { return chunk.payload.count == length ? chunk.payload : nil }
+        guard length <= ChunkPolicy.largestChunk else { throw .tooLarge(what: "a chunk", size: length, limit: ChunkPolicy.largestChunk) }
+        if chunk.codec == .stored, chunk.payload.count == length { return nil }
+        guard chunk.codec == .zstd, chunk.payload.count <= length else { throw Self.mismatch(chunk.reference) }
         let compressor = compressors.borrow()
         defer { compressors.giveBack(compressor) }
         let raw = [UInt8](unsafeUninitializedCapacity: length) { buffer, count in
             let out = UnsafeMutableRawBufferPointer(UnsafeMutableBufferPointer(rebasing: buffer[..<length]))
-            count = chunk.payload.withUnsafeBytes { compressor.decompress($0, into: out) } ? length : 0
+            count = chunk.payload.withMemory { compressor.decompress($0, into: out) } ? length : 0
         }
-        return raw.count == length ? raw : nil
+        guard raw.count == length else { throw Self.mismatch(chunk.reference) }
+        return raw
+    }
+
+    private static func mismatch(_ chunk: ChunkReference) -> StorageError {
+        .invalid(operation: "put of a received chunk", what: "the data does not match chunk \(chunk.id.hex)")
     }
 }

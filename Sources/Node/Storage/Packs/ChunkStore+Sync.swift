@@ -82,7 +82,8 @@ extension ChunkStore {
         guard !rows.isEmpty else { return }
         state.unlock()
         var failure: StorageError?
-        do throws(StorageError) { try index.add(rows.map { ($0.id, $0.location) }) } catch { failure = error }
+        let checksums = rows.compactMap { row in row.checksum.map { (id: row.id, value: $0) } }
+        do throws(StorageError) { try index.add(rows.map { ($0.id, $0.location) }, checksums: checksums) } catch { failure = error }
         state.lock()
         indexFailure = failure
         guard failure == nil else { return }

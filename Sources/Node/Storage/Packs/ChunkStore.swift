@@ -69,6 +69,7 @@ package final class ChunkStore: @unchecked Sendable {
         let id: ChunkID
         let location: ChunkLocation
         let sequence: UInt64
+        let checksum: UInt64?
     }
 
     let writer = Monitor()

@@ -21,8 +21,10 @@ final class CompressorPool: @unchecked Sendable {
 
 /// One thread's compressor and decompressor, with the buffer that they fill.
 final class Compressor {
-    /// Chunks whose sample shrinks by less than this share are stored as they are.
+    /// Chunks that shrink by less than this share are stored as they are.
     private static let worthwhile = 16
+    /// The same for the sample of a long chunk. 32-bit floats shrink by about 7 %, which is not worth decompressing at every read.
+    private static let sampleWorthwhile = 8
     private static let sampleSize = 16 << 10
     private static let sampleSlices = 4
 
@@ -73,7 +75,7 @@ final class Compressor {
             buffer.baseAddress!.advanced(by: index * slice).copyMemory(from: raw.baseAddress! + index * stride, byteCount: slice)
         }
         let size = ZSTD_compressCCtx(encoder, buffer.baseAddress! + Self.sampleSize, bound, buffer.baseAddress, Self.sampleSize, level)
-        return ZSTD_isError(size) == 0 && size <= Self.sampleSize - Self.sampleSize / Self.worthwhile
+        return ZSTD_isError(size) == 0 && size <= Self.sampleSize - Self.sampleSize / Self.sampleWorthwhile
     }
 
     /// Whether `stored` decompresses to exactly the bytes that fill `out`.

@@ -1,0 +1,168 @@
+import Chunks
+import Foundation
+import Primitives
+import Testing
+
+@testable import Storage
+
+/// Long reads, and the checksums that verify them.
+@Suite struct ScanTests {
+    private static let pack = "packs/0000000001.pack"
+    private let scratch: Scratch
+    private let bytes = Sample.random(1, 3 << 20)
+
+    init() throws { scratch = try Scratch() }
+
+    private func open() throws -> ChunkStore {
+        var options = ChunkStoreOptions()
+        options.cacheBytes = 0
+        return try ChunkStore(scratch.path, options: options)
+    }
+
+    private func write(_ bytes: [UInt8], to store: ChunkStore) throws -> [Extent] {
+        let ingest = ChunkIngest(store)
+        try ingest.feed(bytes)
+        return try ingest.finish()
+    }
+
+    private func scan(_ extents: [Extent], _ range: Range<Int>, _ store: ChunkStore) throws -> (bytes: [UInt8], missing: [ChunkReference]) {
+        var out = [UInt8](repeating: 7, count: range.count)
+        let missing = try out.withUnsafeMutableBytes { try store.read(extents, at: UInt64(range.lowerBound), into: $0, isScan: true) }
+        return (out, missing)
+    }
+
+    private func evictPages() {
+        let file = Glibc.open(scratch.path + "/" + Self.pack, O_RDONLY)
+        fsync(file)
+        posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED)
+        close(file)
+    }
+
+    /// Flips one bit of a chunk on the disk, and returns its new bytes.
+    @discardableResult private func corrupt(_ extent: Extent, in store: ChunkStore) throws -> [UInt8] {
+        let start = Int(try #require(try store.locate(extent.chunk.id)).offset) + ChunkFrame.headerSize
+        try scratch.flip(Self.pack, at: start + 1_000)
+        return Array(try scratch.bytes(Self.pack)[start..<start + Int(extent.length)])
+    }
+
+    @Test func theChecksumIsCRC64XZ() { #expect(Array("123456789".utf8).withUnsafeBytes(CRC64.checksum) == 0x995D_C9BB_DF19_39FA) }
+
+    @Test(arguments: [true, false]) func everyRangeReadsBack(isCached: Bool) throws {
+        let store = try open()
+        var expected = bytes + Sample.text(2, 600_000) + bytes.prefix(1 << 20)
+        var extents = try write(expected, to: store)
+        // A hole, and an extent that uses only the front of its chunk.
+        let (hole, cut) = (extents.remove(at: 2), extents[3])
+        extents[3] = Extent(offset: cut.offset, length: cut.length - 9, chunk: cut.chunk, chunkOffset: 0)
+        for range in [Int(hole.offset)..<Int(hole.end), Int(cut.end) - 9..<Int(cut.end)] {
+            expected.replaceSubrange(range, with: [UInt8](repeating: 0, count: range.count))
+        }
+        for range in [expected.indices, 1..<expected.count - 1, Int(extents[1].offset)..<Int(extents[5].end), 700_001..<700_002] {
+            if !isCached { evictPages() }
+            let read = try scan(extents, range, store)
+            #expect(read.missing == [] && SHA256.hash(read.bytes) == SHA256.hash(Array(expected[range])), "\(range)")
+        }
+        try store.close()
+    }
+
+    @Test(arguments: [true, false], [true, false]) func corruptionIsQuarantined(hasChecksums: Bool, isCached: Bool) throws {
+        let store = try open()
+        let extents = try write(bytes, to: store)
+        if !hasChecksums { try store.index.database.execute("DELETE FROM checksums") }
+        // The read covers the first of them only in part.
+        let bad = [extents[0], extents[4]]
+        for extent in bad { try corrupt(extent, in: store) }
+        if !isCached { evictPages() }
+        #expect(try scan(extents, 5_000..<bytes.count, store).missing == bad.map(\.chunk))
+        #expect(try Set(store.quarantined()) == Set(bad.map(\.chunk.id)))
+        #expect(try store.index.checksum(bad[0].chunk.id) == nil)
+        try store.close()
+    }
+
+    @Test(arguments: ["DROP TRIGGER drop_checksum; DROP TABLE checksums", "UPDATE checksums SET crc64 = 1"])
+    func theHashDecidesUntilAScrubRestoresTheChecksums(damage: String) throws {
+        let first = try open()
+        let extents = try write(bytes, to: first)
+        let checksum = try #require(try first.index.checksum(extents[1].chunk.id))
+        try first.index.database.execute(damage)
+        try first.close()
+        let store = try open()
+        #expect(try SHA256.hash(scan(extents, bytes.indices, store).bytes) == SHA256.hash(bytes))
+        #expect(try store.scrub(budget: 1 << 30).findings == [] && store.quarantined() == [])
+        #expect(try store.index.checksum(extents[1].chunk.id) == checksum)
+        try store.close()
+    }
+
+    @Test func aScrubFindsCorruptionThatMatchesTheChecksum() throws {
+        let store = try open()
+        let extent = try write(bytes, to: store)[1]
+        try store.index.add([], checksums: [(extent.chunk.id, try corrupt(extent, in: store).withUnsafeBytes(CRC64.checksum))])
+        #expect(try store.scrub(budget: 1 << 30).corrupt == [extent.chunk.id])
+        try store.close()
+    }
+
+    @Test func bytesFromABucketAreHashed() throws {
+        let store = try ChunkStore(scratch.path, options: Sample.store(in: TestBucket.make(), cacheBytes: 8 << 20))
+        let id = try store.put(Sample.random(3, 40_000)).id
+        try store.uploadAll()
+        let location = try #require(try store.locate(id))
+        #expect(try store.source(of: id, at: location, isScan: true)?.checksum != nil)
+        #expect(store.uncachedReader(location.pack) != nil)
+        #expect(try #require(try store.source(of: id, at: location, isScan: true)).checksum == nil)
+        try store.close()
+    }
+
+    @Test func scansRunBesideAppendsAndCompaction() throws {
+        let store = try open()
+        let (extents, hash) = (try write(bytes, to: store), SHA256.hash(bytes))
+        concurrently(3) { thread in
+            #expect(throws: Never.self) {
+                for round in 0..<(thread == 0 ? 3 : 20) as Range<UInt64> {
+                    if thread == 0 {
+                        try store.delete(write(Sample.random(10 + round, 5 << 20), to: store).map(\.chunk.id))
+                        for _ in 0..<8 { _ = try store.compact(budget: 1 << 20) }
+                    } else {
+                        #expect(try SHA256.hash(scan(extents, bytes.indices, store).bytes) == hash)
+                    }
+                }
+            }
+        }
+        #expect(try store.statistics().movedBytes > 0 && store.quarantined() == [])
+        try store.close()
+    }
+
+    @Test func aLargeReceivedBatchIsVerifiedAndSurvivesAKill() throws {
+        let store = try open()
+        let chunks = (0..<11 as Range<UInt64>).map { seed in
+            let payload = Sample.random(seed, 150_001)
+            return StoredChunk(reference: ChunkReference(id: SHA256.hash(payload), length: 150_001), codec: .stored, payload: payload)
+        }
+        var bad = chunks
+        bad[3].payload[77] ^= 1
+        #expect(throws: StorageError.self) { try store.put(bad) }
+        #expect(try store.has([chunks[3].reference.id]) == [false])
+        try store.put([chunks[0]] + chunks)
+        let killed = try scratch.copy()
+        try store.close()
+        let again = try ChunkStore(killed.path)
+        #expect(try again.openFindings == [] && again.statistics().chunks == 11)
+        for chunk in chunks { #expect(try again.getStored(chunk.reference.id) == chunk) }
+        try again.close()
+    }
+
+    @Test func dataThatIsScannedOftenGetsThePageCache() {
+        var history = DirectReader.History()
+        let small = (0..<3).map { _ in (0..<100).count { history.count(3, at: UInt64($0)) } }
+        let large = (0..<3).map { _ in (0..<5_000).count { history.count(4, at: UInt64($0)) } }
+        #expect(small == [0, 0, 100] && large == [0, 0, 0])
+    }
+
+    @Test func aSlowDiskGetsThePageCacheForAWhile() {
+        var gauge = DirectReader.Gauge()
+        let now = ContinuousClock.now
+        for _ in 0..<256 { gauge.record(1 << 20, in: .milliseconds(2), at: now) }
+        #expect(gauge.isFast(at: now))
+        for _ in 0..<128 { gauge.record(1 << 20, in: .milliseconds(30), at: now) }
+        #expect(!gauge.isFast(at: now + .seconds(299)) && gauge.isFast(at: now + .seconds(300)))
+    }
+}
