@@ -194,7 +194,7 @@ let package = Package(
             .lab, "StorageSimulation",
             ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
 
-        tool("Console", ["Primitives", "FileAPI", "APISchema"]),
+        tool("Console", ["CLinux", "Primitives", "FileAPI", "APISchema"]),
         module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport"]),
         tool(
             "LocalCluster",
@@ -214,7 +214,8 @@ let package = Package(
         tool(
             "MountHost",
             [
-                "CLinux", "CFuse", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount", "Console",
+                "CLinux", "CFuse", "Primitives", "Chunks", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount",
+                "Console",
                 "PacketRouter", "LocalCluster", "FileCommands",
             ]),
         tool(

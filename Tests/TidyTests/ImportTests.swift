@@ -51,7 +51,7 @@ import Testing
         ],
         "Comparison": ["Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation"],
         "StorageSimulation": ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"],
-        "Console": ["Primitives", "FileAPI", "APISchema"],
+        "Console": ["CLinux", "Primitives", "FileAPI", "APISchema"],
         "PacketRouter": ["CLinux", "Primitives", "Transport"],
         "LocalCluster": [
             "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console", "PacketRouter",
@@ -59,7 +59,8 @@ import Testing
         ],
         "FileCommands": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster"],
         "MountHost": [
-            "CLinux", "CFuse", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount", "Console",
+            "CLinux", "CFuse", "Primitives", "Chunks", "FileAPI", "APISchema", "FileService", "APIClient", "AtollClient", "FUSEMount",
+            "Console",
             "PacketRouter", "LocalCluster", "FileCommands",
         ],
         "CSIDriver": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", "MountHost"],

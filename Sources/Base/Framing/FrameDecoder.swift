@@ -7,9 +7,11 @@ package import NIOCore
 /// that much of it is there. After an error it gives nothing more; the connection is over.
 package struct FrameDecoder: Sendable {
     /// What is allocated for an attachment before it proves to be real.
-    static let firstStep = 256 << 10
+    static let firstStep = 1 << 20
 
     package var limits: FrameLimits
+    /// Allocates each attachment at its announced size, which saves a copy. For frames from an authenticated node.
+    package var trustsLengths = false
     private var failure: FrameError?
     private var prefix: [UInt8] = []
     /// Nil between frames. The parts of the frame in hand lie beside it and not in a struct of
@@ -80,7 +82,7 @@ package struct FrameDecoder: Sendable {
         let count = min(attachmentLength - present, input.readableBytes)
         guard count > 0, let slice = input.readSlice(length: count) else { return }
         if present == 0 {
-            attachment!.reserveCapacity(max(count, min(attachmentLength, Self.firstStep)))
+            attachment!.reserveCapacity(trustsLengths ? attachmentLength : max(count, min(attachmentLength, Self.firstStep)))
         } else if present + count > attachment!.capacity {
             attachment!.reserveCapacity(attachmentLength)
         }

@@ -29,7 +29,10 @@ final class OperationConnection: ChannelInboundHandler, @unchecked Sendable {
     private var heard = NIODeadline.now()
     private var checks: RepeatedTask?
 
-    init(_ loop: any EventLoop) { self.loop = loop }
+    init(_ loop: any EventLoop) {
+        self.loop = loop
+        decoder.trustsLengths = true
+    }
 
     var isOver: Bool { over.load(ordering: .relaxed) }
 

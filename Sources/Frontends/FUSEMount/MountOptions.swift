@@ -32,6 +32,9 @@ package struct MountOptions: Sendable {
     /// has a time of its own.
     var closingPatience = Duration.seconds(2)
 
+    /// Bytes that the kernel reads ahead, and around a page fault. A volume is near, so unused bytes cost little there.
+    package var kernelReadahead: Int { kind == .volume ? 2 << 20 : 1 << 20 }
+
     package init(kind: FilesystemKind, source: String) {
         self.kind = kind
         self.source = source

@@ -1,4 +1,5 @@
 import AtollClient
+import Chunks
 import Console
 import FUSEMount
 import Foundation
@@ -20,7 +21,9 @@ package struct MountCache: Sendable {
     func spool() -> JournalSpool? {
         guard spoolLimit > 0 else { return nil }
         let directories = [ProcessInfo.processInfo.environment["TMPDIR"], "/var/tmp"].compactMap { $0 }
-        for directory in directories { if let spool = JournalSpool(in: directory, limit: spoolLimit) { return spool } }
+        for directory in directories {
+            if let spool = JournalSpool(in: directory, limit: spoolLimit, checksum: CRC64.checksum) { return spool }
+        }
         Terminal.error("warning: no spool in /var/tmp (\(MountPoint.words)): large changes will not survive a node failure; set TMPDIR")
         return nil
     }

@@ -78,6 +78,7 @@ package struct MountRun: Sendable {
 
     /// `isGuarded` puts a `MountGuard` under the mount.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
+        Allocator.configure()
         let delegate = MountSessionDelegate()
         let tag = try await followedTag(found, connection)
         let (endpoint, nodes, version) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
@@ -119,7 +120,7 @@ package struct MountRun: Sendable {
             if let path = settings.record { unlink(LocalFiles.absolute(path)) }
             throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
-        point.readAhead(kibibytes: 1_024)
+        point.readAhead(kibibytes: options.kernelReadahead >> 10)
         let record = SharedRecord(
             MountRecord(
                 mountPoint: point.path, source: options.source, filesystem: found.id.description, region: endpoint.nodes.region,

@@ -30,8 +30,7 @@ package func runNode(configurationFile: String, readyFile: String?, endsWithInpu
 /// Runs a node with its HTTP server until it is told to end, then stops taking requests, hands over
 /// what it leads and leaves. Errors at the start end it at once, with one line.
 private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bool) async throws {
-    Allocator.keepBuffers()
-    Allocator.releaseFreePagesWhenIdle()
+    Allocator.configure()
     var logger = Logger(label: "atoll")
     logger[metadataKey: "node"] = "\(config.node.name)"
     logger[metadataKey: "region"] = "\(config.node.region)"

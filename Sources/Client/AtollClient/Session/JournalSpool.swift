@@ -8,10 +8,12 @@ import Synchronization
 /// Where a journal's content goes that is too much for memory: a file without a name (O_TMPFILE of open(2)), which ends with the process
 /// however that does. It is never synced: nobody reads it but this process.
 package final class JournalSpool: Sendable {
+    package typealias Checksum = @Sendable (UnsafeRawBufferPointer) -> UInt64
+
     struct Place: Sendable {
         let offset: Int64
         let length: Int
-        let hash: Digest
+        let checksum: UInt64
     }
 
     /// Bytes of its disk that are left to others.
@@ -21,16 +23,19 @@ package final class JournalSpool: Sendable {
 
     private let file: Int32
     private let limit: UInt64
+    private let checksum: Checksum
     /// All work on the file, in order: a place is not used again before its hole is made.
     private let queue = DispatchQueue(label: "atoll.mount.spool")
     private let extent = Mutex<(end: Int64, used: Int64)>((0, 0))
 
     /// Nil, with errno set, where the directory takes no such file. `limit`: bytes.
-    package init?(in directory: String, limit: UInt64) {
+    /// The default `checksum` is slow, but adds no system library to the programs that use this module.
+    package init?(in directory: String, limit: UInt64, checksum: Checksum? = nil) {
         let file = open(directory, Self.withoutName | O_RDWR | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else { return nil }
         self.file = file
         self.limit = limit
+        self.checksum = checksum ?? { UInt64(truncatingIfNeeded: SHA256.hash($0).hashValue) }
     }
 
     deinit { close(file) }
@@ -52,7 +57,7 @@ package final class JournalSpool: Sendable {
         return bytes.withUnsafeReadableBytes { bytes in
             guard pwrite(file, bytes.baseAddress, bytes.count, off_t(end)) == bytes.count else { return nil }
             extent.withLock { $0 = (end + room, used + room) }
-            return Place(offset: end, length: bytes.count, hash: SHA256.hash(bytes))
+            return Place(offset: end, length: bytes.count, checksum: checksum(bytes))
         }
     }
 
@@ -61,7 +66,9 @@ package final class JournalSpool: Sendable {
         await withCheckedContinuation { done in
             queue.async { [self] in
                 var bytes = [UInt8](repeating: 0, count: place.length)
-                let isSound = pread(file, &bytes, place.length, off_t(place.offset)) == place.length && SHA256.hash(bytes) == place.hash
+                let isSound =
+                    pread(file, &bytes, place.length, off_t(place.offset)) == place.length
+                    && bytes.withUnsafeBytes(checksum) == place.checksum
                 done.resume(returning: isSound ? ByteBuffer(bytes: bytes) : nil)
             }
         }

@@ -32,7 +32,7 @@ final class FrameHandler: ChannelInboundHandler {
     init(endpoint: any FrameEndpoint) { self.endpoint = endpoint }
 
     /// The hello has been agreed on: frames of full size may come.
-    func open(limits: FrameLimits) { decoder.limits = limits }
+    func open(limits: FrameLimits) { (decoder.limits, decoder.trustsLengths) = (limits, true) }
 
     // MARK: - Sending
 

@@ -1,17 +1,26 @@
 import CLinux
 import Foundation
 
-/// How a node wants its memory from the C library (mallopt(3)).
-enum Allocator {
+/// Configures malloc for a node or mount (mallopt(3)).
+package enum Allocator {
+    /// Only the first call has an effect.
+    package static func configure() { _ = configured }
+
+    private static let configured: Void = {
+        keepBuffers()
+        releaseFreePagesWhenIdle()
+    }()
+
     /// Keeps buffers of up to 4 MiB in the heap. By default the library maps and unmaps many of them, and the kernel clears each page
-    /// again. Each arena keeps a bounded amount for reuse, and there is one arena per processor.
-    static func keepBuffers() {
-        atoll_keep_buffers(8 << 20, 16 << 20, Int32(clamping: ProcessInfo.processInfo.activeProcessorCount))
+    /// again. Each arena keeps a bounded amount for reuse, and there is one arena per processor, up to eight.
+    private static func keepBuffers() {
+        let arenas = Int32(min(8, ProcessInfo.processInfo.activeProcessorCount))
+        atoll_keep_buffers(8 << 20, (128 << 20) / arenas, arenas)
     }
 
     /// By itself the library shrinks a heap only at its end, so the memory that one large commit needed would stay resident for ever.
-    /// Trimming blocks allocations, for a fraction of a second after such a commit, so it waits until the node is nearly idle.
-    static func releaseFreePagesWhenIdle() {
+    /// Trimming blocks allocations, for a fraction of a second after such a commit, so it waits until the process is nearly idle.
+    private static func releaseFreePagesWhenIdle() {
         Thread.detachNewThread {
             var trimmedAt: Double = 0
             while true {
