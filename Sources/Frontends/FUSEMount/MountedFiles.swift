@@ -85,6 +85,7 @@ package final class MountedFiles: Sendable {
         /// When it was opened.
         var size: UInt64
         var ahead = ReadAhead()
+        var scattered = ScatteredReads()
         /// Why writes to its object were lost while it was open, until it is told.
         var loss: FileFailure?
         /// Whether it has changed the file's content or size.

@@ -68,40 +68,43 @@ final class ContentCache: Sendable {
 
     /// What `find` gives where all of it is here; nil where something is missing, which nobody is told to ask for then.
     func kept(_ content: Content, _ range: Range<Int>) -> [ByteBuffer]? {
-        let isHere = state.withLock { state in
-            (range.lowerBound / Self.block...max(range.lowerBound, range.upperBound - 1) / Self.block).allSatisfy { index in
+        state.withLock { state in
+            let isHere = (range.lowerBound / Self.block...max(range.lowerBound, range.upperBound - 1) / Self.block).allSatisfy { index in
                 if case .here? = state.blocks[Place(content: content, index: index)] { true } else { false }
             }
+            // Under one lock: after an eviction, `find` would begin a request that no caller ends.
+            guard isHere, case .here(let pieces) = Self.find(content, range, false, in: &state) else { return nil }
+            return pieces
         }
-        guard isHere, case .here(let pieces) = find(content, range) else { return nil }
-        return pieces
     }
 
     /// With `extendsSequentialReads`, a missing block that follows a cached one is requested with a whole run.
     func find(_ content: Content, _ range: Range<Int>, extendsSequentialReads: Bool = false) -> Found {
-        state.withLock { state in
-            var pieces: [ByteBuffer] = []
-            var index = range.lowerBound / Self.block
-            while index * Self.block < range.upperBound {
-                let place = Place(content: content, index: index)
-                switch state.blocks[place] {
-                case .here(let bytes, _)?:
-                    state.blocks.insert(place, .here(bytes, used: state.clock))
-                    let begin = max(0, range.lowerBound - index * Self.block)
-                    let end = min(bytes.readableBytes, range.upperBound - index * Self.block)
-                    if begin < end, let piece = bytes.getSlice(at: bytes.readerIndex + begin, length: end - begin) { pieces.append(piece) }
-                    // The file ends here.
-                    guard bytes.readableBytes == Self.block else { return .here(pieces) }
-                case .coming(let flight)?: return .coming(flight)
-                case nil:
-                    let extends = extendsSequentialReads && state.blocks[Place(content: content, index: index - 1)] != nil
-                    let end = extends ? index + Self.run : (range.upperBound + Self.block - 1) / Self.block
-                    return .missing(state.ask(content, index..<end))
-                }
-                index += 1
+        state.withLock { Self.find(content, range, extendsSequentialReads, in: &$0) }
+    }
+
+    private static func find(_ content: Content, _ range: Range<Int>, _ extendsSequentialReads: Bool, in state: inout State) -> Found {
+        var pieces: [ByteBuffer] = []
+        var index = range.lowerBound / Self.block
+        while index * Self.block < range.upperBound {
+            let place = Place(content: content, index: index)
+            switch state.blocks[place] {
+            case .here(let bytes, _)?:
+                state.blocks.insert(place, .here(bytes, used: state.clock))
+                let begin = max(0, range.lowerBound - index * Self.block)
+                let end = min(bytes.readableBytes, range.upperBound - index * Self.block)
+                if begin < end, let piece = bytes.getSlice(at: bytes.readerIndex + begin, length: end - begin) { pieces.append(piece) }
+                // The file ends here.
+                guard bytes.readableBytes == Self.block else { return .here(pieces) }
+            case .coming(let flight)?: return .coming(flight)
+            case nil:
+                let extends = extendsSequentialReads && state.blocks[Place(content: content, index: index - 1)] != nil
+                let end = extends ? index + Self.run : (range.upperBound + Self.block - 1) / Self.block
+                return .missing(state.ask(content, index..<end))
             }
-            return .here(pieces)
+            index += 1
         }
+        return .here(pieces)
     }
 
     /// What has to be asked for so that all of a range is on its way: by whole runs, as far as a file of that size has them, so

@@ -94,7 +94,9 @@ extension MountedFiles {
             guard offset > 0 || UInt64(length) < file.size, offset < 1 << 60 else {
                 return Reading(handle: handle, chunked: chunkedChange(file, node))
             }
-            let ahead = file.ahead.follow(offset..<offset + UInt64(length)).clamped(to: 0..<file.size)
+            let range = offset..<offset + UInt64(length)
+            let window = file.ahead.follow(range)
+            let ahead = (isFar ? window : file.scattered.follow(range, window: window)).clamped(to: 0..<file.size)
             state.files[open] = file
             return Reading(
                 handle: handle, content: ContentCache.Content(node: file.node, state: node.content), chunked: chunkedChange(file, node),
@@ -110,9 +112,13 @@ extension MountedFiles {
     @discardableResult
     private func fetch(_ request: ContentCache.Request, _ reading: Reading) async throws(FileFailure) -> Int {
         do throws(FileFailure) {
+            let began = ContinuousClock.now
             let bytes = try await content(reading, request.offset, request.length)
             if let (open, mark) = reading.measured {
-                state.withLock { $0.files[open]?.ahead.delivery.came(bytes.readableBytes, since: mark, Self.deliveryClock) }
+                state.withLock {
+                    $0.files[open]?.ahead.delivery.came(bytes.readableBytes, since: mark, Self.deliveryClock)
+                    $0.files[open]?.scattered.didFetch(in: .now - began)
+                }
             }
             contents.end(request, bytes)
             return bytes.readableBytes

@@ -48,7 +48,7 @@ enum FUSEOperations {
         for flag in wanted { connection.pointee.want |= UInt32(flag) & connection.pointee.capable }
         session.wishesParallel.store(connection.pointee.capable & UInt32(FUSE_CAP_PARALLEL_DIROPS) != 0, ordering: .relaxed)
         connection.pointee.max_write = 1 << 20
-        connection.pointee.max_readahead = 1 << 20
+        connection.pointee.max_readahead = UInt32(session.options.kernelReadahead)
         // RELEASE is a background request. One that waited in the kernel could be overtaken by later changes and their commit.
         connection.pointee.max_background = 1_024
         connection.pointee.congestion_threshold = 48

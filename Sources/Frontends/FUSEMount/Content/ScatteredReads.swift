@@ -1,0 +1,47 @@
+/// Limits readahead for a program that reads a file in long runs but out of order, as a loader copies tensors out of a mapping.
+/// A full window at the end of every run would fetch most bytes twice.
+struct ScatteredReads: Sendable {
+    /// Shorter reads are not the kernel's readahead, and are ignored.
+    private static let readMin = 64 << 10
+    /// The kernel's requests overtake each other by up to this many bytes.
+    private static let slack: UInt64 = 2 << 20
+    private static let (windowMin, predictionMax): (UInt64, UInt64) = (1 << 20, 4 << 20)
+    /// A run of this many bytes gets the full window again.
+    private static let sequentialRun = 32 << 20
+    private static let rangesMax = 1_024
+    /// A slower fetch has crossed regions, where waiting costs more than unused bytes do.
+    private static let nearLatency = Duration.milliseconds(50)
+
+    /// The bytes that the kernel has requested, and so probably caches.
+    private var requested = RangeSet<UInt64>()
+    private var run: Range<UInt64> = 0..<0
+    /// The lengths of the last two runs; nil until the reader jumps.
+    private var earlierRuns: (UInt64, UInt64)?
+    private var isNear = true
+
+    mutating func didFetch(in latency: Duration) { isNear = latency < Self.nearLatency }
+
+    /// Notes a read, and returns the range to prefetch. `window` is the range for a sequential reader.
+    mutating func follow(_ read: Range<UInt64>, window: Range<UInt64>) -> Range<UInt64> {
+        guard read.count >= Self.readMin else { return window }
+        // A repeated read shows that the kernel does not keep the pages.
+        if requested.contains(read.lowerBound) || requested.ranges.count >= Self.rangesMax { requested = RangeSet() }
+        requested.insert(contentsOf: read)
+        if read.lowerBound <= run.upperBound + Self.slack, run.upperBound <= read.upperBound + Self.slack {
+            run = run.lowerBound..<max(run.upperBound, read.upperBound)
+        } else {
+            (earlierRuns, run) = ((UInt64(run.count), earlierRuns?.0 ?? 0), read)
+        }
+        guard let earlierRuns else { return window }
+        var length = UInt64(window.count)
+        if isNear, run.count < Self.sequentialRun {
+            let (done, expected) = (UInt64(run.count), min(earlierRuns.0, earlierRuns.1))
+            // One page fault already reads `slack` bytes, so such a run predicts nothing.
+            let predicted = expected > max(done, Self.slack) ? min(expected - done, Self.predictionMax) : 0
+            length = max(min(length, max(Self.windowMin, done / 8)), predicted)
+        }
+        let start = window.lowerBound
+        let cached = requested.ranges.first { $0.upperBound > start }?.lowerBound ?? .max
+        return start..<min(start + length, max(start, cached))
+    }
+}
