@@ -133,6 +133,32 @@ import Testing
         #expect(try desk.stored == between)
     }
 
+    /// A mount flushes every 32 MiB, and its next writes may arrive in any order.
+    @Test(arguments: [[0, 1, 2, 3, 4], [1, 0, 2, 3, 4], [3, 2, 1, 0, 4]])
+    func aRewriteInPlaceFindsTheSameChunks(order: [Int]) throws {
+        let desk = try Desk()
+        let writes = windows(bytes(1, 5 << 20)).map { (offset: $0.offset + (33 << 20), bytes: $0.bytes) }
+        try desk.write(writes)
+        let (extents, stored) = (desk.extents, try desk.stored)
+        try desk.write(order.map { writes[$0] })
+        #expect(try desk.extents == extents && desk.stored == stored)
+    }
+
+    @Test(arguments: [0, 33 << 20]) func longAndShortWritesOverlapInOrder(base: Int) throws {
+        let desk = try Desk()
+        var generator = SeededGenerator(seed: 4)
+        var expected = [UInt8](repeating: 0, count: base + (6 << 20))
+        try desk.write([(expected.count - 1, [0])])
+        for _ in 0..<4 {
+            let writes = (0..<12).map { _ in
+                (offset: base + generator.below(10) * (512 << 10), bytes: generator.bytes([1 << 20, 1 << 20, 5_000][generator.below(3)]))
+            }
+            try desk.write(writes)
+            for write in writes { expected.replaceSubrange(write.offset..<write.offset + write.bytes.count, with: write.bytes) }
+            #expect(try SHA256.hash(desk.content) == SHA256.hash(expected))
+        }
+    }
+
     @Test func patchesAreCutAtBlocksOfTheFile() throws {
         let desk = try Desk()
         try desk.write(windows(bytes(1, 4 << 20)))

@@ -143,6 +143,14 @@ extension SessionEndpoint.State {
 }
 
 extension SessionEndpoint.OpenFile {
+    /// A flush ends a chunk. A long file is flushed at fixed offsets, just within `unflushedLimit`, so that saving it again gives the
+    /// same chunks.
+    func isFlushDue(beforeWriteAt offset: UInt64) -> Bool {
+        let stride = UInt64(SessionEndpoint.unflushedLimit - (1 << 20))
+        guard unflushedBytes >= 4 << 20, let last = unflushed.last else { return false }
+        return offset / stride > last.offset / stride && offset - last.offset <= 4 << 20
+    }
+
     /// What was held of the range is given back; the rest of a lock stays.
     mutating func unlocked(_ range: LockRange) {
         func end(_ range: LockRange) -> UInt64 { range.length > .max - range.start ? .max : range.start + range.length }

@@ -9,7 +9,7 @@ import Storage
 ///
 /// Where a write begins says how it is cut: one at the front of the file, behind its end, or where the
 /// last such write ended belongs to a *stream*, which goes through the content-defined chunker as it
-/// comes. One that begins within what the file has is a *patch* and is cut at multiples of 64 KiB
+/// comes. A short one that begins within what the file has is a *patch* and is cut at multiples of 64 KiB
 /// (docs/internals/storage.md#chunking).
 final class Stage {
     /// One contiguous run of bytes from front to back.
@@ -39,8 +39,12 @@ final class Stage {
 
     /// Bytes that a stream keeps in memory before it begins to store chunks.
     private static let headLimit = 64 << 10
+    /// A write of more bytes can start the first stream anywhere, so that a file rewritten in place keeps its chunk boundaries.
+    private static let patchLimit = 768 << 10
     /// Out-of-order writes that are held until what is before them has come.
     private static let heldLimit = 16
+    /// Writes of one file that a mount sends at the same time.
+    private static let writesInFlight = 4
     /// How far ahead of the stream they may be.
     private static let heldDistance: UInt64 = 32 << 20
 
@@ -77,18 +81,27 @@ final class Stage {
         while let under = held.firstIndex(where: { $0.offset < piece.end && piece.offset < $0.end }) { try put(held.remove(at: under)) }
         // Windows may overtake each other between regions: a little ahead is held back for a while.
         let expected = stream?.end ?? 0
-        if piece.offset > expected, piece.offset - expected <= Self.heldDistance, held.count < Self.heldLimit {
+        let followsFlush = stream == nil && piece.offset > Self.heldDistance / 2 && piece.bytes.count > Self.patchLimit
+        if !followsFlush, piece.offset > expected, piece.offset - expected <= Self.heldDistance, held.count < Self.heldLimit {
             held.append(piece)
             return
         }
-        try put(piece)
+        if followsFlush {
+            // A stream that continues after a flush starts at the lowest of its first writes. Each extra cut defeats deduplication.
+            held = (held + [piece]).sorted { $0.offset < $1.offset }
+            guard held.count >= Self.writesInFlight else { return }
+            try put(held.removeFirst())
+        } else {
+            try put(piece)
+        }
         while let next = held.firstIndex(where: { $0.offset == stream?.end }) { try put(held.remove(at: next)) }
     }
 
     private func put(_ piece: Held) throws(StorageError) {
         end = max(end, piece.end)
         if stream?.end != piece.offset {
-            if piece.overwrites, piece.offset > 0 { return try patch(piece) }
+            let hasFixedCuts = stream != nil || piece.bytes.count <= Self.patchLimit || piece.offset == PackedContent.stageOffset
+            if piece.overwrites, piece.offset > 0, hasFixedCuts { return try patch(piece) }
             try endStream()
             stream = Stream(start: piece.offset)
         }

@@ -184,10 +184,11 @@ extension SessionEndpoint.State {
         return operation.isChange ? .tree : nil
     }
 
-    /// The handles with acknowledged writes that `operation` must see.
+    /// The handles with acknowledged writes that must be flushed before `operation`.
     fileprivate func unflushedWriters(before operation: FileOperation) -> [HandleID] {
         var objects: [InodeID] = []
         switch operation {
+        case .write(let handle, let offset): return files[handle]?.isFlushDue(beforeWriteAt: offset) == true ? [handle] : []
         case .read(let handle, _, _): objects = files[handle].map { [$0.object] } ?? []
         case .setAttributes, .zeroRange, .allocate, .copyRange, .seek, .extents, .readFiles:
             objects = operation.paths.filter(\.components.isEmpty).map(\.base)
