@@ -20,6 +20,9 @@ extension Processes {
                 cluster.run(["run"] + mounts + more + ["--", "/bin/sh", "-c", line])
             }
 
+            let app = cluster.run(["run", "job.py::main"])
+            #expect(app.status == 2 && "\(app)".contains("python -m atoll run job.py::main"), "\(app)")
+
             let first = run("echo $ATOLL_APP; echo one > \(one)/x && echo two > \(other)/y && ls \(other) && exit 7", ["--app", "job"])
             #expect(first.status == 7 && first.output.hasPrefix("ap-") && first.output.hasSuffix("\ny\n"), "\(first)")
             // Nothing of it is left: no mount, no directory that was made for it, no app; a volume's changes are committed.

@@ -41,6 +41,9 @@ struct Run: AsyncParsableCommand {
     var command: [String] = []
 
     func validate() throws {
+        if command.isEmpty, let file = CommandLine.arguments.first(where: { $0.hasSuffix(".py") || $0.contains(".py::") }) {
+            throw ValidationError("to run an app of the Python SDK, use `python -m atoll run \(file)`; put any other program after --")
+        }
         guard !command.isEmpty else { throw ValidationError("specify a command to run: atoll run [--region R] [--mount …] -- COMMAND…") }
         for mount in mount { if let obstacle = mount.obstacle { throw ValidationError("--mount: \(obstacle)") } }
         guard Set(mount.map(\.path)).count == mount.count else { throw ValidationError("--mount: two mounts have the same path") }
