@@ -1,12 +1,11 @@
 """A dictionary that processes share through a network file system."""
 
 import base64
-import pickle
 from collections.abc import Generator, Iterator, Mapping
 from typing import Any, ClassVar
 
 from ._aio import Context, Immediate, Stream, blocking, immediate
-from ._collections.handle import Collection, Manager, pickled
+from ._collections.handle import Collection, Manager
 from ._collections.keys import digest
 from ._collections.shard import Row, Shard
 from ._collections.store import Store, ValueRemovedError, parallel, shard_of
@@ -42,7 +41,7 @@ class Dict(Collection):
     @blocking
     def get(self, key: Any, default: Any = None) -> Any:
         name, store = digest(key), self._store()
-        return store.view(shard_of(name), lambda shard: _value(store, shard.rows.get(name), default))
+        return store.view(shard_of(name), lambda shard: self._value(store, shard.rows.get(name), default))
 
     @blocking
     def contains(self, key: Any) -> bool:
@@ -57,7 +56,7 @@ class Dict(Collection):
     @blocking
     def put(self, key: Any, value: Any, *, skip_if_exists: bool = False) -> bool:
         """Returns whether the value was stored. Of concurrent calls with `skip_if_exists` for a new key, exactly one stores its value."""
-        name, (stored_key, content) = digest(key), _encode(key, value)
+        name, (stored_key, content) = digest(key), self._encode(key, value)
         with self._store() as store:
             row = Row(store.save(content), stored_key)
             return store.change(shard_of(name), lambda shard: _insert(shard, name, row, skip_if_exists))
@@ -68,7 +67,7 @@ class Dict(Collection):
         shards: dict[str, dict[str, tuple[str, bytes]]] = {}
         for key, value in dict({} if other is None else other, **kwargs).items():
             name = digest(key)
-            shards.setdefault(shard_of(name), {})[name] = _encode(key, value)
+            shards.setdefault(shard_of(name), {})[name] = self._encode(key, value)
 
         def write(shard_name: str) -> None:
             with self._store() as store:
@@ -82,7 +81,7 @@ class Dict(Collection):
     def pop(self, key: Any, default: Any = _MISSING) -> Any:
         """Remove a key and return its value to exactly one caller. A value that cannot be unpickled here is not removed."""
         name, store = digest(key), self._store()
-        return _required(key, store.change(shard_of(name), lambda shard: _value(store, shard.rows.pop(name, None), default)))
+        return _required(key, store.change(shard_of(name), lambda shard: self._value(store, shard.rows.pop(name, None), default)))
 
     @blocking
     def clear(self) -> None:
@@ -117,17 +116,23 @@ class Dict(Collection):
     def __iter__(self) -> Iterator[Any]:
         return self.keys()
 
+    def _encode(self, key: object, value: object) -> tuple[str, bytes]:
+        return base64.b64encode(self._dumps(key, "a key", _KEY_BYTES_MAX)).decode(), self._dumps(value, "a value", _VALUE_BYTES_MAX)
+
+    def _value(self, store: Store, rows: list[Row] | None, default: object) -> object:
+        return self._loads(store.load(rows[0].value)) if rows else default
+
     def _rows(self) -> Iterator[tuple[Any, list[Row]]]:
         store = self._store()
         for name in store.shard_names():
             for rows in store.read(name).rows.values():
-                yield pickle.loads(base64.b64decode(rows[0].key)), rows
+                yield self._loads(base64.b64decode(rows[0].key)), rows
 
     def _items(self) -> Generator[tuple[Any, Any], None, None]:
         store = self._store()
         for key, rows in self._rows():
             try:
-                value = _value(store, rows, _MISSING)
+                value = self._value(store, rows, _MISSING)
             except ValueRemovedError:
                 value = self.get(key, _MISSING)
             if value is not _MISSING:
@@ -137,20 +142,12 @@ class Dict(Collection):
 Dict.objects = Manager(Dict)
 
 
-def _encode(key: object, value: object) -> tuple[str, bytes]:
-    return base64.b64encode(pickled(key, "a key", _KEY_BYTES_MAX)).decode(), pickled(value, "a value", _VALUE_BYTES_MAX)
-
-
 def _insert(shard: Shard, name: str, row: Row, skip_if_exists: bool) -> bool:
     """As in Python's dict, an entry keeps the first of several equal keys."""
     if skip_if_exists and name in shard.rows:
         return False
     shard.rows[name] = [Row(row.value, shard.rows.get(name, [row])[0].key)]
     return True
-
-
-def _value(store: Store, rows: list[Row] | None, default: object) -> object:
-    return pickle.loads(store.load(rows[0].value)) if rows else default
 
 
 def _required(key: object, value: object) -> object:

@@ -2,7 +2,6 @@
 
 import functools
 import math
-import pickle
 import time
 from collections.abc import Generator, Iterator
 from queue import Empty, Full
@@ -10,7 +9,7 @@ from typing import Any, ClassVar
 
 from . import _names, _threads
 from ._aio import Context, Immediate, Stream, blocking, blocking_on_user, immediate
-from ._collections.handle import Collection, Manager, pickled
+from ._collections.handle import Collection, Manager
 from ._collections.keys import digest
 from ._collections.shard import Row, Shard
 from ._collections.store import parallel, shard_of
@@ -71,7 +70,7 @@ class Queue(Collection):
         """
         name, deadline = _row_name(partition), _deadline(timeout if block else 0)
         _names.check_number(partition_ttl, "partition_ttl", 1)
-        contents = [pickled(value, "an item", _ITEM_BYTES_MAX) for value in vs]
+        contents = [self._dumps(value, "an item", _ITEM_BYTES_MAX) for value in vs]
         if len(contents) > _ITEMS_MAX:
             raise InvalidError(f"cannot put {len(contents):,} items at once: a partition holds {_ITEMS_MAX:,}; split the list")
 
@@ -108,7 +107,7 @@ class Queue(Collection):
             taken = [row._replace(expires_at=rows[-1].expires_at) for row in rows[:n_values]]
             del rows[:n_values]
             contents = parallel(store.load, [row.value for row in taken])
-            return taken, contents, [pickle.loads(content) for content in contents]
+            return taken, contents, [self._loads(content) for content in contents]
 
         for _ in _polls(deadline):
             rows, contents, values = store.change(shard_of(name), take)
@@ -153,7 +152,7 @@ class Queue(Collection):
 
         while batch := next(filter(None, (store.view(shard_of(name), following) for _ in _polls(_deadline(timeout)))), None):
             position = batch[-1][0]
-            yield from (pickle.loads(content) for _, content in batch)
+            yield from (self._loads(content) for _, content in batch)
 
     def _restore(self, name: str, rows: list[Row], contents: list[bytes]) -> None:
         """Put items back at their positions, even if the partition has filled up."""

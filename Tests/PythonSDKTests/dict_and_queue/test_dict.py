@@ -135,3 +135,16 @@ def test_aio(cluster):
             assert [item async for item in shared.items.aio()] == [("a", n) for n in range(8) if stored[n]]
 
     asyncio.run(main())
+
+
+def test_a_stored_handle_has_its_readers_token(cluster):
+    client = cluster.client()
+    with Dict.ephemeral(client=client) as shared, Queue.ephemeral(client) as replies:
+        shared["replies"] = replies
+        shared["replies"].put(shared)
+        for handle in (shared, replies):
+            stored = contents(atoll.NetworkFileSystem.from_id(handle.object_id))
+            assert not any(cluster.token.encode() in content for content in stored.values())
+        assert next(replies.iterate()).len() == replies.get().len() == 1
+        with pytest.raises(InvalidError, match="another token"):
+            shared["other"] = Queue.from_name("other", client=atoll.Client(cluster.nodes[0]["endpoints"]["http"], "other"))

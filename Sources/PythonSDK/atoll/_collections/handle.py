@@ -5,17 +5,18 @@ import contextlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import ClassVar, Generic, TypeVar
+from typing import Any, ClassVar, Generic, TypeVar
 
 from typing_extensions import Self
 
 from .. import _names
 from .._aio import blocking
 from .._api import catalog
-from .._runtime import pickling
+from .._discovery import Cluster
 from ..client import Client
 from ..exception import InvalidError, NotFoundError
 from ..network_file_system import NetworkFileSystem
+from . import values
 from .store import Store, parallel
 
 C = TypeVar("C", bound="Collection")
@@ -104,6 +105,17 @@ class Collection:
         self._is_verified = True
         return Store(files, root, f"{what} {self.name or self.object_id!r}")
 
+    def _dumps(self, value: object, what: str, bytes_max: int) -> bytes:
+        return values.dumps(value, what, bytes_max, self._cluster())
+
+    def _loads(self, content: bytes) -> Any:
+        return values.loads(content, self._cluster())
+
+    def _cluster(self) -> Cluster:
+        binding = self._filesystem._binding
+        binding.resolve()
+        return binding.connect()._cluster
+
     def _clear(self) -> None:
         store = self._store()
         parallel(lambda name: store.change(name, lambda shard: shard.rows.clear()), store.shard_names())
@@ -152,10 +164,3 @@ class Manager(Generic[C]):
         except NotFoundError:
             if not allow_missing:
                 raise NotFoundError(f"cannot delete {self._type.__name__} {name!r}: it does not exist in this environment") from None
-
-
-def pickled(value: object, what: str, bytes_max: int) -> bytes:
-    content = pickling.dumps(value, what)
-    if len(content) > bytes_max:
-        raise InvalidError(f"cannot store {what} of {len(content):,} bytes: the limit is {bytes_max:,}; keep large data in a Volume")
-    return content

@@ -6,7 +6,7 @@ import marshal
 import sys
 import traceback
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from types import CodeType, FunctionType, TracebackType
 from typing import Any
 
@@ -18,13 +18,16 @@ from .._image import imports
 from .._process import is_local
 from ..exception import Error, InvalidError
 
+_Reducers = Mapping[type, Callable[[Any], object]]
+
 # Classes that this process has pickled by value.
 _sent: "weakref.WeakSet[type]" = weakref.WeakSet()
 
 
-def dumps(value: object, what: str) -> bytes:
+def dumps(value: object, what: str, reducers: _Reducers | None = None) -> bytes:
+    """`reducers` replace the `__reduce__` of their types."""
     try:
-        return _dumps(value)
+        return _dumps(value, reducers)
     except Error:
         raise
     except Exception as error:
@@ -56,7 +59,11 @@ def drop_columns(error: BaseException | None, seen: set[int]) -> None:
 
 
 class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    reducers: _Reducers
+
     def reducer_override(self, value: object) -> Any:
+        if reduce := self.reducers.get(type(value)):
+            return reduce(value)
         # cloudpickle may drop the file name, which tracebacks need.
         if isinstance(value, CodeType):
             return marshal.loads, (marshal.dumps(value),)
@@ -72,9 +79,11 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         return reduced
 
 
-def _dumps(value: object) -> bytes:
+def _dumps(value: object, reducers: _Reducers | None = None) -> bytes:
     buffer = io.BytesIO()
-    _Pickler(buffer).dump(value)
+    pickler = _Pickler(buffer)
+    pickler.reducers = reducers or {}
+    pickler.dump(value)
     return buffer.getvalue()
 
 
