@@ -1,11 +1,15 @@
 """Images: packages, files, build functions and the cache. The packages are local wheels."""
 
+import dataclasses
+import enum
 import os
 import signal
 import subprocess
 import sys
 import tempfile
+from datetime import date
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from launching import content, started, wheel, write
@@ -141,6 +145,45 @@ def test_a_build_function_runs_once_for_each_volume_and_keeps_its_files(tmp_path
         assert content(first, "model") == content(second, "model") == "v1"
     assert (tmp_path / "runs").read_text() == "hh"
     assert not any(b"hunter2" in path.read_bytes() for path in cache.rglob("*") if path.is_file())
+
+
+@pytest.fixture
+def builds(monkeypatch):
+    """Returns whether building an image runs its function. No worker starts."""
+    runs = []
+    monkeypatch.setattr("atoll._image.builder.Builder._run_function", lambda *arguments: runs.append(None))
+
+    def builds(image):
+        runs.clear()
+        call(image)
+        return bool(runs)
+
+    return builds
+
+
+SETTINGS = {
+    "dataclass": lambda n: dataclasses.make_dataclass("Config", ["revision"], repr=False)(n),
+    "class": lambda n: type("Config", (), {"revision": n}),
+    "namespace": lambda n: SimpleNamespace(revision=n),
+    "enum": lambda n: enum.Enum("Size", "SMALL LARGE")(n),
+    "set": lambda n: {"a", n},
+    "date": lambda n: date(2020, 1, n),
+    "helper": lambda n: lambda: n,
+    "handle": lambda n: atoll.Dict.from_name(f"index-{n}"),
+}
+
+
+@pytest.mark.parametrize("kind", SETTINGS)
+def test_a_build_function_runs_again_when_its_settings_change(builds, kind):
+    def image(setting):
+        return BASE.run_function(lambda: print(setting))
+
+    assert [builds(image(SETTINGS[kind](n))) for n in (1, 1, 2)] == [True, False, True]
+
+
+def test_a_build_function_is_cached_although_the_pickle_of_its_arguments_varies(builds):
+    images = [BASE.run_function(lambda config: None, args=[SETTINGS["dataclass"](n)]) for n in (1, 1, 2)]
+    assert [builds(image) for image in images] == [True, False, True]
 
 
 def test_a_failed_build_is_not_cached_and_hides_secrets(cache):

@@ -2,7 +2,6 @@
 
 import functools
 import importlib.util
-import inspect
 import os
 import posixpath
 import sys
@@ -10,15 +9,14 @@ import threading
 import warnings
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from pathlib import Path, PurePath
-from types import CodeType
+from pathlib import Path
 
 from .. import _output
 from .._runtime.definition import Definition
 from .._runtime.mount_points import MountPoints
 from .._runtime.pickling import dumps
 from ..exception import Error, ImageBuildError, ImageWarning, UnsupportedError
-from . import files, recipe
+from . import files, fingerprint, recipe
 from .cache import Cache
 from .environment import Environment
 from .packages import Installation, Installer
@@ -128,21 +126,9 @@ def _check_modules(names: Iterable[str]) -> None:
 
 
 def _function_key(step: recipe.RunFunction, state: Environment) -> str:
-    """Covers the function's code and the plain values that it refers to, but neither the functions that it calls nor secrets."""
-    raw, settings = inspect.unwrap(step.raw), step.runner._settings()
-    names: set[str] = set()
-    code = _described(raw.__code__, names)
-    referenced = [*(raw.__globals__.get(name) for name in sorted(names)), *(cell.cell_contents for cell in raw.__closure__ or ())]
-    values = [value for value in referenced if isinstance(value, (str, bytes, int, float, PurePath, tuple, list, dict))]
-    arguments = dumps((step.args, step.kwargs, raw.__defaults__, raw.__kwdefaults__), f"the arguments of {settings.name}")
+    settings = step.runner._settings()
+    code = fingerprint.of_function(step.raw)
+    arguments = fingerprint.of_arguments((step.args, step.kwargs), f"the arguments of {settings.name}")
     mounts = [(path, source.record.id, source.options) for path, source in settings.mounts]
     contents = sorted((path, files.content_digest(source)) for path, source in state.files.items())
-    return recipe.digest(code, values, arguments, mounts, settings.buckets, settings.env, state.variables, state.workdir, contents)
-
-
-def _described(constant: object, names: set[str]) -> object:
-    """Code without its line numbers and addresses. Collects the names that it uses."""
-    if isinstance(constant, CodeType):
-        names.update(constant.co_names)
-        return constant.co_name, constant.co_code, constant.co_names, [_described(each, names) for each in constant.co_consts]
-    return sorted(map(repr, constant)) if isinstance(constant, frozenset) else constant
+    return recipe.digest(code, arguments, mounts, settings.buckets, settings.env, state.variables, state.workdir, contents)
