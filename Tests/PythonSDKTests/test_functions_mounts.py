@@ -127,9 +127,10 @@ def test_an_ephemeral_volume_may_end_before_the_app(tmp_path):
     assert not path.exists()
 
 
-def test_a_failed_final_commit_is_an_error(tmp_path, name):
+@pytest.mark.parametrize("is_single_use", [False, True])
+def test_a_failed_final_commit_is_an_error(tmp_path, name, is_single_use):
     app, path = atoll.App(), tmp_path / "data"
-    run = runner(app, volumes={path: atoll.Volume.from_name(name, create_if_missing=True)})
+    run = runner(app, volumes={path: atoll.Volume.from_name(name, create_if_missing=True)}, single_use_containers=is_single_use)
 
     def write_and_delete():
         file = (path / "f").open("w")
@@ -139,6 +140,7 @@ def test_a_failed_final_commit_is_an_error(tmp_path, name):
 
     with pytest.raises(ExecutionError, match=r"may not have committed its last changes: .* deleted"), app.run():
         run.remote(write_and_delete)
+        assert not is_single_use, "the call returned without its commit"
 
 
 def test_a_file_system_deleted_under_a_warm_worker(tmp_path, name):

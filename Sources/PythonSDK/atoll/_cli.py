@@ -74,7 +74,15 @@ def main() -> int:
 
 def _load(parser: argparse.ArgumentParser, file: str, is_module: bool) -> ModuleType:
     if is_module:
-        return importlib.import_module(file)
+        advice = f"cannot find module {file}; pass a name such as package.main, or a file without -m"
+        if not file or file.startswith("."):
+            parser.error(advice)
+        try:
+            return importlib.import_module(file)
+        except ModuleNotFoundError as error:
+            if not f"{file}.".startswith(f"{error.name}."):
+                raise
+            parser.error(advice)
     if not file.endswith(".py") or not os.path.isfile(file):
         parser.error(f"{file} is not a Python file")
     path = Path(file).absolute()
@@ -109,7 +117,12 @@ def _serve(app: App, first_port: int, timeout: float) -> None:
         _list_endpoints(app, _output.notice)
         for function, due in scheduler.due.items():
             _output.status(f"{function.name} is first due at {due:%Y-%m-%d %H:%M:%S} UTC")
+        reported = 0
         while app._run is not None and time.monotonic() < deadline:
+            # The end of the app reports these too, but it may be weeks away.
+            for failure in app._run.failures[reported:]:
+                _output.notice(failure)
+                reported += 1
             app._run.check_running()
             scheduler.tick(datetime.now(timezone.utc))
             time.sleep(_TICK_S)

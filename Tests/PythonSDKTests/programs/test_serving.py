@@ -203,9 +203,49 @@ def test_serve_runs_endpoints_and_schedules(cluster, http, tmp_path, name, endin
         ("serve --timeout 0", "app.function()(modal.asgi_app()(lambda: 0))", 0, "has ended"),
         ("run", "app.function()(modal.asgi_app()(lambda: 0))", 2, "python -m atoll serve"),
         ("deploy", "", 2, "python -m atoll serve"),
+        ("serve -m", "", 2, "cannot find module"),
     ],
 )
 @pytest.mark.long(status=2)
 def test_command_line(cluster, tmp_path, command, source, status, message):
     result = cluster.python("-m", "atoll", *command.split(), write(tmp_path / "job.py", source))
     assert result.returncode == status and message in result.stderr and "Traceback" not in result.stderr, result.stderr
+
+
+def test_a_wsgi_application_does_not_take_a_broken_upload_for_a_whole_one(tmp_path):
+    app = atoll.App()
+
+    def store(request, start):
+        path = tmp_path / request["QUERY_STRING"]
+        first = request["wsgi.input"].read(1)
+        path.touch()
+        try:
+            path.write_bytes(first + request["wsgi.input"].read())
+        except OSError:
+            path.write_text("failed")
+        start("200 OK", [])
+        return []
+
+    endpoint = app.function(max_containers=1)(atoll.wsgi_app()(lambda: store))
+    with app.run():
+        for file, rest in {"sized": "Content-Length: 9\r\n\r\nhalf", "chunked": "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n"}.items():
+            with socket.create_connection(("127.0.0.1", httpx.URL(endpoint.get_web_url()).port)) as client:
+                client.sendall(f"PUT /?{file} HTTP/1.1\r\nHost: localhost\r\n{rest}".encode())
+                wait_for((tmp_path / file).exists)
+            assert wait_for((tmp_path / file).read_text) == "failed"
+
+
+def test_serve_reports_a_failed_final_commit_while_it_runs(cluster, tmp_path, name):
+    source = f"""
+        volume = modal.Volume.from_name("{name}", create_if_missing=True)
+
+        @app.function(volumes={{here / "data": volume}}, schedule=modal.Period(seconds=0.5), scaledown_window=0.01)
+        def lose():
+            with (here / "data/file").open("w") as file:
+                modal.Volume.objects.delete("{name}")
+                file.write("lost")
+    """
+    with started(cluster, tmp_path, "-m", "atoll", "serve", write(tmp_path / "job.py", source)) as server:
+        wait_for(lambda: "may not have committed" in server.log.read_text())
+        server.terminate()
+        assert server.wait(120) == 1

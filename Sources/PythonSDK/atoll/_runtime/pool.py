@@ -7,7 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass, field
 
-from ..exception import ResourceExhaustedError
+from ..exception import ExecutionError, ResourceExhaustedError
 from .protocol import Call, Callers, Outcome, Settings, WebConnection
 from .seats import Seats
 from .worker import Worker
@@ -124,6 +124,8 @@ class Pool:
             try:
                 worker = worker or self._seats.take()
                 outcome = worker.call(job.call, job.callers, job.future, job.connection)
+                if self._settings.is_single_use and outcome.traceback is None and (failure := worker.stop()):
+                    raise ExecutionError(f"{self._settings.name} may not have committed its last changes: {failure}")
                 if self._settings.is_single_use or not worker.is_usable:
                     # Idle threads may have seats in it too.
                     worker.stop_if_idle()

@@ -43,7 +43,8 @@ class AppRun:
         self._pools: dict[tuple[Settings, int], Pool] = {}
         self._anonymous: list[Binding] = []
         self._warned: set[tuple[str, ...]] = set()
-        self._failures: list[str] = []
+        # Failed final commits and exit hooks, oldest first.
+        self.failures: list[str] = []
         self._workers = 0
         self._ending: Outcome | None = None
         self._images = Builder(self._mount_points, self._run_build_function, self.check_running)
@@ -129,7 +130,7 @@ class AppRun:
             for binding in self._anonymous:
                 binding.record = binding.client = None
         _output.status(f"app {self._name} has ended")
-        return self._failures
+        return self.failures
 
     def _check(self, function: Definition) -> None:
         self._regions.matching(function._options.regions)
@@ -192,7 +193,7 @@ class AppRun:
         return self._images.environment(declared._options.image if declared else None)
 
     def _run_build_function(self, function: Definition, environment: Environment, arguments: bytes) -> None:
-        settings, earlier = self._announce(function), len(self._failures)
+        settings, earlier = self._announce(function), len(self.failures)
         pool = Pool(settings, 1, lambda: self._start_worker(settings, environment), self._stop_worker)
         try:
             future = pool.submit(function._call(arguments), ())
@@ -202,7 +203,7 @@ class AppRun:
         finally:
             pool.end(Outcome.of_error(ExecutionError("the build was interrupted")))
             pool.join()
-        if failures := self._failures[earlier:]:
+        if failures := self.failures[earlier:]:
             raise ExecutionError("; ".join(failures))
 
     def _start_worker(self, settings: Settings, environment: Environment) -> Worker:
@@ -234,10 +235,10 @@ class AppRun:
     def _stop_worker(self, worker: Worker, reports_failure: bool) -> None:
         failure = worker.stop()
         self._count_workers(-1)
-        if worker.hook_failure is not None and worker.hook_failure not in self._failures:
-            self._failures.append(worker.hook_failure)
+        if worker.hook_failure is not None and worker.hook_failure not in self.failures:
+            self.failures.append(worker.hook_failure)
         if failure is not None and reports_failure and not self._has_lost_ephemeral_volume(worker.settings):
-            self._failures.append(f"a worker in {worker.region} may not have committed its last changes: {failure}")
+            self.failures.append(f"a worker in {worker.region} may not have committed its last changes: {failure}")
 
     def _has_lost_ephemeral_volume(self, settings: Settings) -> bool:
         """The final commit then fails, but its data was meant to be deleted."""

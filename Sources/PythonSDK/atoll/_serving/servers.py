@@ -116,7 +116,18 @@ def _from_wsgi(application: Callable[..., Any], threads: int) -> Any:
         # Without this, Flask treats a chunked body as empty.
         return application({**request, "wsgi.input_terminated": True}, start_response)
 
-    return _unsupported.optional("a2wsgi", "serve a WSGI application").WSGIMiddleware(call, workers=threads)
+    adapter = _unsupported.optional("a2wsgi", "serve a WSGI application").WSGIMiddleware(call, workers=threads)
+
+    async def serve(scope: dict[str, Any], receive: Any, send: Any) -> None:
+        async def receive_or_fail() -> Any:
+            # a2wsgi would report the end of the body, and the application would store a truncated upload.
+            if (message := await receive())["type"] == "http.disconnect":
+                raise ConnectionResetError("cannot read the request's body: the client has disconnected")
+            return message
+
+        await adapter(scope, receive_or_fail, send)
+
+    return serve
 
 
 def _route(web: Web, target: Callable[..., Any]) -> Any:
