@@ -5,9 +5,9 @@ import dataclasses
 import math
 import os
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
-from . import _discovery, _fork, _names
+from . import _discovery, _fork, _names, _unsupported
 from ._aio import Blocking
 from ._api.nodes import Nodes
 from ._api.transport import Transport
@@ -68,6 +68,9 @@ class Client:
     def regions(self) -> list[str]:
         """The cluster's regions, in the order in which their nodes joined."""
         return list(dict.fromkeys(member.region for member in self._transport.members()))
+
+    if not TYPE_CHECKING:
+        from_credentials = _unsupported.placeholder("Client.from_credentials()", "client")
 
     def __getstate__(self) -> dict[str, Any]:
         return {**self.__dict__, "_found": self._learned(), "_connection": None}

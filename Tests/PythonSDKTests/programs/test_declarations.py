@@ -1,6 +1,7 @@
 """Schedules, patterns, and the errors of declarations. Nothing here needs a cluster."""
 
 import sys
+import warnings
 import weakref
 from concurrent.futures import Future
 from datetime import datetime, timedelta
@@ -122,3 +123,21 @@ def test_a_missing_extra_is_named(monkeypatch):
 def test_a_wrong_declaration_is_explained(source, message):
     with pytest.raises(InvalidError, match=message):
         eval(source, dict(vars(atoll)))
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from atoll.exception import SandboxFilesystemError as name; name()",
+        "from atoll.scheduler_placement import SchedulerPlacement; SchedulerPlacement()",
+        "atoll.Client.from_credentials('id', 'secret')",
+    ],
+)
+def test_rarer_names_are_refused_when_used(source):
+    with pytest.raises(UnsupportedError):
+        exec(source)
+
+
+def test_modals_warnings_can_be_filtered():
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", category=atoll.exception.AsyncUsageWarning)

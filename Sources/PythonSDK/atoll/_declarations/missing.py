@@ -15,12 +15,16 @@ _NAMES = frozenset(
 )
 _MODULES = frozenset(
     "billing call_graph cls cluster config container_process environments experimental file_pattern_matcher gpu image "  # noqa: SIM905
-    "io_streams mount output partial_function proxy runner sandbox schedule server serving stream_type types workspace".split()
+    "io_streams mount output parallel_map partial_function proxy runner running_app sandbox schedule scheduler_placement "
+    "server serving stream_type types workspace".split()
 )
 _EXCEPTIONS = frozenset(
     "ClientClosed ConnectionError DeserializationError ExecTimeoutError FunctionCallError InternalError InternalFailure "  # noqa: SIM905
-    "RequestSizeError SandboxTerminatedError SandboxTimeoutError SerializationError UnimplementedError VersionError".split()
+    "InteractiveTimeoutError LogsFetchError ModuleNotMountable MountUploadTimeoutError RequestSizeError SerializationError "
+    "SnapshotCreationError UnimplementedError UserCodeException VersionError WorkspaceManagementError".split()
 )
+# Never issued, but programs filter them.
+_WARNINGS = {name: type(name, (UserWarning,), {}) for name in ("AsyncUsageWarning", "InternalAPIWarning", "ServerWarning")}
 
 
 class _Importer:
@@ -65,6 +69,8 @@ def _module_attribute(module: str, name: str) -> object:
 
 
 def _exception(name: str) -> object:
-    if name in _EXCEPTIONS:
+    if name in _WARNINGS:
+        return _WARNINGS[name]
+    if name in _EXCEPTIONS or name.startswith("Sandbox"):
         return _unsupported.placeholder(f"atoll.exception.{name}", name)
     raise AttributeError(f"module 'atoll.exception' has no attribute {name!r}")
