@@ -256,6 +256,14 @@ def test_other_sources_of_packages(tmp_path, monkeypatch):
     assert call(image, lambda: [__import__(name).version for name in ("by_project", "by_uv", "by_path")]) == ["1"] * 3
 
 
+def test_covering_a_directory_of_the_caller_warns(tmp_path):
+    (tmp_path / "mine").touch()
+    app = atoll.App()
+    app.function(image=BASE.workdir(tmp_path))(print)
+    with pytest.warns(ImageWarning, match="new files there end with their worker"), app.run():
+        pass
+
+
 def test_one_warning_lists_the_skipped_steps(tmp_path):
     app = atoll.App()
     app.function(image=atoll.Image.from_registry("cuda:12", add_python="3.12").apt_install("git"))(print)

@@ -93,7 +93,16 @@ class Builder:
                     layer = self._cache.get(key, functools.partial(self._run_function, step, with_packages), force=force)
                     if saved := files.saved(layer):
                         state = _with_files(state, saved, state.private_directories(()))
+        self._warn_of_covered(state.private_directories(()))
         return replace(with_packages(), identity=image._identity)
+
+    def _warn_of_covered(self, directories: list[str]) -> None:
+        """A worker sees the entries of such a directory, so its author may expect new files to last."""
+        for path in directories:
+            if path not in self._warned and os.path.isdir(path) and os.access(path, os.R_OK) and os.listdir(path):
+                self._warned.add(path)
+                message = f"the image covers {path}: new files there end with their worker. Write results to a volume"
+                warnings.warn_explicit(message, ImageWarning, "atoll", 0)
 
     def _run_function(self, step: recipe.RunFunction, prepare: Callable[[], Environment], layer: Path) -> None:
         environment, name = prepare(), step.runner.name
