@@ -75,6 +75,7 @@ def test_map_and_starmap():
     assert list(double.map(range(600))) == list(range(0, 1200, 2))
     assert sorted(double.map([3, 1, 2], order_outputs=False)) == [2, 4, 6]
     assert list(run.starmap([(int, "11"), (int, "7")], kwargs={"base": 8})) == [9, 7]
+    assert list(double.starmap(input_iterator=[(4,)])) == [8]
     one, error = run.map([int, int], ["1", "x"], return_exceptions=True)
     assert one == 1 and isinstance(error, ValueError)
     with pytest.raises(ValueError, match="invalid literal"):

@@ -63,6 +63,7 @@ def test_a_handle_is_lazy(kind, name):
     assert handle.object_id.startswith("vo-" if kind is Volume else "sv-")
     assert missing.listdir("/") == []
     assert missing.object_id == handle.object_id
+    assert kind.from_id(volume_id=handle.object_id).info().name == name
     info = kind.from_id(handle.object_id).info()
     assert (info.name, info.created_by) == (name, "admin")
     assert abs(info.created_at - datetime.now(timezone.utc)) < timedelta(hours=1)

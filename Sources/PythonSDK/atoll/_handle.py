@@ -37,7 +37,9 @@ class Handle:
         self._binding = Binding(self._kind)
 
     @classmethod
-    def from_id(cls, object_id: str, client: Client | None = None) -> Self:
+    def from_id(cls, object_id: str = "", client: Client | None = None, *, volume_id: str | None = None) -> Self:
+        """`volume_id` is Modal's name for the first argument."""
+        object_id = object_id if volume_id is None else volume_id
         prefix = catalog.ID_PREFIXES[cls._kind]
         if not _names.is_id(object_id) or not object_id.startswith(prefix):
             raise ExecutionError(f"{object_id!r:.100} is not the id of a {catalog.CLASS_NAMES[cls._kind]}, which starts with {prefix}")

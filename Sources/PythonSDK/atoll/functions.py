@@ -230,14 +230,17 @@ class Function(Definition, Generic[P, R]):
     @immediate
     def starmap(
         self,
-        inputs: Iterable[Iterable[Any]] | AsyncIterable[Iterable[Any]],
+        inputs: Iterable[Iterable[Any]] | AsyncIterable[Iterable[Any]] | None = None,
         *,
+        input_iterator: Iterable[Iterable[Any]] | AsyncIterable[Iterable[Any]] | None = None,
         kwargs: Mapping[str, Any] | None = None,
         order_outputs: bool = True,
         return_exceptions: bool = False,
         wrap_returned_exceptions: bool | None = None,
     ) -> Stream[Any]:
-        """As `map`, with each input unpacked into arguments."""
+        """As `map`, with each input unpacked into arguments. `input_iterator` is Modal's name for `inputs`."""
+        if (inputs := input_iterator if inputs is None else inputs) is None:
+            raise TypeError("starmap() needs an iterable of argument tuples")
 
         def submit(args: Iterable[Any]) -> concurrent.futures.Future[Outcome]:
             return self._submit(tuple(args), kwargs or {})
