@@ -31,7 +31,7 @@ _ALTERNATIVES = {
     "interact interactive": "debug the function with .local()",
     "autoscaler update_autoscaler keep_warm": "use with_options(max_containers=..., scaledown_window=...)",
     "config environment environments workspace": "use the ATOLL_ variables and `atoll environment`",
-    "schedulerplacement scheduler_placement": "pass region=",
+    "cloud schedulerplacement scheduler_placement": "pass region=",
     "client": "use Client(endpoint, token)",
     "with_batching": "pass a list to the function",
     "current_function_call_id current_input_id": "pass an id as an argument",
