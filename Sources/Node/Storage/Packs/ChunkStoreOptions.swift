@@ -9,7 +9,7 @@ package import Primitives
 /// | cacheBytes | bytes | 64 MiB | 0 … | raw chunks in memory; at most half of it for one chunk |
 /// | workers | threads | 3 | 1 … 64 | threads that hash and compress ingested files; one of them may be waiting for the disk |
 /// | ingestBytes | bytes | 8 MiB | 2 chunks … | memory of one ingest in flight |
-/// | directBytes | bytes | 128 KiB | 0 …, nil (never) | of a stream that is so long, what stays in the cache and does not compress is written past the system's |
+/// | directBytes | bytes | 128 KiB | 0 …, nil (never) | shortest stream whose cached, incompressible chunks use O_DIRECT; nil also disables it for pushes and scans |
 /// | reserveBytes | bytes | 64 MiB | 0 … | puts are refused when less is free, so that log, index and compaction can go on |
 /// | fragmentationThreshold | share | 0.5 | 0 … 1 | packs with a smaller share of live bytes are compacted |
 /// | hollowBytes | bytes | 4 MiB | 0 … | dead bytes from which on a fragmented pack is closed though it is being written |
