@@ -1,5 +1,6 @@
 """`atoll mount --follow`."""
 
+import itertools
 import json
 import mmap
 import os
@@ -126,6 +127,40 @@ def test_readers_never_see_an_error_or_a_torn_file(volume, change, target):
         if target == "tag":
             for number in reversed(range(rounds)):
                 move(number)
+
+
+def test_a_slow_path_lookup_outlasts_a_tag_that_keeps_moving(volume):
+    """The kernel repeats a lookup only once after ESTALE. In a deep path that takes longer than a move."""
+    path, versions = "d/" * 400 + "model", []
+    for number in range(3):
+        versions.append(volume.put({path: model(number)}))
+        volume.handle.remove_file("d", recursive=True)
+    volume.tag("prod", versions[0])
+    point, targets, seen = volume.mount("--follow", "prod"), itertools.cycle(versions), [model(0)]
+
+    def has_moved_enough():
+        if (content := (point / path).read_bytes()) != seen[-1]:
+            seen.append(content)
+        return len(seen) > scaled(quick=3, long=10)
+
+    with repeating(lambda: volume.tag("prod", next(targets))):
+        wait_for(has_moved_enough)
+    assert set(seen) <= {model(number) for number in range(3)}
+
+
+def test_a_follower_moves_while_a_program_keeps_using_a_removed_directory(volume):
+    volume.put({"removed/file": b"", "model": b"0"})
+    point = volume.mount("--follow")
+    directory = os.open(point / "removed", os.O_PATH)
+    try:
+        volume.handle.remove_file("removed", recursive=True)
+        wait_for(lambda: os.listdir(point) == ["model"])
+        with repeating(lambda: pytest.raises(OSError, os.stat, "other", dir_fd=directory)):
+            for content in (b"1", b"2"):
+                volume.put({"model": content})
+                wait_for_content(point / "model", content)
+    finally:
+        os.close(directory)
 
 
 def test_a_follower_keeps_open_files_and_catches_up_after_a_failover(volume, faults):

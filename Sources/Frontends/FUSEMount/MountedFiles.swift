@@ -54,10 +54,6 @@ package final class MountedFiles: Sendable {
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
         var renewal = Renewal()
-        /// Ends when a mount that follows versions has the root of the version that it is moving to.
-        var rootChange: Flight?
-        /// When the kernel last got ESTALE from such a mount.
-        var lastStale: ContinuousClock.Instant?
         var neighbours = Neighbours()
         var walk = TreeWalk()
         var lettingGo = LettingGo()
@@ -105,6 +101,7 @@ package final class MountedFiles: Sendable {
     package var hasDiskCache: Bool { chunks != nil }
     let lists = ExtentLists()
     let volumeLocks = VolumeLocks()
+    let moves = MoveGate()
     /// Tells the kernel that what it keeps of an object is old; set while the mount is served.
     let notify = Hook<@Sendable (UInt64, Staleness) async -> Void>()
 

@@ -153,8 +153,9 @@ package final class FUSESession: @unchecked Sendable {
             }, UnsafeMutableRawPointer(bitPattern: UInt(number)))
         let process = fuse_req_ctx(request)?.pointee.pid ?? 0
         let (trace, began) = (RequestTrace(), Date())
+        let ticket = files.options.follows ? files.moves.begin(subject.request, of: process) : nil
         let work = { @Sendable [self] () async in
-            let error = await RequestTrace.$current.withValue(trace) { await Self.answer(asked, interruption, body) }
+            let error = await RequestTrace.$current.withValue(trace) { await self.answer(asked, of: process, ticket, interruption, body) }
             // Before the next one begins where its number is free: what is shown does not miss what was answered.
             log.add(subject, process: process, began: began, took: .now - trace.began, error: error, trace) { files.words($0) }
             tasks.end(number)
@@ -187,14 +188,17 @@ package final class FUSESession: @unchecked Sendable {
     }
 
     /// What the kernel was told: an errno(3), 0 where it was done.
-    private static func answer(
-        _ asked: FUSERequest, _ interruption: Flight?, _ body: @Sendable (FUSERequest) async throws(FileFailure) -> Void
+    private func answer(
+        _ asked: FUSERequest, of thread: Int32, _ ticket: MoveGate.Ticket?, _ interruption: Flight?,
+        _ body: @Sendable (FUSERequest) async throws(FileFailure) -> Void
     ) async -> Int32 {
         do throws(FileFailure) {
             try await body(asked)
+            if let ticket { files.moves.end(ticket, isStale: false) }
             return 0
         } catch {
-            if error.code == .stale { await asked.session.files.willReplyStale() }
+            if let ticket { files.moves.end(ticket, isStale: error.code == .stale) }
+            if error.code == .stale, files.options.follows { await files.moves.beginRetry(of: thread) }
             let isInterrupted = Task.isCancelled || interruption?.isOver ?? false
             let number = isInterrupted && [.timedOut, .unavailable, .wouldBlock].contains(error.code) ? EINTR : error.number
             asked.fail(number)

@@ -19,6 +19,8 @@ struct Follower: Sendable {
 
     /// Runs until it is cancelled. `start` is the version that the mount shows.
     func run(from start: VersionID) async {
+        let timer = Task { await files.expireRetries() }
+        defer { timer.cancel() }
         var cursor: UInt64? = tag?.revision ?? start.rawValue
         var (losses, lastCause, pause) = (endpoint.snapshot.losses, "", Duration.milliseconds(50))
         while !Task.isCancelled {
