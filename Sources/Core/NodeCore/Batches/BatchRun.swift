@@ -125,7 +125,7 @@ extension VolumeSession {
     /// Notes that the client still uses a number that it was shown. Returns false if the number is retired.
     mutating func use(_ shown: InodeID) -> Bool {
         numbers?.touch(shown)
-        return !retired.contains(shown)
+        return !isRetired(shown)
     }
 
     /// Whether a chosen number, in its provisional or its committed form, names something that the session knows.

@@ -43,6 +43,9 @@ struct SessionNumbers {
     func now(_ number: InodeID) -> InodeID { current[number] ?? number }
     func first(_ number: InodeID) -> InodeID { shown[number] ?? number }
 
+    /// Whether `retire` has given the object another number. The old one stays stale, or a kernel would cache one file as two inodes.
+    func isSuperseded(_ number: InodeID) -> Bool { current[number] == nil && shown[number].map { $0.rawValue >> 62 == 1 } == true }
+
     /// It is in use.
     mutating func touch(_ number: InodeID) { if current[number] != nil { used.insert(number) } }
 

@@ -50,13 +50,16 @@ extension VolumeSession {
         for number in retired.keys where !used.contains(number) { _ = retired.remove(number) }
     }
 
+    /// Whether the number belongs to an earlier version of a file, with or without readers.
+    func isRetired(_ number: InodeID) -> Bool { retired.contains(number) || numbers?.isSuperseded(number) == true }
+
     /// An operation on an object that lives on in the past only: its attributes are told, anything else is stale. Nil
     /// where it is about none of these.
     func answerOfThePast(_ operation: FileOperation) throws(Interrupt) -> FileValue? {
-        guard !retired.isEmpty else { return nil }
-        for path in operation.paths {
-            guard let past = retired[path.base] else { continue }
-            if case .stat = operation, path.components.isEmpty, var attributes = try? past.tree.file(past.inode) {
+        for path in operation.paths where isRetired(path.base) {
+            if case .stat = operation, path.components.isEmpty, let past = retired[path.base],
+                var attributes = try? past.tree.file(past.inode)
+            {
                 attributes.inode = path.base
                 return .attributes(attributes)
             }

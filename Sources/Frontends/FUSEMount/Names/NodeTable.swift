@@ -136,7 +136,8 @@ struct Node {
     /// To be told once.
     mutating func takeFailure() -> FileFailure? {
         guard !uses.isEmpty else { return nil }
-        return uses[0].behind.takeFailure() ?? uses[0].behind.refusal
+        // A stale file stays refused until it is closed, and must not block the commits of other files for that long.
+        return uses[0].behind.takeFailure() ?? (refusal?.code == .stale ? nil : refusal)
     }
 
     fileprivate mutating func endUse() { if !uses.isEmpty, uses[0].isOver { uses = [] } }

@@ -157,7 +157,11 @@ package final class CachingSession: MountableSession {
         -> Value
     {
         state.withLock { $0.reloads += 1 }
-        defer { state.withLock { $0.reloads -= 1 } }
+        defer {
+            // Empties the cache before it is in use again.
+            _ = isCaching
+            state.withLock { $0.reloads -= 1 }
+        }
         try await drain()
         for handle in state.withLock({ $0.files.filter { !$0.value.writes && !$0.value.isLost }.keys }) {
             do throws(FileFailure) { _ = try await realHandle(handle) } catch { guard !error.isUndecided else { throw error } }
@@ -239,6 +243,7 @@ package final class CachingSession: MountableSession {
 extension CachingSession.State {
     mutating func reset() {
         cache.removeAll()
+        cache.hasMoved = true
         resets += 1
     }
 

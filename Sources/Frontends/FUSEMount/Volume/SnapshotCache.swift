@@ -34,9 +34,14 @@ struct SnapshotCache {
 
     private var objects: [InodeID: Object] = [:]
     private var directories: [InodeID: Directory] = [:]
+    /// Objects that were cached until the mount changed them. Their numbers are known to belong to this snapshot.
+    private var invalidated: Set<InodeID> = []
     private var nameCount = 0
     private var contents: [InodeID: ByteBuffer] = [:]
     private var contentBytes = 0
+
+    /// Whether the session has left its first snapshot.
+    var hasMoved = false
 
     /// Orders requests and changes.
     private var clock: UInt64 = 0
@@ -113,6 +118,9 @@ struct SnapshotCache {
         let isNamed = path.name != nil && isUnchanged(path.base, since: asked)
         if isNamed { set(found.map { .object($0.inode) } ?? .missing, at: path) }
         guard let found, isUnchanged(found.inode, since: asked) else { return }
+        // A number alone may represent a file of an earlier version that is still open. The node refuses to open or change that.
+        let wasCached = invalidated.remove(found.inode) != nil || objects[found.inode] != nil
+        guard path.name != nil || found.type != .file || wasCached || !hasMoved else { return }
         objects[found.inode] = Object(attributes: found, directory: isNamed ? path.base : objects[found.inode]?.directory)
     }
 
@@ -160,12 +168,13 @@ struct SnapshotCache {
     /// Forgets an object's attributes and content, but not the names in it.
     mutating func invalidate(_ inode: InodeID) {
         touch(inode)
-        objects[inode] = nil
+        if objects.removeValue(forKey: inode) != nil { invalidated.insert(inode) }
         dropContent(of: inode)
     }
 
     mutating func remove(_ inode: InodeID) {
         invalidate(inode)
+        invalidated.remove(inode)
         nameCount -= directories.removeValue(forKey: inode)?.names.count ?? 0
     }
 
@@ -181,11 +190,11 @@ struct SnapshotCache {
     }
 
     mutating func evictIfFull() {
-        if objects.count + nameCount + directories.count >= Self.entryLimit { removeAll() }
+        if objects.count + invalidated.count + nameCount + directories.count >= Self.entryLimit { removeAll() }
     }
 
     mutating func removeAll() {
-        (objects, directories, nameCount, contents, contentBytes) = ([:], [:], 0, [:], 0)
+        (objects, invalidated, directories, nameCount, contents, contentBytes) = ([:], [], [:], 0, [:], 0)
         (floor, touched) = (clock, [:])
     }
 

@@ -1,0 +1,67 @@
+"""A file that is open during a reload, or is opened during one, shows exactly one version."""
+
+import contextlib
+import errno
+import os
+
+import pytest
+
+from mounts import HOME, MANUAL, sync
+
+OLD, NEW = b"old" * 10, b"new" * 7_000
+
+
+@pytest.fixture
+def point(volume):
+    """A mount that shows `file` as OLD. Another host has since rewritten it in place."""
+    volume.put({"file": OLD})
+    writer, point = volume.mount(*MANUAL, region=HOME), volume.mount(*MANUAL)
+    (writer / "file").write_bytes(NEW)
+    sync(writer)
+    return point
+
+
+@contextlib.contextmanager
+def descriptor(path, flags):
+    number = os.open(path, flags)
+    try:
+        yield number
+    finally:
+        with contextlib.suppress(OSError):
+            os.close(number)
+
+
+@contextlib.contextmanager
+def stale():
+    with pytest.raises(OSError) as raised:
+        yield
+    assert raised.value.errno == errno.ESTALE
+
+
+@pytest.mark.parametrize("reader", ["open", "closed", "closed-after-stat"])
+def test_a_superseded_inode_cannot_be_opened(cluster, point, reader):
+    """The O_PATH descriptor represents a lookup that ended just before the reload. ESTALE would make the kernel repeat it."""
+    with descriptor(point / "file", os.O_PATH) as found, open(point / "file", "rb") as old:
+        cluster.cli("volume", "reload", point)
+        if reader != "closed":
+            assert os.fstat(old.fileno()).st_size == len(OLD)
+        if reader != "open":
+            old.close()
+            sync(point)
+        with stale():
+            os.close(os.open(f"/proc/self/fd/{found}", os.O_RDONLY))
+        assert (point / "file").read_bytes() == NEW
+
+
+def test_a_stale_writer_fails_one_commit_only(cluster, volume, point):
+    with descriptor(point / "file", os.O_WRONLY) as writer:
+        with open(point / "file", "rb"):
+            cluster.cli("volume", "reload", point)
+        os.write(writer, b"refused")
+        (point / "other").write_bytes(b"other")
+        with stale():
+            sync(point)
+        sync(point)
+        assert volume.published() == {"file": NEW, "other": b"other"}
+        with stale():
+            os.fsync(writer)
