@@ -65,3 +65,15 @@ def test_a_stale_writer_fails_one_commit_only(cluster, volume, point):
         assert volume.published() == {"file": NEW, "other": b"other"}
         with stale():
             os.fsync(writer)
+
+
+def test_an_old_reader_can_seek_and_copy(cluster, point):
+    with descriptor(point / "file", os.O_RDONLY) as old:
+        cluster.cli("volume", "reload", point)
+        assert (os.lseek(old, 3, os.SEEK_DATA), os.lseek(old, 3, os.SEEK_HOLE)) == (3, len(OLD))
+        with pytest.raises(OSError) as raised:
+            os.lseek(old, len(OLD), os.SEEK_DATA)
+        assert raised.value.errno == errno.ENXIO
+        with open(point / "copy", "wb") as copy:
+            assert os.copy_file_range(old, copy.fileno(), len(NEW), 0) == len(OLD)
+    assert (point / "copy").read_bytes() == OLD

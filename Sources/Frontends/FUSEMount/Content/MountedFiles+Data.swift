@@ -228,8 +228,16 @@ extension MountedFiles {
     func seek(_ number: UInt64, from offset: UInt64, hole: Bool) async throws(FileFailure) -> UInt64 {
         try await flush(number)
         let operation = FileOperation.seek(path: try path(number), offset: offset, hole: hole)
-        guard case .position(let found) = try await ask(operation) else { throw unexpected(operation) }
-        return found
+        do throws(FileFailure) {
+            guard case .position(let found) = try await ask(operation) else { throw unexpected(operation) }
+            return found
+        } catch {
+            guard error.code == .stale, options.kind == .volume else { throw error }
+            // The node only reads a file of an earlier version. lseek(2) allows reporting all of it as data.
+            let size = try await status(number).size
+            guard offset < size else { throw .refused(.noSuchPlace, "seek", "the offset is at or beyond the end of the file") }
+            return hole ? size : offset
+        }
     }
 
     /// copy_file_range(2), without moving a byte. Returns how far it came.
@@ -239,8 +247,8 @@ extension MountedFiles {
         let operation = FileOperation.copyRange(from: try path(source), to: try path(target), copy)
         let value: FileValue
         do throws(FileFailure) { value = try await ask(operation) } catch {
-            // The source is being written to: the kernel reads and writes instead, as it does where a file system can not copy.
-            guard error.code == .busy else { throw error }
+            // The source is being written, or belongs to an earlier version. The kernel then reads and writes instead.
+            guard error.code == .busy || error.code == .stale && options.kind == .volume else { throw error }
             throw .refused(.notSupported, "copy", error.cause)
         }
         guard case .copied(let length) = value else { throw unexpected(operation) }
