@@ -3,10 +3,11 @@
 import contextlib
 import errno
 import os
+import time
 
 import pytest
 
-from mounts import HOME, MANUAL, sync
+from mounts import HOME, MANUAL, sync, together
 
 OLD, NEW = b"old" * 10, b"new" * 7_000
 
@@ -77,3 +78,26 @@ def test_an_old_reader_can_seek_and_copy(cluster, point):
         with open(point / "copy", "wb") as copy:
             assert os.copy_file_range(old, copy.fileno(), len(NEW), 0) == len(OLD)
     assert (point / "copy").read_bytes() == OLD
+
+
+def test_sendfile_during_a_reload_reaches_the_new_end(cluster, volume, tmp_path):
+    """The mount invalidates inodes in the order of their first lookup, so `last` is opened before its turn."""
+    names = ["first", *(f"{number}/file" for number in range(400)), "last"]
+    volume.put(dict.fromkeys(names, OLD))
+    writer, point = volume.mount(*MANUAL, region=HOME), volume.mount(*MANUAL)
+    for name in names:
+        (point / name).stat()
+    for name in ("first", "last"):
+        (writer / name).write_bytes(NEW)
+    sync(writer)
+
+    def send():
+        deadline = time.monotonic() + 60
+        while (point / "first").stat().st_size != len(NEW):
+            assert time.monotonic() < deadline
+        with descriptor(point / "last", os.O_RDONLY) as source, open(tmp_path / "sent", "wb") as target:
+            while os.sendfile(target.fileno(), source, None, 1 << 20):
+                pass
+
+    together(send, lambda: cluster.cli("volume", "reload", point))
+    assert (tmp_path / "sent").read_bytes() == NEW

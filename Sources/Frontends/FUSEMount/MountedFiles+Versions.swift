@@ -128,16 +128,30 @@ extension MountedFiles {
                         if found?.inode != inode { await tell(place.parent, .name(place.name)) }
                         isCurrent = found.map { old?.looksLike($0) == true } ?? false
                     }
-                    guard !isCurrent else { return }
-                    let isWritten = self.state.withLock { state in
-                        state.nodes.update(number) { $0.lists?.until = .now }
-                        return state.nodes[number]?.writer != nil
-                    }
-                    // Readers keep their content, and the next open drops the pages. Only writers move to the new version.
-                    await tell(number, isWritten ? .content : .attributes)
+                    if !isCurrent { await self.invalidateAttributes(of: number) }
                 }
             }
         }
+    }
+
+    /// An invalidation makes the kernel discard the attribute replies in flight. Opens therefore wait for this one, and it is skipped
+    /// if an open has already made one.
+    private func invalidateAttributes(of number: UInt64) async {
+        let own = Flight()
+        let isOpen = state.withLock { $0.nodes[number]?.opens ?? 0 > 0 }
+        let current = isOpen ? try? await attributes(.stat(path: try path(number), followLinks: false)) : nil
+        let needed = state.withLock { state -> (isWritten: Bool, earlier: Flight?)? in
+            guard let node = state.nodes[number] else { return nil }
+            if node.writer == nil, !node.isKernelBehind, let current, node.attributes?.looksLike(current) == true { return nil }
+            state.nodes.update(number) { $0.lists?.until = .now }
+            return (node.writer != nil, state.invalidations.updateValue(own, forKey: number))
+        }
+        guard let needed else { return }
+        // Readers keep their content, and the next open drops the pages. Only writers move to the new version.
+        await notify.function?(number, needed.isWritten ? .content : .attributes)
+        await needed.earlier?.wait()
+        state.withLock { if $0.invalidations[number] === own { $0.invalidations[number] = nil } }
+        own.end()
     }
 
     private func attributes(at place: Place) async -> FileAttributes? {

@@ -220,18 +220,38 @@ package final class MountedFiles: Sendable {
 
     // MARK: Attributes
 
+    private static let lookupAttempts = 64
+
     func lookup(_ parent: UInt64, _ name: [UInt8], thread: Int32 = 0) async throws(FileFailure) -> Entry {
         let place = Place(parent: parent, name: name)
         if let prepared = state.withLock({ $0.retries.prepared(at: place, for: thread) }) {
             return give(prepared.attributes, at: place, asked: prepared.asked)
         }
         if let entry = await neighbour(place) { return entry }
+        defer { letGoOfSome() }
+        for _ in 0..<Self.lookupAttempts {
+            if let entry = try await lookUpOnce(place) { return entry }
+        }
+        throw .refused(.stale, "look up", "the mount was reloaded during every attempt")
+    }
+
+    /// Returns nil if a renewal began meanwhile. The reply may then be of the earlier version, and must not replace a newer name.
+    private func lookUpOnce(_ place: Place) async throws(FileFailure) -> Entry? {
         let asked = moment()
+        let reply: Result<FileAttributes, FileFailure>
         do throws(FileFailure) {
-            return give(try await attributes(.stat(path: try path(parent, name), followLinks: false)), at: place, asked: asked)
+            reply = .success(try await attributes(.stat(path: try path(place.parent, place.name), followLinks: false)))
         } catch {
-            if error.code == .notFound { state.withLock { $0.nodes.drop(place) } }
-            throw error
+            guard error.code == .notFound else { throw error }
+            reply = .failure(error)
+        }
+        let isLasting = cachesUntilReload
+        return try state.withLock { state throws(FileFailure) -> Entry? in
+            guard asked > state.renewal.began else { return nil }
+            if case .failure = reply { state.nodes.drop(place) }
+            let found = try reply.get()
+            let number = state.nodes.give(found.inode, found.type, at: place)
+            return state.present(number, found, asked: asked, isLasting: isLasting, timeout: options.attributeSeconds)
         }
     }
 

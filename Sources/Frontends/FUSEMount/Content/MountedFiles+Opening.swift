@@ -29,8 +29,12 @@ extension MountedFiles {
         do throws(FileFailure) {
             try await shareMemory(number, writes: writes)
             let early = writes ? nil : beginEarlyRead(number)
-            let handle = try await handle(of: number, writes: writes, thread)
-            let opened = await keep(handle.id, handle.attributes, asked: handle.asked, number, writes: writes, early: early)
+            let epoch = volume?.pageEpoch ?? 0
+            var handle = try await handle(of: number, writes: writes, thread)
+            let overlapsReload = volume.map { epoch == 0 || $0.pageEpoch != epoch } ?? false
+            if overlapsReload { handle = try await refreshed(handle, of: number) }
+            let opened = await keep(
+                handle.id, handle.attributes, asked: handle.asked, number, writes: writes, epoch: overlapsReload ? 0 : epoch, early: early)
             if flags & O_ACCMODE == O_RDWR, flags & O_APPEND != 0 { await raiseKernelSize(number, through: opened.handle) }
             return opened
         } catch {
@@ -77,6 +81,16 @@ extension MountedFiles {
         return (handle, attributes, asked)
     }
 
+    /// Replies are ordered by their requests, but a later request may have been served before the reload, and the open after it.
+    private func refreshed(_ handle: Handle, of number: UInt64) async throws(FileFailure) -> Handle {
+        let asked = moment()
+        do throws(FileFailure) { return (handle.id, try await attributes(.stat(path: try path(number), followLinks: false)), asked) } catch
+        {
+            await abandon(handle.id)
+            throw error
+        }
+    }
+
     private func abandon(_ handle: HandleID) async { _ = try? await ask(.close(handle: handle, abandon: true)) }
 
     private func begin(_ number: UInt64) throws(FileFailure) {
@@ -87,9 +101,10 @@ extension MountedFiles {
 
     /// Writers share the handle of the first of them.
     private func keep(
-        _ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool, early: EarlyRead? = nil
+        _ handle: HandleID, _ attributes: FileAttributes, asked: UInt64, _ number: UInt64, writes: Bool, epoch: UInt32,
+        early: EarlyRead? = nil
     ) async -> Opened {
-        let epoch = volume?.pageEpoch ?? 0
+        var reloadedSize: UInt64 = 0
         let (opened, surplus, own, pending) = state.withLock { state -> (Opened, HandleID?, Flight?, Flight?) in
             state.nodes.learn(number, attributes, asked: asked)
             state.spreadLoss(number)
@@ -114,6 +129,9 @@ extension MountedFiles {
                 // Reads are tracked only while there is a writer.
                 if node.writer == nil { (node.use.writer, node.use.traffic.mayHavePages) = (handle, true) } else { surplus = handle }
             }
+            if options.kind == .volume, isKernelBehind, !keeps, !state.files.values.contains(where: { $0.node == number }) {
+                reloadedSize = size
+            }
             state.files[id] = OpenFile(node: number, reader: writes ? nil : handle, writes: writes, size: size)
             let (own, pending) = (isKernelBehind ? Flight() : nil, state.invalidations[number])
             if let own { state.invalidations[number] = own }
@@ -121,7 +139,15 @@ extension MountedFiles {
         }
         // Once for each change, not for each open: an invalidation makes the kernel discard the attribute replies in flight, and the
         // reader that waited for one would stop at the old size. Concurrent opens wait for the same invalidation.
-        if own != nil, let notify = notify.function { await notify(number, opened.keepsCache ? .attributes : .content) }
+        if own != nil, let notify = notify.function {
+            await notify(number, opened.keepsCache ? .attributes : .content)
+            if reloadedSize > 0 {
+                // An invalidation leaves the kernel's size, at which sendfile(2) stops. No program can read the placeholder byte: the
+                // file is not open yet.
+                await notify(number, .size(reloadedSize, lastByte: 0))
+                await notify(number, .content)
+            }
+        }
         await pending?.wait()
         if let own {
             state.withLock { if $0.invalidations[number] === own { $0.invalidations[number] = nil } }
@@ -152,7 +178,7 @@ extension MountedFiles {
             forget(entry.number, 1)
             throw error
         }
-        return (entry, await keep(handle, attributes, asked: moment(), entry.number, writes: true).handle)
+        return (entry, await keep(handle, attributes, asked: moment(), entry.number, writes: true, epoch: volume?.pageEpoch ?? 0).handle)
     }
 
     // MARK: Leases
