@@ -173,3 +173,26 @@ def test_changes_fail_until_a_loss_is_reported(volume, faults):
     sync(point)
     assert volume.versions()[-1] == first + 1
     assert files_in(point) == volume.published() == {"kept": b"kept", "after": b"after"}
+
+
+def test_a_reader_of_lost_changes_never_gets_other_content(volume, faults):
+    sizes = {"small": 20_000, "large": MIB}
+    volume.put({name: b"c" * size for name, size in sizes.items()})
+    point = volume.mount(*MANUAL, "--spool-size", 0)
+    for name, size in sizes.items():
+        (point / name).write_bytes(b"s" * 2 * size)
+    # More than the 128 MiB that the journal holds in memory.
+    (point / "filler").write_bytes(random.randbytes(MIB) * 136)
+    with open(point / "small", "rb", 0) as small, open(point / "large", "rb", 0) as large:
+        faults.restart_node()
+        with pytest.raises(OSError):
+            sync(point)
+        volume.cluster.cli("volume", "reload", point)
+        for name, reader in (("small", small), ("large", large)):
+            assert (point / name).read_bytes() == b"c" * sizes[name]
+            try:
+                content = reader.read()
+            except OSError as error:
+                assert error.errno == errno.EIO
+            else:
+                assert (set(content), len(content)) == (set(b"s"), 2 * sizes[name])

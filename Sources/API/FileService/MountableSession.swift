@@ -29,6 +29,9 @@ package protocol MountableSession: FileSession {
     /// Performs a commit, a reload or a status request. It fails after `limit`, or when the node refuses, whatever the timeout policy.
     func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue
     var snapshot: SessionSnapshot { get }
+
+    /// Whether the file can no longer be used, as after a failover that lost its content.
+    func isLost(_ handle: HandleID) -> Bool
 }
 
 extension MountableSession {
@@ -41,4 +44,6 @@ extension MountableSession {
     }
 
     package var snapshot: SessionSnapshot { SessionSnapshot() }
+
+    package func isLost(_ handle: HandleID) -> Bool { false }
 }

@@ -85,6 +85,20 @@ extension MountedFiles {
         while volume != nil, (try? await Task.sleep(for: .milliseconds(100))) != nil { await renew(always: false) }
     }
 
+    /// Detaches the files whose readers a failover has all lost. A new open would fill their pages with other content, which those
+    /// readers would get without an error. Call before using a reply.
+    func detachLostFiles() {
+        guard let volume, case let losses = volume.inner.snapshot.losses, losses > 0,
+            let files = state.withLock({ losses > $0.losses ? Array($0.files.values) : nil })
+        else { return }
+        let lost = Dictionary(grouping: files, by: \.node).filter { $0.value.allSatisfy { $0.reader.map(volume.isLost) == true } }
+        state.withLock { state in
+            guard losses > state.losses else { return }
+            state.losses = losses
+            for number in lost.keys { state.nodes.detach(number) }
+        }
+    }
+
     /// Waits for an earlier renewal, and starts another if the session has changed since that one began.
     func renew(always: Bool) async {
         let own = Flight()
@@ -125,7 +139,8 @@ extension MountedFiles {
                     let mayBeCached = self.options.cachesUntilReload || until.map({ .now < $0 }) == true
                     for place in places where mayBeCached {
                         let found = await self.attributes(at: place)
-                        if found?.inode != inode { await tell(place.parent, .name(place.name)) }
+                        let isDetached = self.state.withLock { $0.nodes.detached.contains(number) }
+                        if found?.inode != inode || isDetached { await tell(place.parent, .name(place.name)) }
                         isCurrent = found.map { old?.looksLike($0) == true } ?? false
                     }
                     if !isCurrent { await self.invalidateAttributes(of: number) }

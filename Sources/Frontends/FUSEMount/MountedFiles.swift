@@ -54,6 +54,8 @@ package final class MountedFiles: Sendable {
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
         var renewal = Renewal()
+        /// `SessionSnapshot.losses` at the last `detachLostFiles`.
+        var losses: UInt64 = 0
         var neighbours = Neighbours()
         var walk = TreeWalk()
         var lettingGo = LettingGo()
@@ -133,6 +135,7 @@ package final class MountedFiles: Sendable {
     func ask(_ operation: FileOperation, of object: InodeID? = nil) async throws(FileFailure) -> FileValue {
         // Whatever becomes of it: what was asked for until then may be without it.
         defer {
+            detachLostFiles()
             for path in operation.changesNothing ? [] : operation.paths {
                 state.withLock { state in
                     state.walk.drop(path)
@@ -155,8 +158,8 @@ package final class MountedFiles: Sendable {
     // MARK: Numbers
 
     func inode(_ number: UInt64) throws(FileFailure) -> InodeID {
-        guard let node = state.withLock({ $0.nodes[number] }) else {
-            throw .refused(.stale, "use", "unknown FUSE node id \(number)")
+        guard let node = state.withLock({ $0.nodes.detached.contains(number) ? nil : $0.nodes[number] }) else {
+            throw .refused(.stale, "use", "unknown or outdated FUSE node id \(number)")
         }
         return node.inode
     }

@@ -144,6 +144,8 @@ package final class SessionEndpoint: MountableSession {
             return snapshot
         }
     }
+
+    package func isLost(_ handle: HandleID) -> Bool { state.withLock { $0.files[handle]?.failure != nil } }
     package var link: Link { state.withLock { $0.link } }
     /// A loss of staged changes that no commit has reported yet.
     package var loss: FileFailure? { state.withLock { $0.volume.loss } }

@@ -30,6 +30,7 @@ extension MountedFiles {
             try await shareMemory(number, writes: writes)
             let early = writes ? nil : beginEarlyRead(number)
             let epoch = volume?.pageEpoch ?? 0
+            detachLostFiles()
             var handle = try await handle(of: number, writes: writes, thread)
             let overlapsReload = volume.map { epoch == 0 || $0.pageEpoch != epoch } ?? false
             if overlapsReload { handle = try await refreshed(handle, of: number) }

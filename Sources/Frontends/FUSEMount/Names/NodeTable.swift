@@ -248,6 +248,8 @@ struct NodeTable {
     private(set) var directories = 1
     private var numbers: [InodeID: UInt64] = [:]
     private var places: [Place: UInt64] = [:]
+    /// Files that the kernel still knows, but that lookups no longer return.
+    private(set) var detached: Set<UInt64> = []
     private var next: UInt64 = 2
     /// Counts what the mount asks and learns, to tell which came first.
     private var clock: UInt64 = 0
@@ -268,6 +270,12 @@ struct NodeTable {
         nodes[Self.root] = Node(number: Self.root, inode: inode, type: .directory)
         nodes[Self.root]?.lookups = 1
         numbers[inode] = Self.root
+    }
+
+    /// Gives the file's inode a new number at its next lookup, and with it other pages in the kernel.
+    mutating func detach(_ number: UInt64) {
+        guard let node = nodes[number], detached.insert(number).inserted else { return }
+        numbers[node.inode] = nil
     }
 
     /// All that is no directory.
@@ -293,9 +301,9 @@ struct NodeTable {
 
     /// Takes a reply as `learn` does, and returns what the kernel is to cache, with the seconds that `lifetime` allows.
     mutating func present(_ number: UInt64, _ attributes: FileAttributes, asked: UInt64, lifetime: (Node) -> Double) -> Entry? {
-        let (now, order) = (tick(), order)
+        let (now, order, isDetached) = (tick(), order, detached.contains(number))
         return update(number) { node in
-            node.learn(attributes, asked: asked, at: now, order)
+            if !isDetached { node.learn(attributes, asked: asked, at: now, order) }
             let entry = Entry(number: number, attributes: MountedFiles.told(attributes, node), seconds: lifetime(node))
             node.wasTold(entry.attributes, for: entry.seconds)
             return entry
@@ -386,6 +394,7 @@ struct NodeTable {
         guard number != Self.root, node.lookups == 0 else { return nodes[number]!.endUse() }
         for place in node.places { places[place] = nil }
         nodes[number] = nil
+        detached.remove(number)
         if node.isDirectory { directories -= 1 }
         if numbers[node.inode] == number { numbers[node.inode] = nil }
     }

@@ -140,6 +140,12 @@ package final class CachingSession: MountableSession {
         return snapshot
     }
 
+    package func isLost(_ handle: HandleID) -> Bool {
+        _ = isCaching
+        guard let file = state.withLock({ $0.files[handle] }) else { return inner.isLost(handle) }
+        return file.real.map(inner.isLost) ?? file.isLost
+    }
+
     // MARK: Commits and reloads
 
     /// After a loss, nothing is published until a caller has received the error. A background commit has no caller.
