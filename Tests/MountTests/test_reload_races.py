@@ -62,6 +62,8 @@ def test_a_stale_writer_fails_one_commit_only(cluster, volume, point):
         (point / "other").write_bytes(b"other")
         with stale():
             sync(point)
+        with stale():
+            os.write(writer, b"more")
         sync(point)
         assert volume.published() == {"file": NEW, "other": b"other"}
         with stale():

@@ -1,6 +1,7 @@
 import FileAPI
 import FileService
 import NIOCore
+import Primitives
 import Synchronization
 
 // Writing open files, behind the programs that write them.
@@ -14,6 +15,7 @@ extension MountedFiles {
         // Who writes without a pause would add to what is lost already, again and again.
         if let number = state.withLock({ $0.files[open]?.node }), refusal(number) != nil {
             try? await settle(number, waits: false)
+            if options.kind == .volume, let refusal = refusal(number), refusal.code == .stale { throw refusal }
         }
         if appends { try await learnSize(open) }
         while true {
