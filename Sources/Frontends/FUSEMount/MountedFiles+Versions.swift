@@ -157,8 +157,8 @@ extension MountedFiles {
         let current = isOpen ? try? await attributes(.stat(path: try path(number), followLinks: false)) : nil
         let needed = state.withLock { state -> (isWritten: Bool, earlier: Flight?)? in
             guard let node = state.nodes[number] else { return nil }
-            if node.writer == nil, !node.isKernelBehind, let current, node.attributes?.looksLike(current) == true { return nil }
             state.nodes.update(number) { $0.lists?.until = .now }
+            if node.writer == nil, !node.isKernelBehind, let current, node.attributes?.looksLike(current) == true { return nil }
             return (node.writer != nil, state.invalidations.updateValue(own, forKey: number))
         }
         guard let needed else { return }
