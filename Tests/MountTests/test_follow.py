@@ -1,5 +1,6 @@
 """`atoll mount --follow`."""
 
+import errno
 import itertools
 import json
 import mmap
@@ -7,6 +8,7 @@ import os
 import random
 import shutil
 import signal
+import time
 
 import pytest
 
@@ -129,23 +131,56 @@ def test_readers_never_see_an_error_or_a_torn_file(volume, change, target):
                 move(number)
 
 
+def test_occasional_readers_get_whole_files(volume):
+    """A file that is not open during a move keeps its inode. Unlike read(2), sendfile(2) trusts the size that the kernel has cached."""
+    first, writer = volume.put({"model": model(0)}), volume.mount(*MANUAL, region=HOME)
+    volume.tag("prod")
+    for number in range(1, len(SIZES)):
+        replace_model(writer, model(number), "in-place")
+        sync(writer)
+    point = volume.mount("--follow", "prod")
+
+    def read():
+        time.sleep(random.uniform(0, 0.01))
+        with open(os.memfd_create("sent"), "rb") as sent:
+            source = os.open(point / "model", os.O_RDONLY)
+            try:
+                while os.sendfile(sent.fileno(), source, None, MIB):
+                    pass
+            finally:
+                os.close(source)
+            content = os.pread(sent.fileno(), MIB, 0)
+        expected = model(int(content[:4]))
+        assert (len(content), content == expected) == (len(expected), True)
+
+    with repeating(read, read):
+        for number in range(scaled(quick=150, long=3_000)):
+            volume.tag("prod", first + number % len(SIZES))
+            time.sleep(0.01)
+
+
 def test_a_slow_path_lookup_outlasts_a_tag_that_keeps_moving(volume):
     """The kernel repeats a lookup only once after ESTALE. In a deep path that takes longer than a move."""
-    path, versions = "d/" * 400 + "model", []
+    path, versions = "d/" * 800 + "model", []
     for number in range(3):
         versions.append(volume.put({path: model(number)}))
         volume.handle.remove_file("d", recursive=True)
     volume.tag("prod", versions[0])
-    point, targets, seen = volume.mount("--follow", "prod"), itertools.cycle(versions), [model(0)]
+    point, targets = volume.mount("--follow", "prod"), itertools.cycle(versions)
 
-    def has_moved_enough():
-        if (content := (point / path).read_bytes()) != seen[-1]:
-            seen.append(content)
-        return len(seen) > scaled(quick=3, long=10)
+    def move():
+        volume.tag("prod", next(targets))
+        time.sleep(0.02)
 
-    with repeating(lambda: volume.tag("prod", next(targets))):
-        wait_for(has_moved_enough)
-    assert set(seen) <= {model(number) for number in range(3)}
+    with repeating(move):
+        for _ in range(scaled(quick=4, long=20)):
+            began = time.monotonic()
+            try:
+                assert (point / path).read_bytes() in map(model, range(3))
+            except OSError as error:
+                # A move waits 10 s for a lookup.
+                assert error.errno == errno.ESTALE and time.monotonic() - began > 10
+            time.sleep(0.05)
 
 
 def test_a_follower_moves_while_a_program_keeps_using_a_removed_directory(volume):
