@@ -233,7 +233,7 @@ extension MountedFiles {
             return found
         } catch {
             guard error.code == .stale, options.kind == .volume else { throw error }
-            // The node only reads a file of an earlier version. lseek(2) allows reporting all of it as data.
+            // The node cannot seek in a file of an earlier version. lseek(2) allows reporting all of it as data.
             let size = try await status(number).size
             guard offset < size else { throw .refused(.noSuchPlace, "seek", "the offset is at or beyond the end of the file") }
             return hole ? size : offset

@@ -10,7 +10,7 @@ final class MoveGate: Sendable {
     /// Time is counted in ticks, so that a stall of this process does not count against a retry.
     private static let tickLength = Duration.milliseconds(50)
     static let (idleTicks, longestTicks): (Int, Int) = (10, 200)
-    /// Represents all threads outside the mount's PID namespace, and for those beyond `threadLimit`. No request ends its retry.
+    /// Represents all threads outside the mount's PID namespace, and those beyond `threadLimit`. No request ends its retry.
     private static let anyThread: Int32 = 0
     private static let threadLimit = 4_096
     private static let lookupRequests: Set<RequestName> = [.lookup, .getattr, .readlink, .getxattr, .listxattr, .open, .opendir]
