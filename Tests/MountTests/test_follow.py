@@ -187,10 +187,15 @@ def test_a_follower_moves_while_a_program_keeps_using_a_removed_directory(volume
     volume.put({"removed/file": b"", "model": b"0"})
     point = volume.mount("--follow")
     directory = os.open(point / "removed", os.O_PATH)
+
+    def look():
+        with pytest.raises(OSError):
+            os.stat("other", dir_fd=directory)
+
     try:
         volume.handle.remove_file("removed", recursive=True)
         wait_for(lambda: os.listdir(point) == ["model"])
-        with repeating(lambda: pytest.raises(OSError, os.stat, "other", dir_fd=directory)):
+        with repeating(look):
             for content in (b"1", b"2"):
                 volume.put({"model": content})
                 wait_for_content(point / "model", content)
