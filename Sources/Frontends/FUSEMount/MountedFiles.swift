@@ -43,7 +43,7 @@ package final class MountedFiles: Sendable {
         var flushes: [UInt64: Flush] = [:]
         /// A write error of a file that is closed by now, for the next `sync`. `wasReturned`: a close(2) has returned it.
         var unreported: (failure: FileFailure, wasReturned: Bool)?
-        /// Names that are being taken from files that nobody here had open.
+        /// Names that are being removed. Opens of their files wait.
         var leaving: [Place: Closing] = [:]
         /// The handles of the session that stand for owners of locks.
         var lockers: [LockKey: Locker] = [:]

@@ -203,6 +203,8 @@ extension MountedFiles {
 
     /// An open file is over; what was removed meanwhile goes with the last one.
     func end(_ number: UInt64, closing open: UInt64? = nil) async {
+        // Hidden names are unique, whatever their directory.
+        func place(of hidden: FilePath) -> Place { Place(parent: 0, name: hidden.name ?? []) }
         let hidden = state.withLock { state -> FilePath? in
             let hidden =
                 state.nodes.update(number) { node -> FilePath? in
@@ -211,6 +213,7 @@ extension MountedFiles {
                     node.use.hidden = nil
                     return FilePath(base: hidden.directory, components: [hidden.name])
                 } ?? nil
+            if let hidden { state.leaving[place(of: hidden)] = Closing(node: number, writes: false) }
             if let open, let hidden {
                 state.closing[open]?.removes = true
                 state.closing[open]?.hiddenIn = hidden.base
@@ -219,7 +222,9 @@ extension MountedFiles {
             return hidden
         }
         await endSharedMemory(number)
-        if let hidden { _ = try? await ask(.remove(path: hidden, recursive: false)) }
+        guard let hidden else { return }
+        _ = try? await ask(.remove(path: hidden, recursive: false))
+        hasLeft(place(of: hidden))
     }
 
     // MARK: Ranges

@@ -164,15 +164,15 @@ extension MountedFiles {
         }
     }
 
-    private func hasLeft(_ place: Place) { state.withLock { $0.leaving.removeValue(forKey: place) }?.isOver.end() }
+    func hasLeft(_ place: Place) { state.withLock { $0.leaving.removeValue(forKey: place) }?.isOver.end() }
 
-    /// The number of the file of that name where it is open here and this is its last name. If it is not open, it is not opened before
-    /// `hasLeft`.
+    /// Returns the file's number if it is open here and this is its last name. New opens wait until `hasLeft` even then, because the
+    /// last close may come first and remove the hidden name.
     private func openTarget(_ place: Place) async throws(FileFailure) -> UInt64? {
         try await awaitClosing(place)
         let found = state.withLock { state -> Node? in
             guard let node = state.nodes.number(at: place).flatMap({ state.nodes[$0] }) else { return nil }
-            if node.opens == 0 { state.leaving[place] = Closing(node: node.number, writes: false) }
+            state.leaving[place] = Closing(node: node.number, writes: false)
             return node
         }
         guard let node = found, node.opens > 0, node.hidden == nil else { return nil }
