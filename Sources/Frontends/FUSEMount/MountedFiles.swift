@@ -51,6 +51,8 @@ package final class MountedFiles: Sendable {
         /// Invalidations of the kernel's cache that opens wait for, by object.
         var invalidations: [UInt64: Flight] = [:]
         var retries = OpenRetries()
+        /// By thread.
+        var reservations: [Int32: Reservation] = [:]
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
         var renewal = Renewal()
@@ -232,13 +234,18 @@ package final class MountedFiles: Sendable {
         }
         if let entry = await neighbour(place) { return entry }
         defer { letGoOfSome() }
-        for _ in 0..<Self.lookupAttempts {
-            if let entry = try await lookUpOnce(place) { return entry }
+        do throws(FileFailure) {
+            for _ in 0..<Self.lookupAttempts {
+                if let entry = try await lookUpOnce(place), await reserve(entry, at: place, for: thread) { return entry }
+            }
+            throw .refused(.stale, "look up", "the name changed during every attempt")
+        } catch {
+            await endReservation(of: thread)
+            throw error
         }
-        throw .refused(.stale, "look up", "the mount was reloaded during every attempt")
     }
 
-    /// Returns nil if a renewal began meanwhile. The reply may then be of the earlier version, and must not replace a newer name.
+    /// Returns nil if a renewal or a rename has overtaken the reply, which must not replace the newer name.
     private func lookUpOnce(_ place: Place) async throws(FileFailure) -> Entry? {
         let asked = moment()
         let reply: Result<FileAttributes, FileFailure>
@@ -251,6 +258,10 @@ package final class MountedFiles: Sendable {
         let isLasting = cachesUntilReload
         return try state.withLock { state throws(FileFailure) -> Entry? in
             guard asked > state.renewal.began else { return nil }
+            if options.kind == .volume {
+                let (known, named) = (state.nodes.number(at: place), (try? reply.get()).flatMap { state.nodes.number(of: $0.inode) })
+                if let known, known != named, state.nodes[known]?.touched ?? 0 > asked { return nil }
+            }
             if case .failure = reply { state.nodes.drop(place) }
             let found = try reply.get()
             let number = state.nodes.give(found.inode, found.type, at: place)
@@ -273,7 +284,7 @@ package final class MountedFiles: Sendable {
         guard number != NodeTable.root, let node = state.nodes[number], let known = node.attributes else { return nil }
         var last = Self.told(known, node)
         let isOpen = node.opens > 0 || node.isDirectory && state.directories.values.contains { $0.node == number }
-        if isOpen || node.place == nil {
+        if isOpen || node.place.map({ state.leaving[$0]?.node == number }) ?? true {
             last.links = 0
             return last
         }

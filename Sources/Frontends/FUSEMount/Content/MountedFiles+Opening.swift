@@ -19,6 +19,7 @@ extension MountedFiles {
         let writes = flags & O_ACCMODE != O_RDONLY
         // The open file counts from here on: a removal meanwhile keeps the content.
         try begin(number)
+        let isRetry = await endReservation(of: thread)
         await awaitLeaving(number)
         await awaitWritten(number)
         // What an earlier open has closed must not be taken for a part of what this one writes.
@@ -39,6 +40,7 @@ extension MountedFiles {
             if flags & O_ACCMODE == O_RDWR, flags & O_APPEND != 0 { await raiseKernelSize(number, through: opened.handle) }
             return opened
         } catch {
+            if error.code == .stale, !isRetry { beginReservation(for: thread, replacing: number) }
             await end(number)
             throw error
         }
