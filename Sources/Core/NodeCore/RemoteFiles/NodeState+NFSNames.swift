@@ -12,7 +12,18 @@ extension NodeState {
         switch operation {
         case .makeDirectory(let path, let mode, let parents):
             if parents {
-                _ = try compoundOrFail(Step(.call), [.makePath(path, mode: mode)], session, operation, change: true, &progress)
+                // The leader resolves the path before it proposes the change. Another client may create a component in between.
+                for attempt in 0...path.components.count {
+                    do throws(Interrupt) {
+                        let step = Step(.call, attempt: numericCast(attempt))
+                        _ = try compoundOrFail(step, [.makePath(path, mode: mode)], session, operation, change: true, &progress)
+                        break
+                    } catch {
+                        guard case .failure(let failure) = error, failure.code == .exists, attempt < path.components.count else {
+                            throw error
+                        }
+                    }
+                }
                 return .done
             }
             let place = try target(path, session, operation, &progress)
