@@ -5,7 +5,7 @@ import uuid
 
 import pytest
 
-from clusters import running_cluster
+from clusters import running_cluster, wait_for
 from http_api import API
 from mounts import Faults, Filesystem
 
@@ -61,8 +61,10 @@ def filesystem(create, request):
 
 
 @pytest.fixture
-def faults(cluster, create):
+def faults(cluster, nodes, create):
     """Depends on `create`, so that the faults are cleared before the mounts end."""
     injected = Faults(cluster)
     yield injected
     injected.clear()
+    # The next test's file system is placed on the nodes that gossip reports as alive.
+    wait_for(lambda: all(member["status"] == "alive" for api in nodes.values() for member in api("GET", "/members").json()["members"]))
