@@ -104,6 +104,8 @@ extension MountedFiles {
     /// The last commit of a mount. It first finishes the closes that the kernel has left, and removes files that were removed while open.
     /// A write error that close(2) has returned is passed to `warn`; any other is thrown, after the commit.
     package func end(warn: (FileFailure) -> Void = { _ in }) async throws(FileFailure) -> CommitReceipt? {
+        for thread in state.withLock({ Array($0.pins.keys) }) { await endRetryPin(of: thread) }
+        for removal in state.withLock({ $0.leaving.values.map(\.isOver) }) where options.kind == .volume { await removal.wait() }
         for closing in state.withLock({ $0.closingWithWork }) { await closing.wait() }
         try await flushAll()
         let error = takeWriteError()

@@ -51,8 +51,8 @@ package final class MountedFiles: Sendable {
         /// Invalidations of the kernel's cache that opens wait for, by object.
         var invalidations: [UInt64: Flight] = [:]
         var retries = OpenRetries()
-        /// By thread.
-        var reservations: [Int32: Reservation] = [:]
+        /// The opens that the kernel is retrying on a volume, by thread.
+        var pins: [Int32: RetryPin] = [:]
         var nextOpen: UInt64 = 1
         var missing = MissingNames()
         var renewal = Renewal()
@@ -236,11 +236,11 @@ package final class MountedFiles: Sendable {
         defer { letGoOfSome() }
         do throws(FileFailure) {
             for _ in 0..<Self.lookupAttempts {
-                if let entry = try await lookUpOnce(place), await reserve(entry, at: place, for: thread) { return entry }
+                if let entry = try await lookUpOnce(place), await pinForRetry(entry, at: place, for: thread) { return entry }
             }
-            throw .refused(.stale, "look up", "the name changed during every attempt")
+            throw .refused(.stale, "look up", "a rename or a reload interrupted every attempt")
         } catch {
-            await endReservation(of: thread)
+            await endRetryPin(of: thread)
             throw error
         }
     }
@@ -260,7 +260,8 @@ package final class MountedFiles: Sendable {
             guard asked > state.renewal.began else { return nil }
             if options.kind == .volume {
                 let (known, named) = (state.nodes.number(at: place), (try? reply.get()).flatMap { state.nodes.number(of: $0.inode) })
-                if let known, known != named, state.nodes[known]?.touched ?? 0 > asked { return nil }
+                let touched: [UInt64] = known == named ? [] : [known, named].compactMap { $0.flatMap { state.nodes[$0]?.touched } }
+                if touched.contains(where: { $0 > asked }) { return nil }
             }
             if case .failure = reply { state.nodes.drop(place) }
             let found = try reply.get()

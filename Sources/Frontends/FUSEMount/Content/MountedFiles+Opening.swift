@@ -19,7 +19,8 @@ extension MountedFiles {
         let writes = flags & O_ACCMODE != O_RDONLY
         // The open file counts from here on: a removal meanwhile keeps the content.
         try begin(number)
-        let isRetry = await endReservation(of: thread)
+        let isRetry = await endRetryPin(of: thread)
+        let name = place(number)
         await awaitLeaving(number)
         await awaitWritten(number)
         // What an earlier open has closed must not be taken for a part of what this one writes.
@@ -32,7 +33,7 @@ extension MountedFiles {
             let early = writes ? nil : beginEarlyRead(number)
             let epoch = volume?.pageEpoch ?? 0
             detachLostFiles()
-            var handle = try await handle(of: number, writes: writes, thread)
+            var handle = try await handle(of: number, at: place(number) ?? name, writes: writes, thread)
             let overlapsReload = volume.map { epoch == 0 || $0.pageEpoch != epoch } ?? false
             if overlapsReload { handle = try await refreshed(handle, of: number) }
             let opened = await keep(
@@ -40,13 +41,13 @@ extension MountedFiles {
             if flags & O_ACCMODE == O_RDWR, flags & O_APPEND != 0 { await raiseKernelSize(number, through: opened.handle) }
             return opened
         } catch {
-            if error.code == .stale, !isRetry { beginReservation(for: thread, replacing: number) }
+            if error.code == .stale, !isRetry { beginRetryPin(for: thread, replacing: number) }
             await end(number)
             throw error
         }
     }
 
-    private func handle(of number: UInt64, writes: Bool, _ thread: Int32) async throws(FileFailure) -> Handle {
+    private func handle(of number: UInt64, at place: Place?, writes: Bool, _ thread: Int32) async throws(FileFailure) -> Handle {
         let (inode, retry) = (try inode(number), state.withLock { $0.retries.take(thread) })
         if let retry, let prepared = retry.prepared {
             if !retry.isExpired, prepared.attributes.inode == inode, prepared.writes == writes {
@@ -55,7 +56,7 @@ extension MountedFiles {
             await abandon(prepared.handle)
         }
         // A second attempt at the same file came by another hard link, or by no name at all, as through /proc/self/fd.
-        guard options.kind == .nfs, retry?.stale != number || retry?.isExpired == true, let place = place(number) else {
+        guard options.kind == .nfs, retry?.stale != number || retry?.isExpired == true, let place else {
             return try await openHandle(try path(number), writes: writes)
         }
         // The kernel may have cached the name for seconds, and the file may live on under another one.

@@ -117,6 +117,7 @@ enum FUSEOperations {
             let to = Place(parent: UInt64(newParent), name: FUSEOperations.bytes(newName))
             FUSESession.of(request!).carryOut(request!, .init(.rename, UInt64(parent), from.name, detail: .to(to))) {
                 asked throws(FileFailure) in
+                await asked.session.files.endRetryPin(of: asked.thread)
                 try await asked.session.files.rename(from, to: to, flags: flags)
                 asked.done()
             }
@@ -131,6 +132,7 @@ enum FUSEOperations {
     private static func remove(_ name: RequestName, _ request: fuse_req_t, _ parent: UInt64, _ entry: [UInt8]) {
         FUSESession.of(request).carryOut(request, .init(name, parent, entry)) { asked throws(FileFailure) in
             let files = asked.session.files
+            await files.endRetryPin(of: asked.thread)
             if name == .rmdir { try await files.removeDirectory(parent, entry) } else { try await files.remove(parent, entry) }
             asked.done()
         }
