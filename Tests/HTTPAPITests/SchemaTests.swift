@@ -56,6 +56,18 @@ import Testing
         .sequenced(.resume(.settle(commit: 1 << 60)), mark), .sequenced(.resume(.checkpoint(part: .max)), mark),
         .sequenced(.resume(.confirm), mark), .sequenced(.resume(.restore([0, 0xff])), mark),
         .sequenced(.resume(.attempt(commit: 5)), mark), .sequenced(.resume(.dropUnsynced), mark),
+        .mount(.inView(.max, .stat(path: odd, followLinks: false))), .mount(.inView(1, .readLink(path: path))),
+        .mount(.inEarlierView(2, .open(path: path, mode: .read))), .mount(.keepViews([1, 5], from: 9)),
+        .mount(.compare([InodeID(2), InodeID(.max)], view: 3)), .mount(.identify(InodeID(.max), view: 3)),
+        .sequenced(.mount(.keepingOrphan(.remove(path: odd, recursive: false))), mark), .sequenced(.mount(.dropOrphan(InodeID(7))), mark),
+        .mount(.reclaimLock(HandleID(6), range, exclusive: true, former: [LockOwner(node: NodeID(1), session: SessionID(2), owner: 3)])),
+        .batch(
+            ChangeBatch(
+                id: 2,
+                changes: [
+                    .init(.operation(.mount(.keepingOrphan(.rename(from: path, to: odd, noReplace: false))))),
+                    .init(.operation(.mount(.dropOrphan(InodeID(7))))),
+                ])),
     ]
     static let mark = SequenceMark(number: 1 << 61, floor: 4, time: WallTime(nanoseconds: 5), isReplay: true)
 

@@ -21,6 +21,7 @@ enum MessageSamples {
                 .lookup(directory: .root, name: [97, 98]),
                 .write(StageKey(session: SessionID(7), handle: HandleID(8)), offset: 3, length: 4, overwrites: true),
                 .setAttributes(InodeID(9), AttributeChanges(mode: 0o600, size: 10)), .endSession,
+                .reclaimLock(InodeID(2), range: LockRange(start: 1, length: 2), exclusive: true, owner: 6, former: [owner]),
             ])
     }
 
@@ -62,7 +63,7 @@ enum MessageSamples {
             .lock(InodeID(2), LockRange(start: 1, length: .max), exclusive: true, owner),
             .unlock(InodeID(2), LockRange(start: 1, length: 2), owner),
             .endSession(NodeID(1), SessionID(2)),
-            .rebuilt(isClone: true),
+            .rebuilt(isClone: true), .reclaimLock(InodeID(2), LockRange(start: 1, length: 2), exclusive: false, owner, former: [owner]),
         ]
         return bodies.flatMap {
             [

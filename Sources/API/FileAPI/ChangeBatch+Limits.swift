@@ -105,6 +105,7 @@ extension FileOperation {
     package var fitsInBatch: Bool {
         switch self {
         case .makeDirectory, .remove, .rename, .link, .symlink, .setAttributes, .setXattr: true
+        case .mount(.keepingOrphan(.remove)), .mount(.keepingOrphan(.rename)), .mount(.dropOrphan): true
         default: false
         }
     }
@@ -122,6 +123,7 @@ extension FileOperation {
     package var returnsPayload: Bool {
         switch self {
         case .read, .readFiles: true
+        case .mount(let step): step.operation?.returnsPayload ?? false
         default: false
         }
     }

@@ -6,6 +6,8 @@ extension FileOperation {
         case .read, .write, .sync, .flush, .close, .lock, .unlock, .testLock: true
         case .client(.lock), .client(.unlock), .client(.complete), .client(.delegate): true
         case .asClient(let operation, _), .sequenced(let operation, _): operation.usesHandle
+        case .mount(.reclaimLock): true
+        case .mount(let step): step.operation?.usesHandle ?? false
         default: false
         }
     }

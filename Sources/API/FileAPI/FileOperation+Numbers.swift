@@ -38,6 +38,7 @@ extension FileOperation {
         case .batch(let batch):
             return .batch(ChangeBatch(id: batch.id, changes: batch.changes.map { .init($0.action.rebased(number), time: $0.time) }))
         case .readFiles(let paths): return .readFiles(paths.map(path))
+        case .mount(.keepingOrphan(let change)): return .mount(.keepingOrphan(change.rebased(number)))
         default: return self
         }
     }

@@ -17,6 +17,7 @@ extension FileOperation {
             "open file \(handle.rawValue)"
         case .checked(let change, _, _): change.object
         case .asClient(let operation, _), .sequenced(let operation, _): operation.object
+        case .mount(let step): step.operation?.object ?? "session"
         case .diff(let from, let to, _): "\(from)..\(to)"
         case .rollback(let version): version.description
         case .versions(.changeTag(let change)): "'\(change.name)'"
@@ -53,6 +54,7 @@ extension FileOperation {
                 return refuse(.invalid, "the request has too many paths, path components or groups")
             }
             return change.tooLongName
+        case .mount(let step): return step.defect.map { refuse(.invalid, $0) } ?? step.operation?.tooLongName
         case .lookup(let path, let opening):
             guard path.components.count == 1 else { return refuse(.invalid, "expected a single name in a directory") }
             if case .making(_, let user, _) = opening, user.groups.count > 64 { return refuse(.invalid, "a user is limited to 64 groups") }
@@ -97,6 +99,7 @@ extension FileOperation {
             [from, to]
         case .checked(let change, _, let telling): change.paths + telling
         case .asClient(let operation, _), .sequenced(let operation, _): operation.paths
+        case .mount(let step): step.operation?.paths ?? []
         case .batch(let batch): batch.changes.flatMap(\.action.paths)
         case .readFiles(let paths): paths
         default: []

@@ -74,6 +74,11 @@ extension FileOperation {
         case .readFiles: ("read_files", .query)
         case .sequenced(let inner, _): (inner.name, inner.row.traits.union([.volume, .idempotent]))
         case .resume: ("resume", [.idempotent, .volume])
+        case .mount(.inView(_, let inner)), .mount(.inEarlierView(_, let inner)), .mount(.keepingOrphan(let inner)):
+            (inner.name, inner.row.traits.union(.volume))
+        case .mount(.keepViews), .mount(.compare), .mount(.identify): ("mount", [.query, .volume])
+        case .mount(.dropOrphan): ("mount", [.change, .idempotent, .volume])
+        case .mount(.reclaimLock): ("lock", .idempotent)
         case .checked(let inner, _, _), .asClient(let inner, _): (inner.name, inner.row.traits.intersection([.change, .query]))
         }
     }

@@ -97,6 +97,7 @@ package enum FileOperation: Hashable, Sendable {
     /// Volumes only: a change of a resumable session.
     indirect case sequenced(FileOperation, SequenceMark)
     case resume(ResumeStep)
+    indirect case mount(MountStep)
 }
 
 /// A path within a file system, normalised: no empty and no `.` components; `..` is refused.

@@ -286,6 +286,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var hasRoom = false
     /// Resumable sessions: the client should take a new checkpoint, because its last one is unusable or keeps an old version.
     package var wantsCheckpoint = false
+    /// Whether the cluster supports `MountStep`.
+    package var acceptsMountSteps = false
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []

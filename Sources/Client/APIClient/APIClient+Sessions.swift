@@ -39,7 +39,8 @@ extension APIClient: SessionServer {
     ) async throws(FileFailure) -> FileReply {
         if let answer = try await stream(operation, session: session, payload: payload, within: within) { return answer }
         switch operation {
-        case .batch, .readFiles, .sequenced: return try await performFramed(operation, session: session, payload: payload, within: within)
+        case .batch, .readFiles, .sequenced, .mount:
+            return try await performFramed(operation, session: session, payload: payload, within: within)
         default: break
         }
         let path = "/v1/sessions/\(session.rawValue)/operations"
@@ -112,6 +113,7 @@ extension FileOperation {
             .resolveConflict, .clone, .configureRetention, .prune, .configureQuota, .batch, .readFiles, .resume, .versions:
             word
         case .sequenced(let operation, _): operation.object
+        case .mount: word
         }
     }
 
@@ -124,6 +126,7 @@ extension FileOperation {
             .conflicts, .seek, .extents, .readFiles:
             true
         case .open(_, .read): true
+        case .mount(let step): step.operation?.readsView ?? false
         // Made twice with the same number it is made once.
         case .make(_, let object): object.verifier != 0 && (object.form == .file || object.form == .directory)
         case .open, .write, .close, .makeDirectory, .remove, .rename, .exchange, .link, .symlink, .makeNode, .setAttributes, .zeroRange,

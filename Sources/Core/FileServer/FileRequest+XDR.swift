@@ -158,6 +158,13 @@ extension FileRequest: XDRCodable {
             writer.write(inode)
             writer.write(range)
             writer.write(owner)
+        case .reclaimLock(let inode, let range, let exclusive, let owner, let former):
+            writer.write(UInt32(45))
+            writer.write(inode)
+            writer.write(range)
+            writer.write(exclusive)
+            writer.write(owner)
+            writer.write(former)
         case .endSession:
             writer.write(UInt32(28))
         case .openName(let directory, let name, let write):
@@ -287,6 +294,10 @@ extension FileRequest: XDRCodable {
             self = .lock(try reader.value(), range: try reader.value(), exclusive: try reader.bool(), owner: try reader.uint64())
         case 27: self = .unlock(try reader.value(), range: try reader.value(), owner: try reader.uint64())
         case 28: self = .endSession
+        case 45:
+            self = .reclaimLock(
+                try reader.value(), range: try reader.value(), exclusive: try reader.bool(), owner: try reader.uint64(),
+                former: try reader.array(limit: MountStep.ownerLimit))
         case 30:
             self = .makeNode(
                 directory: try reader.value(), name: try reader.name(), mode: try reader.uint32(), type: try reader.fileType(),

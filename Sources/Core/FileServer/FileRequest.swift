@@ -67,6 +67,8 @@ package enum FileRequest: Hashable, Sendable {
     case ifLocked(InodeID, owner: UInt64)
     /// Ends the locks and stages of a session.
     case endSession
+    /// Takes over a lock that one of `former` holds. Requires feature level 11.
+    case reclaimLock(InodeID, range: LockRange, exclusive: Bool, owner: UInt64, former: [LockOwner])
     /// Changes in order, up to the first that fails; their content comes beside the compound. Answered with a `BatchResult` as bytes.
     case batch(BatchPortion)
     /// Answered with an optional `FileSlice` for each path, as bytes. The files' content comes beside the reply.

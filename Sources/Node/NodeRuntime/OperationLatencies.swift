@@ -29,6 +29,7 @@ struct OperationLatencies: Sendable {
             case .reload: self = .reload
             case .versions(.awaitTag), .versions(.awaitVersions): self = .watch
             case .checked(let inner, _, _), .asClient(let inner, _), .sequenced(let inner, _): self = Label(inner)
+            case .mount(let step): self = step.operation.map { Label($0) } ?? .other
             default: self = .other
             }
         }

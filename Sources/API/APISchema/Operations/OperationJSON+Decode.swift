@@ -45,6 +45,7 @@ extension FileOperation {
             }
             self = .sequenced(try FileOperation(json: inner), try SequenceMark(json: json))
         case "resume": self = .resume(try ResumeStep(json: json))
+        case "mount": self = .mount(try MountStep(json: json))
         case "clone": throw JSON.invalid("op", "create a clone with POST /v1/filesystems/{id}/clones")
         default: self = try Self.onPaths(word, json)
         }

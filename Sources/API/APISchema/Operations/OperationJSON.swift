@@ -6,7 +6,13 @@ internal import Primitives
 /// field of the same name with `_b64` behind it.
 extension FileOperation: JSONEncodable {
     /// The value of `op`.
-    package var word: String { if case .sequenced = self { "sequenced" } else { name } }
+    package var word: String {
+        switch self {
+        case .sequenced: "sequenced"
+        case .mount: "mount"
+        default: name
+        }
+    }
 
     /// Every word, in the order of the document.
     package static let words = [
@@ -15,6 +21,7 @@ extension FileOperation: JSONEncodable {
         "reload",
         "session_status", "history", "diff", "rollback", "conflicts", "resolve_conflict", "flush", "exchange", "make_node", "zero_range",
         "test_lock", "make", "seek", "copy_range", "extents", "allocate", "batch", "read_files", "sequenced", "resume",
+        "mount",
     ]
 
     package func write(to writer: inout JSONWriter) {
@@ -145,6 +152,7 @@ extension FileOperation: JSONEncodable {
             mark.writeFields(to: &writer)
             writer.field("operation", operation)
         case .resume(let step): step.writeFields(to: &writer)
+        case .mount(let step): step.writeFields(to: &writer)
         case .readFiles(let paths): writer.field(files: paths)
         case .clone(let target, let version):
             writer.field("into", target.description)

@@ -170,6 +170,7 @@ extension SessionStatus {
         reloads = try json.optionalUnsigned("reloads")
         acceptsBatches = try json.bool("accepts_batches")
         wantsCheckpoint = try json.bool("wants_checkpoint")
+        acceptsMountSteps = try json.bool("accepts_mount_steps")
         hasRoom = try json.bool("has_room")
     }
 }

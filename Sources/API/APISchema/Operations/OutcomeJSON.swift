@@ -219,6 +219,7 @@ extension SessionStatus: JSONEncodable {
         writer.field("accepts_batches", acceptsBatches)
         writer.field("has_room", hasRoom)
         if wantsCheckpoint { writer.field("wants_checkpoint", true) }
+        if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
     }
 }
 

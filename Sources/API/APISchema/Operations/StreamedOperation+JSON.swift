@@ -39,6 +39,7 @@ extension StreamedOperation {
             throw JSON.invalid("length", "must be at most 4 MiB per read")
         case .plain(.list(_, _, let limit)) where !(1...10_000).contains(limit): throw JSON.invalid("limit", "must be 1 to 10000")
         case .plain(.sequenced(let inner, let mark)): return .sequenced(try StreamedOperation.plain(inner).checked(), mark)
+        case .plain(.mount(.inView(let view, let inner))): return .mount(.inView(view, try StreamedOperation.plain(inner).checked()))
         case .plain(let operation): return operation
         case .document(let bytes): return try FileOperation(json: try JSON.document(bytes, of: "operation", values: 100_000))
         }

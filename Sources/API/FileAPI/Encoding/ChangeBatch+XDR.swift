@@ -69,6 +69,12 @@ extension ChangeBatch.Action: XDRCodable {
             writer.write(opaque: name)
             writer.write(opaque: value)
             writer.write(rule.rawValue)
+        case .operation(.mount(.keepingOrphan(let change))):
+            writer.write(UInt32(11))
+            writer.write(Self.operation(change))
+        case .operation(.mount(.dropOrphan(let inode))):
+            writer.write(UInt32(12))
+            writer.write(inode)
         case .operation(let other): preconditionFailure("a batch with \(other.name) has no XDR form")
         }
     }
@@ -84,6 +90,15 @@ extension ChangeBatch.Action: XDRCodable {
         case 4: self = .operation(.makeDirectory(path: try reader.basedPath(), mode: try reader.uint32(), parents: try reader.bool()))
         case 5: self = .operation(.remove(path: try reader.basedPath(), recursive: try reader.bool()))
         case 6: self = .operation(.rename(from: try reader.basedPath(), to: try reader.basedPath(), noReplace: try reader.bool()))
+        case 11:
+            let change: FileOperation
+            switch try reader.uint32() {
+            case 5: change = .remove(path: try reader.basedPath(), recursive: try reader.bool())
+            case 6: change = .rename(from: try reader.basedPath(), to: try reader.basedPath(), noReplace: try reader.bool())
+            case let other: throw .badValue(what: "change that leaves an orphan", value: UInt64(other))
+            }
+            self = .operation(.mount(.keepingOrphan(change)))
+        case 12: self = .operation(.mount(.dropOrphan(try reader.value())))
         case 7: self = .operation(.link(existing: try reader.basedPath(), new: try reader.basedPath()))
         case 8:
             let path = try reader.basedPath()

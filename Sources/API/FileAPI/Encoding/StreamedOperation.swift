@@ -34,7 +34,8 @@ extension FileOperation {
         switch self {
         case .stat, .list, .open(_, .read), .open(_, .write), .read, .write, .sync, .flush, .close, .readFiles: true
         case .batch(let batch): batch.changes.allSatisfy { if case .operation(let inner) = $0.action { inner.fitsInBatch } else { true } }
-        case .sequenced(let inner, _): inner.hasForm
+        case .sequenced(let inner, _): if case .mount = inner { false } else { inner.hasForm }
+        case .mount(.inView(_, let inner)): inner.readsView && inner.hasForm
         default: false
         }
     }
@@ -112,12 +113,24 @@ extension StreamedOperation: XDRCodable {
             writer.write(UInt32(11))
             writer.write(mark)
             writer.write(StreamedOperation.plain(inner))
+        case .plain(.mount(.inView(let view, let inner))):
+            writer.write(UInt32(12))
+            writer.write(view)
+            writer.write(StreamedOperation.plain(inner))
         case .plain(let other): preconditionFailure("\(other.name) goes as a document")
         }
     }
 
     package init(from reader: inout XDRReader) throws(XDRError) {
         let tag = try reader.uint32()
+        if tag == 12 {
+            let view = try reader.uint64()
+            guard case .plain(let inner) = try StreamedOperation(tag: try reader.uint32(), from: &reader) else {
+                throw .badValue(what: "query of a view", value: 0)
+            }
+            self = .plain(.mount(.inView(view, inner)))
+            return
+        }
         guard tag == 11 else {
             try self.init(tag: tag, from: &reader)
             return

@@ -8,6 +8,7 @@ extension FileOperation {
         case .read(let handle, _, _), .write(let handle, _), .sync(let handle), .flush(let handle), .close(let handle, _),
             .lock(let handle, _, _, _), .unlock(let handle, _), .testLock(let handle, _, _):
             handle
+        case .mount(let step): step.operation?.handle
         default: nil
         }
     }
@@ -22,6 +23,7 @@ extension FileOperation {
         case .lock(_, let range, let exclusive, let wait): .lock(handle: handle, range: range, exclusive: exclusive, wait: wait)
         case .unlock(_, let range): .unlock(handle: handle, range: range)
         case .testLock(_, let range, let exclusive): .testLock(handle: handle, range: range, exclusive: exclusive)
+        case .mount(.inView(let view, let query)): .mount(.inView(view, query.with(handle: handle)))
         default: self
         }
     }

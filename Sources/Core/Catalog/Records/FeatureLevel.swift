@@ -49,10 +49,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// A volume's content on all nodes of a region, with the calls that relay, list and confirm it.
     package static let spreadContent = FeatureLevel(10)
 
+    /// `MountStep`: earlier views and orphans of volume sessions, and the command that hands a lock to a successor session.
+    package static let mountSteps = FeatureLevel(11)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(10)
+    package static let newest = FeatureLevel(11)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

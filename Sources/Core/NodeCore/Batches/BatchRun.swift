@@ -45,6 +45,10 @@ struct BatchRun {
     private mutating func apply(_ action: ChangeBatch.Action, at time: WallTime, to volume: inout VolumeSession) throws(FileFailure) {
         let context = CommandContext(time: time, credentials: context.credentials)
         switch action {
+        case .operation(.mount(.keepingOrphan(let change))) where volume.numbers != nil && volume.journal == nil:
+            try volume.stageKeepingOrphan(change, context: context)
+        case .operation(.mount(.dropOrphan(let shown))): volume.dropOrphan(shown)
+        case .operation(.mount): throw Self.refusal(.invalid, "this session cannot keep orphans", hint: "")
         case .operation(let operation):
             let command = try volume.staged.tree.change(for: operation)
             try volume.stage(command, context: context)

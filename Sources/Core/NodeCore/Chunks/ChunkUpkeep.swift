@@ -379,7 +379,7 @@ struct ChunkUpkeep {
 extension VolumeSession {
     /// All that the session reads, and what it has staged.
     var trees: [NamespaceTree] {
-        var out = [base, staged.tree, settledTree(at: WallTime(nanoseconds: 0))] + retired.map(\.value.tree)
+        var out = [base, staged.tree, settledTree(at: WallTime(nanoseconds: 0))] + retired.map(\.value.tree) + earlier.trees
         if let pinned { out.append(pinned) }
         if let pending { out.append(pending.tree) }
         for (_, handle) in handles { if let pinned = handle.pinned { out.append(pinned) } }

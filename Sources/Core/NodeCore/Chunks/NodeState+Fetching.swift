@@ -140,9 +140,19 @@ extension NodeState {
                 counters.chunksFetchedFromAfar += UInt64(costs.chunksFromAfar)
                 end(&self, WaitToken(waiter.rawValue), .done, costs)
             case .failed(let waiter, let failure):
-                end(&self, WaitToken(waiter.rawValue), .failed(FileFailure(failure)), FetchCosts())
+                end(&self, WaitToken(waiter.rawValue), .failed(FileFailure(failure, isFinal: isFinal(failure))), FetchCosts())
             }
         }
+    }
+
+    private static var lacksCopy: String { "it returned no intact copy" }
+
+    /// Whether all nodes are up, and each source has replied that it lacks the chunk.
+    private func isFinal(_ failure: FetchFailure) -> Bool {
+        guard failure.cause == .noSource || failure.cause == .exhausted, failure.tried.allSatisfy({ $0.reason == Self.lacksCopy })
+        else { return false }
+        let table = regionTable()
+        return table.regions.allSatisfy { region in table.nodes(in: region).allSatisfy { table.isAlive($0.id) } }
     }
 
     /// A part of a transfer is here. One that was cancelled may go on bringing something.
@@ -160,7 +170,7 @@ extension NodeState {
         let lacking = Set(missing)
         let here = fetcher.fetches.pending(id).filter { !lacking.contains($0) }
         if !here.isEmpty { driveFetches(.arrived(id, here.map { FetchedChunk($0, sentBytes: 0) })) }
-        if !missing.isEmpty { driveFetches(.missing(id, missing, reason: "it returned no intact copy")) }
+        if !missing.isEmpty { driveFetches(.missing(id, missing, reason: Self.lacksCopy)) }
         driveFetches(.ended(id, failure: nil))
     }
 }
@@ -174,8 +184,9 @@ extension OperationCost {
 }
 
 extension FileFailure {
-    init(_ failure: FetchFailure) {
-        let hint = failure.cause == .busy ? "try again" : "restart the nodes that store it, or run `atoll check`"
+    init(_ failure: FetchFailure, isFinal: Bool = false) {
+        let hint =
+            failure.cause == .busy ? "try again" : isFinal ? Self.noIntactCopy : "restart the nodes that store it, or run `atoll check`"
         self.init(
             failure.cause == .busy ? .overloaded : .unavailable, operation: "read",
             object: failure.chunk.map { "chunk \($0.hex)" } ?? "content", cause: failure.words, hint: hint)

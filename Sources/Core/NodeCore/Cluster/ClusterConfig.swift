@@ -80,6 +80,10 @@ package enum NodeMutant: Hashable, Sendable {
     case restoredOnNewest
     /// A successor session takes a commit of unknown outcome for unpublished.
     case attemptForgotten
+    /// A mount is told that a reload has changed none of its files.
+    case changesUnnoticed
+    /// A successor session is told that it has its predecessor's lock, which is then released.
+    case lockNotReclaimed
     /// Replanning gives every region replicas of a restricted volume.
     case plansIgnoreRegions
     /// A node deletes the chunks of volumes without a replica on it.

@@ -44,6 +44,13 @@ extension FilesCommand: XDRCodable {
             writer.write(inode)
             writer.write(range)
             writer.write(owner)
+        case .reclaimLock(let inode, let range, let exclusive, let owner, let former):
+            writer.write(UInt32(16))
+            writer.write(inode)
+            writer.write(range)
+            writer.write(exclusive)
+            writer.write(owner)
+            writer.write(former)
         case .endSession(let node, let session):
             writer.write(UInt32(4))
             writer.write(node)
@@ -128,6 +135,10 @@ extension FilesCommand: XDRCodable {
             let (request, number, inner): (HoldRequest, UInt64, UInt32) = (try reader.value(), try reader.uint64(), try reader.uint32())
             guard inner == 1 || inner == 6 else { throw .badValue(what: "command of a commit", value: UInt64(inner)) }
             body = .hold(request, .commit(number: number, try Self.body(tagged: inner, from: &reader)))
+        case 16:
+            body = .reclaimLock(
+                try reader.value(), try reader.value(), exclusive: try reader.bool(), try reader.value(),
+                former: try reader.array(limit: MountStep.ownerLimit))
         case 15: body = .rebuilt(isClone: try reader.bool())
         case let other: throw .badValue(what: "file system's command", value: UInt64(other))
         }

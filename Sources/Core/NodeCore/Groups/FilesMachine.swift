@@ -12,6 +12,8 @@ package struct FilesCommand: Hashable, Sendable {
         case clientChange(UInt64, NamespaceCommand)
         case lock(InodeID, LockRange, exclusive: Bool, LockOwner)
         case unlock(InodeID, LockRange, LockOwner)
+        /// Hands a lock from one of the former owners to a successor session. Requires `FeatureLevel.mountSteps`.
+        case reclaimLock(InodeID, LockRange, exclusive: Bool, LockOwner, former: [LockOwner])
         /// The locks of a session of a client node; the registration of a client of an NFS server, with its locks.
         case endSession(NodeID, SessionID)
         /// Of clients of the NFS server of that node.
@@ -141,6 +143,11 @@ package struct FilesMachine: Sendable {
             lastChanges = result.reply?.directories ?? []
             return FilesResult(result)
         case .lock(let inode, let range, let exclusive, let owner): return grantLock(inode, range, exclusive: exclusive, owner)
+        case .reclaimLock(let inode, let range, let exclusive, let owner, let former):
+            guard !range.isEmpty,
+                locks.takeOver(inode, range, exclusive: exclusive, from: { $0 == owner || former.contains($0) }, to: owner)
+            else { return .failed(FileFailure(.wouldBlock, operation: "lock", object: "\(inode)", cause: FileFailure.lockLoss)) }
+            return .done
         case .unlock(let inode, let range, let owner):
             guard locks.release(inode, range, owner: owner) else { return .failed(Self.full("unlock", inode)) }
             return .done

@@ -155,7 +155,7 @@ extension NodeState {
         case .batch(let portion): return try serveBatch(portion, number, session, payload, &progress, into: &effects)
         case .readFiles(let paths): return try serveReadFiles(paths, number, session, &progress)
         case .client(let request): return try serveClient(request, number, session, &progress)
-        case .lock, .unlock, .endSession: return try serveLock(request, number, session, &progress, into: &effects)
+        case .lock, .unlock, .reclaimLock, .endSession: return try serveLock(request, number, session, &progress, into: &effects)
         default:
             let command = try served(session) { (tree) throws(FileFailure) in try tree.change(for: request) }
             return try change(command, number, session, &progress)
@@ -348,6 +348,9 @@ extension NodeState {
             let holder = LockOwner(node: session.node, session: session.id, owner: owner)
             try endSilentHolders(session.group, inode, range, exclusive: exclusive, holder, number, &progress)
             return try proposeServed(.lock(inode, range, exclusive: exclusive, holder), number, session, &progress)
+        case .reclaimLock(let inode, let range, let exclusive, let owner, let former):
+            let holder = LockOwner(node: session.node, session: session.id, owner: owner)
+            return try proposeServed(.reclaimLock(inode, range, exclusive: exclusive, holder, former: former), number, session, &progress)
         case .unlock(let inode, let range, let owner):
             let holder = LockOwner(node: session.node, session: session.id, owner: owner)
             return try proposeServed(.unlock(inode, range, holder), number, session, &progress)

@@ -44,7 +44,7 @@ extension NodeState {
         }
         let checked = change || progress.remote.checked?.isQuestion == true ? progress.remote.checked : nil
         let client = progress.remote.client.map { [FileRequest.asClient($0)] } ?? []
-        if !progress.hasBegun(place) { progress.remote.fence = self.fence(for: requests.last, session.id) }
+        if !progress.hasBegun(place) { progress.remote.fence = self.fence(for: requests, session.id) }
         let fence = progress.remote.fence
         let value = try step(place, &progress) { node, token in
             var compound = Compound(
@@ -202,6 +202,8 @@ extension NodeState {
         case .close(let handle, let abandon): return try nfsClose(handle, abandon: abandon, session, operation, &progress, into: &effects)
         case .lock(let handle, let range, let exclusive, let wait):
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
+        case .mount(.reclaimLock(let handle, let range, let exclusive, let former)):
+            return try nfsReclaimLock(handle, range, exclusive: exclusive, former: former, session, operation, &progress)
         case .unlock(let handle, let range): return try nfsUnlock(handle, range, session, operation, &progress)
         case .testLock(let handle, let range, let exclusive):
             let open = try nfsHandle(handle, session, operation)
@@ -247,8 +249,7 @@ extension NodeState {
             return try nfsAllocate(path, offset, length, extend: extend, session, operation, &progress)
         case .configureQuota(let change): return try configureQuota(change, session, operation, &progress, into: &effects)
         case .commit, .reload, .history, .diff, .rollback, .conflicts, .resolveConflict, .clone, .configureRetention, .prune, .versions,
-            .sequenced,
-            .resume:
+            .sequenced, .resume, .mount:
             throw .failure(
                 FileFailure(
                     .notSupported, operation: operation.name, object: operation.object, cause: "only volumes support this operation"))

@@ -16,22 +16,45 @@ extension NodeState {
         _ = sessions.update(session.id) { $0.nfs?.holdsLocks = true }
         // A waiting lock polls, as NFS clients do (RFC 8881 §9.6): after 0.1 s, then less often. Each attempt is a change of its own.
         let attempt = progress.remote.lockAttempt
-        let answer = try compound(
-            Step(.call, attempt: attempt), [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)], session,
-            change: true, &progress)
-        if case .failed(let failure)? = answer.results.last {
+        var requests: [FileRequest] = [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)]
+        // A mount needs the size under the lock, and would otherwise spend another round trip on it.
+        if session.options.keepsNumbers { requests.append(.getAttributes(open.inode)) }
+        let answer = try compound(Step(.call, attempt: attempt), requests, session, change: true, &progress)
+        if case .failed(let failure)? = answer.results.first {
             guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
             let pause = Duration.milliseconds(100 * min(attempt, 10))
             try backOff(Step(.wait, attempt: attempt), for: pause, &progress)
             progress.remote.retryLock()
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         }
-        // Only the ranges matter here. Recorded as shared, they never conflict.
-        let owner = lockOwner(handle, session.id)
-        _ = sessions.update(session.id) { $0.nfs?.locks.grant(open.inode, range, exclusive: false, owner: owner) }
-        // The new holder must see what the last one wrote.
-        dropReads(session.id, open.inode)
+        noteLock(range, of: handle, on: open.inode, session.id)
+        if case .attributes(let attributes)? = answer.results.last, requests.count > 1 { return .attributes(attributes) }
         return .done
+    }
+
+    mutating func nfsReclaimLock(
+        _ handle: HandleID, _ range: LockRange, exclusive: Bool, former: [LockOwner], _ session: SessionContext, _ operation: FileOperation,
+        _ progress: inout RequestProgress
+    ) throws(Interrupt) -> FileValue {
+        guard supports(.mountSteps) else { throw refusal(.notSupported, operation, "reclaiming a lock needs feature level 11") }
+        guard former.allSatisfy({ $0.session.owner == session.id.owner && !$0.session.isNFSClient }) else {
+            throw refusal(.permissionDenied, operation, "another token holds the lock")
+        }
+        let inode = try nfsHandle(handle, session, operation).inode
+        if settings.mutant == .lockNotReclaimed { return .done }
+        _ = sessions.update(session.id) { $0.nfs?.holdsLocks = true }
+        let request = FileRequest.reclaimLock(inode, range: range, exclusive: exclusive, owner: handle.rawValue, former: former)
+        _ = try compoundOrFail(Step(.call), [request], session, operation, change: true, &progress)
+        noteLock(range, of: handle, on: inode, session.id)
+        return .done
+    }
+
+    private mutating func noteLock(_ range: LockRange, of handle: HandleID, on inode: InodeID, _ session: SessionID) {
+        // Only the ranges matter here. Recorded as shared, they never conflict.
+        let owner = lockOwner(handle, session)
+        _ = sessions.update(session) { $0.nfs?.locks.grant(inode, range, exclusive: false, owner: owner) }
+        // The new holder must see what the last one wrote.
+        dropReads(session, inode)
     }
 
     mutating func nfsUnlock(
@@ -60,8 +83,9 @@ extension NodeState {
         LockOwner(node: settings.id, session: session, owner: handle.rawValue)
     }
 
-    /// The lock on which a compound that ends with `request` depends; nil if the session has none on that file.
-    func fence(for request: FileRequest?, _ session: SessionID) -> LockFence? {
+    /// The lock on which a compound depends; nil if the session has none on its file.
+    func fence(for requests: [FileRequest], _ session: SessionID) -> LockFence? {
+        let request = if case .lock? = requests.first { requests.first } else { requests.last }
         guard let inode = request?.fencedFile, let lock = nfsClient(session, { $0.locks.locks(on: inode).first }), supports(.lockFences)
         else { return nil }
         return LockFence(inode: inode, owner: lock.owner)

@@ -41,6 +41,8 @@ struct SessionContext {
     var asker: Credentials?
     /// Of one change in a resumable session.
     var mark: SequenceMark?
+    /// Of one query in an earlier view: the tree that it reads.
+    var view: NamespaceTree?
 }
 
 /// The client of a network file system: what an NFS client's kernel keeps.
@@ -266,6 +268,10 @@ extension NodeState {
         switch session.filesystem.kind {
         case .nfs: return try performNFS(operation, context, payload: payload, &progress, into: &effects)
         case .volume:
+            if case .mount(let step) = operation, let value = try performMountStep(step, context, &progress, into: &effects) {
+                return value
+            }
+            let operation = operation.unwrapped
             if case .batch(let batch) = operation { return try volumeBatch(batch, context, payload: payload, &progress, into: &effects) }
             if case .readFiles(let paths) = operation { return try volumeReadFiles(paths, context, &progress) }
             guard let volume = session.volume, let numbers = volume.numbers else {
@@ -290,7 +296,7 @@ extension NodeState {
 extension FileOperation {
     fileprivate var locksExclusively: Bool {
         switch self {
-        case .lock(_, _, let exclusive, _): exclusive
+        case .lock(_, _, let exclusive, _), .mount(.reclaimLock(_, _, let exclusive, _)): exclusive
         case .checked(let operation, _, _), .asClient(let operation, _): operation.locksExclusively
         default: false
         }

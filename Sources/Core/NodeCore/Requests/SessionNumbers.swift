@@ -60,8 +60,12 @@ struct SessionNumbers {
     mutating func retire(_ first: InodeID) {
         let number = now(first)
         current[first] = nil
+        show(number, as: takeFreshNumber())
+    }
+
+    mutating func takeFreshNumber() -> InodeID {
         fresh += 1
-        show(number, as: InodeID(fresh))
+        return InodeID(fresh)
     }
 
     private mutating func forgetOne() {

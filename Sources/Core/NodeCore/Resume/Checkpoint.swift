@@ -21,6 +21,8 @@ struct CheckpointSummary: Sendable {
     var base: NamespaceTree
     var generations = 0
     var reloads: UInt64
+    /// `SessionNumbers.fresh` when the chain began. It grows when a file of an earlier view is opened, which the chain then lacks.
+    var freshNumbers: UInt64?
     /// The sequence number of the last commit that it includes.
     var commit: UInt64 = 0
     /// The hash, the number and the size of the parts that a later checkpoint keeps.
@@ -53,6 +55,7 @@ struct Checkpoint: Sendable {
     ) {
         summary = previous ?? CheckpointSummary(anchor: anchor.id, base: anchor.tree, reloads: volume.reloads, began: now)
         (kept, chain, self.key) = (summary.parts, summary.chain, key)
+        summary.freshNumbers = volume.numbers?.fresh
         if previous == nil { appendStart(volume, id: id, anchor: anchor) }
         for piece in volume.base.pieces(beyond: summary.base) { append(.base, piece) }
         let earlier = previous.map { (base: $0.base, generations: $0.generations) }

@@ -99,6 +99,8 @@ struct CheckpointReader {
         numbers.continueFreshNumbers(after: fresh)
         (volume.base, volume.staged, volume.published, volume.numbers, volume.retired) = (base, session, published, numbers, retired)
         (volume.version, volume.origin, volume.changes, volume.reloads) = (version, origin, changes, reloads)
+        summary.freshNumbers = numbers.fresh
+        for orphan in session.orphans(beyond: base) { volume.orphans[numbers.first(orphan)] = orphan }
         volume.openFiles = OpenFiles(open, staged: session.tree, settled: settled ?? session.tree)
     }
 }

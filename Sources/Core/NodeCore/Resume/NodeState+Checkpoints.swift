@@ -69,6 +69,7 @@ extension NodeState {
     private func isOutdated(_ confirmed: CheckpointSummary, _ volume: VolumeSession, _ resume: ResumeState, _ files: FilesMachine) -> Bool {
         let history = files.namespace.history
         if confirmed.reloads != volume.reloads || !history.contains(confirmed.anchor) { return true }
+        if volume.pinned == nil, confirmed.freshNumbers != volume.numbers?.fresh { return true }
         if !confirmed.isSealed, files.holds[resume.id] != nil { return true }
         return confirmed.anchor != volume.origin.version && history.contains(volume.origin.version)
             && confirmed.began + .seconds(Int64(confirmed.bytes / Self.cheapChainBytes)) <= now

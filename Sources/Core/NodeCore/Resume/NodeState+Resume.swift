@@ -102,7 +102,7 @@ extension NodeState {
                 _ = volume.staged.setCounters(nextInode: counters.nextInode, lastChange: counters.lastChange)
                 // The lost changes have used numbers that the client may still know.
                 volume.startStableNumbers(SessionID(counters.nextInode), on: NodeID(1), at: time)
-                volume.openFiles = OpenFiles()
+                (volume.openFiles, volume.orphans) = (OpenFiles(), OrderedTable())
                 if volume.staged.tree.records.isIdentical(to: volume.base.records) { volume.changes = 0 }
             }
         case .release:
@@ -207,7 +207,7 @@ extension NodeState {
         }
     }
 
-    private mutating func reopen(_ shown: InodeID, _ session: SessionContext) throws(Interrupt) -> FileValue {
+    mutating func reopen(_ shown: InodeID, _ session: SessionContext) throws(Interrupt) -> FileValue {
         let operation = FileOperation.resume(.reopen(shown))
         guard let volume = sessions[session.id]?.volume, let past = volume.retired[shown] else {
             let inode = sessions[session.id]?.volume?.numbers?.now(shown) ?? shown

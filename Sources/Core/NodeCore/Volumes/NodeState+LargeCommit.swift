@@ -105,7 +105,7 @@ extension NodeState {
         for attempt in 0... {
             let advanced = try compute(.advance(in: scope, attempt: attempt), isLarge: true, &progress) {
                 var copy = volume
-                (copy.handles, copy.openFiles) = (OrderedTable(), OpenFiles())
+                (copy.handles, copy.openFiles, copy.orphans) = (OrderedTable(), OpenFiles(), OrderedTable())
                 let renumbering = change(&copy)
                 return AdvancedSession(
                     session: copy, renumbering: renumbering, changes: volume.changes, placements: volume.placements.count)
@@ -113,7 +113,9 @@ extension NodeState {
             guard advanced.changes == volume.changes, advanced.placements == volume.placements.count else { continue }
             var next = advanced.session
             (next.handles, next.dirty, next.openFiles) = (volume.handles, volume.dirty, volume.openFiles)
-            next.retired = volume.retired
+            (next.retired, next.orphans) = (volume.retired, volume.orphans)
+            // Files of earlier views may have been opened meanwhile.
+            if let fresh = volume.numbers?.fresh, fresh > next.numbers?.fresh ?? 0 { next.numbers?.continueFreshNumbers(after: fresh) }
             if let renumbering = advanced.renumbering {
                 next.moveHandles(renumbering, before: volume.staged.tree)
                 next.keepReaders(before: volume.staged.tree)
@@ -149,6 +151,7 @@ extension VolumeSession {
             !settled.records.isIdentical(to: tree.records)
         {
             chunks += changeSet(to: settled, latest: latest).chunks
+            for (_, orphan) in orphans { chunks += ((try? tree.extents(of: orphan, in: 0..<UInt64.max)) ?? []).map(\.chunk) }
         }
         return chunks.filter { seen.insert($0.id).inserted }
     }

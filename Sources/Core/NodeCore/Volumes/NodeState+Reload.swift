@@ -111,6 +111,7 @@ extension VolumeSession {
         -> [VolumeCommit.Renumbering]
     {
         let before = staged.tree
+        if let numbers { earlier.add(EarlierViews.View(tree: before, numbers: numbers), as: reloads) }
         let renumbering = published.renumbering + renumbering
         moveHandles(renumbering, before: before)
         numbers?.rename(renumbering)

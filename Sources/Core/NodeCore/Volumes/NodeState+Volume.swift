@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import FileServer
 import Namespace
@@ -111,7 +112,7 @@ extension NodeState {
         case .prune(let rule): return try volumePrune(rule, session, operation, &progress)
         case .versions(let request): return try performVersionRequest(request, session, &progress, into: &effects)
         case .resume(let step): return try performResume(step, session, &progress, into: &effects)
-        case .clone, .batch, .readFiles, .sequenced: throw .failure(unexpected(operation))
+        case .clone, .batch, .readFiles, .sequenced, .mount: throw .failure(unexpected(operation))
         case .conflicts(let limit): return .conflicts(try latest(session, operation).conflictSummaries(limit: Int(min(limit, 10_000))))
         case .resolveConflict(let index):
             _ = try proposeChange(.resolveConflict(id: index, .dismiss), session, operation, Step(.propose), &progress)
@@ -121,7 +122,7 @@ extension NodeState {
 
     /// While a commit or reload moves the session to another version, its changes wait: none may
     /// fall between the change set that was sent and the tree that comes back.
-    private mutating func takeTurn(_ operation: FileOperation, _ session: SessionContext, _ progress: inout RequestProgress)
+    mutating func takeTurn(_ operation: FileOperation, _ session: SessionContext, _ progress: inout RequestProgress)
         throws(Interrupt)
     {
         guard !progress.session.holdsVersion, let volume = sessions[session.id]?.volume else { return }
@@ -159,6 +160,7 @@ extension NodeState {
         if session.options.keepsSnapshot { status.origin = volume.origin }
         (status.reloads, status.acceptsBatches, status.hasRoom) = (volume.reloads, true, hasRoom(session))
         status.wantsCheckpoint = wantsCheckpoint(session)
+        status.acceptsMountSteps = volume.numbers != nil && supports(.mountSteps)
         return status
     }
 }

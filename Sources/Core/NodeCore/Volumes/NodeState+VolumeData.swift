@@ -36,7 +36,7 @@ extension NodeState {
         guard let volume = sessions[session.id]?.volume else {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
         }
-        do { return try body(volume.view) } catch { throw .failure(error.about(operation)) }
+        do { return try body(session.view ?? volume.view) } catch { throw .failure(error.about(operation)) }
     }
 
     /// Whose change it is, and when.

@@ -39,6 +39,9 @@ struct VolumeSession {
     var numbers: SessionNumbers?
     /// Numbers that stand for what a file was when its session moved on, while it is open.
     var retired = OrderedTable<InodeID, Retired>()
+    /// The numbers of the orphans in `staged`, by the numbers that the client knows.
+    var orphans = OrderedTable<InodeID, InodeID>()
+    var earlier = EarlierViews()
     /// Where somebody keeps what is staged (`SessionOptions.journal`).
     var journal: VolumeJournal?
     /// The tree of a past version, which the session reads and never leaves.
@@ -50,7 +53,11 @@ struct VolumeSession {
     var view: NamespaceTree { pinned ?? staged.tree }
 
     /// What a commit that leaves out open files publishes.
-    func settledTree(at time: WallTime) -> NamespaceTree { openFiles.tree(settling: staged, base: base, time: time) }
+    func settledTree(at time: WallTime) -> NamespaceTree {
+        var named = staged
+        for (_, orphan) in orphans { named.dropOrphan(orphan) }
+        return openFiles.tree(settling: named, base: base, time: time)
+    }
 
     /// Nil if a version that the options name is not kept.
     init?(_ state: NamespaceState, options: SessionOptions) {

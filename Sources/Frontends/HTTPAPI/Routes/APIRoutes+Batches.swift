@@ -20,7 +20,7 @@ extension APIRoutes {
         let json = try JSON.document(document, of: "body", values: 100_000)
         let operation = try FileOperation(json: json)
         guard operation.word == word else { throw JSON.invalid("op", "must be the same in the query and in the document") }
-        if case .readFiles = operation { return try await readFiles(operation, json, session: session, within: request.within) }
+        if operation.returnsPayload { return try await readFiles(operation, json, session: session, within: request.within) }
         let payload = operation.takesPayload ? body.slice() : nil
         return .json(try await service.perform(operation, session: session, payload: payload, within: request.within).0)
     }

@@ -89,7 +89,7 @@ extension APIRoutes {
         let session = try request.sessionID()
         try request.principal.requireOwnership(of: session)
         if request.isBytes {
-            guard let word = try request.argument("op"), ["batch", "read_files", "sequenced"].contains(word) else {
+            guard let word = try request.argument("op"), ["batch", "read_files", "sequenced", "mount"].contains(word) else {
                 return try await write(request, session: session)
             }
             return try await performFramed(word, request, session: session)

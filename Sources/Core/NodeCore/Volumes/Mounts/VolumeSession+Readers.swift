@@ -19,6 +19,7 @@ extension VolumeSession {
     mutating func keepReaders(before: NamespaceTree) {
         openFiles.didMove(to: staged.tree, base: base)
         guard numbers != nil else { return }
+        carryOrphans(from: before)
         for id in handles.keys {
             guard let handle = handles[id], !handle.isWritable, !handle.isRetired, let inode = handle.inode, let shown = handle.shown else {
                 continue
