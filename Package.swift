@@ -248,6 +248,7 @@ let package = Package(
             [
                 "Primitives", "Chunks", "FileAPI", "APISchema", "Catalog", "Consensus", "Namespace", "NodeCore", "NodeAPI", "Storage",
                 "ReplicaStorage", "Transport", "NodeRuntime", "APIClient", "Workloads", "Console", "LocalCluster", "NodeServer",
+                "MountHost",
             ]),
 
         .executableTarget(

@@ -23,7 +23,7 @@ import Testing
         mount = MountedFiles(endpoint: file, options: MountOptions(kind: .nfs, source: "nfs/test"))
         number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
         open = try await mount.open(number, flags: O_RDWR).handle
-        mount.notify.set { [invalidations] _, what in
+        mount.kernel.notify.set { [invalidations] _, what in
             if case .pages(let range) = what { invalidations.ranges.withLock { $0.append(range) } }
         }
     }
@@ -32,16 +32,16 @@ import Testing
         var write = KernelWrite(
             number: number, open: open, offset: range.lowerBound, bytes: ByteBuffer(repeating: byte, count: range.count), source: source,
             appends: false, thread: writer)
-        #expect(!mount.admit(&write))
+        #expect(!mount.pages.admit(&write))
         return write
     }
 
     private func read(page index: UInt64, by thread: Int32) {
-        mount.beginPageRead(number, offset: index * Self.page, length: Int(Self.page), thread: thread)?.isAnswered.end()
+        mount.pages.beginPageRead(number, offset: index * Self.page, length: Int(Self.page), thread: thread)?.isAnswered.end()
     }
 
     private func invalidated(byWriting range: Range<UInt64>) async throws -> [Range<UInt64>] {
-        _ = try await mount.perform(admit(2, range))
+        _ = try await mount.pages.perform(admit(2, range))
         return invalidations.ranges.withLock { exchange(&$0, with: []) }
     }
 
@@ -54,21 +54,29 @@ import Testing
         #expect(try await invalidated(byWriting: 10..<3 * page) == [page..<2 * page])
         #expect(try await invalidated(byWriting: 10..<3 * page) == [])
         read(page: 0, by: reader)
-        mount.invalidatingPages(of: number) {}
+        mount.pages.invalidatingPages(of: number) {}
         #expect(try await invalidated(byWriting: 10..<20) == [])
-        mount.invalidatingPages(of: number) { read(page: 0, by: reader) }
+        mount.pages.invalidatingPages(of: number) { read(page: 0, by: reader) }
         #expect(try await invalidated(byWriting: 10..<20) == [0..<page])
     }
 
     @Test func readsFromBeforeTheWriteBeganAreIgnored() async throws {
         for (thread, expected) in [(writer, []), (reader, [0..<Self.page])] {
             read(page: 0, by: reader)
-            mount.didRequestSecurityLabel(of: number, thread: thread)
+            mount.pages.didRequestSecurityLabel(of: number, thread: thread)
             #expect(try await invalidated(byWriting: 10..<20) == expected)
         }
-        mount.didRequestSecurityLabel(of: number, thread: writer)
+        mount.pages.didRequestSecurityLabel(of: number, thread: writer)
         read(page: 0, by: reader)
         #expect(try await invalidated(byWriting: 10..<20) == [0..<Self.page])
+    }
+
+    @Test func thePagesOfARefusedWriteAreInvalidated() async throws {
+        let key = LockKey(node: number, kind: .file, owner: 1)
+        try await mount.lock(key, through: open, LockRange(start: 0, length: .max), exclusive: true)
+        file.state.withLock { $0.refusal = .quotaExceeded }
+        await #expect(throws: FileFailure.self) { try await mount.pages.perform(admit(2, 10..<20)) }
+        #expect(invalidations.ranges.withLock { $0 } == [0..<Self.page])
     }
 
     @Test func manyReadsAreNotForgotten() async throws {
@@ -82,9 +90,9 @@ import Testing
         let write = admit(2, 10..<20)
         if isReadAfterArrival { read(page: 0, by: reader) }
         // The invalidation makes the kernel write back the page, which a mapping has filled with threes.
-        mount.notify.set { _, _ in _ = try? await mount.perform(admit(3, 0..<Self.page, .writeback)) }
-        _ = try await mount.perform(write)
-        mount.notify.set { _, _ in }
+        mount.kernel.notify.set { _, _ in _ = try? await mount.pages.perform(admit(3, 0..<Self.page, .writeback)) }
+        _ = try await mount.pages.perform(write)
+        mount.kernel.notify.set { _, _ in }
         try await mount.flush(number)
         let expected = [UInt8](repeating: 3, count: 10) + [UInt8](repeating: 2, count: 10) + [3]
         #expect(file.state.withLock { Array($0.bytes[...20]) } == expected)
@@ -93,8 +101,8 @@ import Testing
     @Test func anEarlierWritebackIsAppliedFirst() async throws {
         let writeback = admit(3, 0..<Self.page, .writeback)
         let write = admit(2, 10..<20)
-        let writing = Task.immediate { try await mount.perform(write) }
-        _ = try await mount.perform(writeback)
+        let writing = Task.immediate { try await mount.pages.perform(write) }
+        _ = try await mount.pages.perform(writeback)
         _ = try await writing.value
         try await mount.flush(number)
         #expect(file.state.withLock { Array($0.bytes[9...10]) } == [3, 2])
@@ -104,21 +112,12 @@ import Testing
     @Test(.timeLimit(.minutes(1)), arguments: [false, true]) func aLateInvalidationStillProtectsTheWrite(isReadAgain: Bool) async throws {
         let unlocked = Flight()
         defer { unlocked.end() }
-        mount.notify.set { _, _ in await unlocked.wait() }
+        mount.kernel.notify.set { _, _ in await unlocked.wait() }
         read(page: 0, by: reader)
-        #expect(try await mount.perform(admit(2, 10..<20)) == 10)
+        #expect(try await mount.pages.perform(admit(2, 10..<20)) == 10)
         if isReadAgain { read(page: 0, by: reader) }
-        _ = try await mount.perform(admit(3, 0..<Self.page, .writeback))
+        _ = try await mount.pages.perform(admit(3, 0..<Self.page, .writeback))
         try await mount.flush(number)
         #expect(file.state.withLock { $0.bytes[10] } == (isReadAgain ? 3 : 2))
-    }
-
-    @Test func aMisplacedAppendInvalidatesOnlyWhileTheKernelMayHavePages() {
-        #expect(!mount.didMisplaceAppend(open, offset: 4 * Self.page - 5, length: 5))
-        #expect(mount.didMisplaceAppend(open, offset: 0, length: 5))
-        mount.invalidatingPages(of: number) {}
-        #expect(!mount.didMisplaceAppend(open, offset: 0, length: 5))
-        read(page: 0, by: reader)
-        #expect(mount.didMisplaceAppend(open, offset: 0, length: 5))
     }
 }

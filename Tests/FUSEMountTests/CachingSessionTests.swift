@@ -128,11 +128,11 @@ private final class RecordingVolume: MountableSession {
 
     @Test func aNewSnapshotEmptiesTheCache() async throws {
         _ = await stat("file-1")
-        let before = session.resets
+        let before = session.current.epoch
         node.state.withLock { $0.snapshot.epoch += 1 }
         _ = try await session.perform(.stat(path: .root, followLinks: false))
         _ = await stat("file-1")
-        #expect(node.requests("list") == 2 && session.resets == before + 1)
+        #expect(node.requests("list") == 2 && session.current.epoch == before + 1)
     }
 
     @Test func anOlderNodeGetsEveryRequest() async throws {
@@ -178,7 +178,7 @@ private final class RecordingVolume: MountableSession {
     @Test func aRefusedChangeDropsTheLaterOnesAndIsReportedOnce() async throws {
         node.state.withLock { $0.refusesAfter = 1 }
         _ = await stat("file-1")
-        let before = session.resets
+        let before = session.current.epoch
         for name in ["file-1", "file-2"] { try await session.perform(.remove(path: path(name), recursive: false)) }
         try await session.drain()
         // Until a caller has received the error, nothing builds on the loss and nothing is published.
@@ -189,7 +189,7 @@ private final class RecordingVolume: MountableSession {
         }
         let failure = await #expect(throws: FileFailure.self) { try await session.perform(.commit(CommitOptions())) }
         #expect(node.requests("commit") == 0)
-        #expect(failure?.code == .noSpace && session.resets == before + 1)
+        #expect(failure?.code == .noSpace && session.current.epoch == before + 1)
         try await session.perform(.commit(CommitOptions()))
         #expect(node.state.withLock { $0.actions.count } == 1)
     }

@@ -20,6 +20,8 @@ final class FileOfBytes: MountableSession {
         var unflushed: [(handle: HandleID, offset: Int, bytes: [UInt8])] = []
         /// Bytes that it may hold. Where a flush would make them more it is refused, and its handle goes on to fail, as at a node.
         var quota: Int?
+        /// False if the space runs out after the mount has measured it, as when another host uses it.
+        var reportsQuota = false
         var failed: Set<HandleID> = []
         /// Reads are not answered.
         var isSilent = false
@@ -163,6 +165,9 @@ final class FileOfBytes: MountableSession {
         case .readFiles:
             state.wholeReads += 1
             return state.wholeContent.map { (.slices([FileSlice(offset: 0, length: UInt32($0.count))]), ByteBuffer(bytes: $0)) }
+        case .statistics:
+            let quota = state.reportsQuota ? state.quota.map { UInt64($0) } : nil
+            return (.statistics(FilesystemStatistics(files: 1, directories: 1, bytes: UInt64(state.bytes.count), maximumBytes: quota)), nil)
         case .open:
             state.handles += 1
             return (.opened(HandleID(state.handles), attributes(state)), nil)

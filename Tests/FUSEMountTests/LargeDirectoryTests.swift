@@ -27,7 +27,7 @@ import Testing
             let found = try await mount.lookup(NodeTable.root, file.name)
             #expect(found.attributes.inode == file.attributes.inode)
             // Pages come as soon as the answer for a name that was asked for after them.
-            while mount.state.withLock({ $0.neighbours.underWay > 0 }) { await Task.yield() }
+            while mount.directories.prefetcher?.isFetching == true { await Task.yield() }
         }
         let asked = directory.state.withLock { $0 }
         #expect(asked.stats <= 12, "\(asked.stats) names were asked for alone")
@@ -65,7 +65,7 @@ import Testing
         private let start = ContinuousClock.now
         private var linkIsFree = 0.0
         private var tick: UInt64 = 0
-        private var coming: [(at: Double, page: Neighbours.Page, listing: OpenDirectory)] = []
+        private var coming: [(at: Double, page: Neighbours.Page, listing: DirectoryPage)] = []
 
         init(_ directory: ManyFiles) { self.directory = directory }
 
@@ -80,8 +80,7 @@ import Testing
             entries += found.count
             linkIsFree = max(linkIsFree, now) + Double(found.count) / 4_096 * self.page
             let at = linkIsFree + 0.07
-            let listing = OpenDirectory(
-                node: 1, page: found, begin: page.begin, isLast: next == nil, asked: page.asked, came: start + .seconds(at))
+            let listing = DirectoryPage(page: found, begin: page.begin, isLast: next == nil, asked: page.asked, came: start + .seconds(at))
             coming.append((at, page, listing))
             return at
         }
@@ -171,7 +170,7 @@ import Testing
         for place in 0..<4 {
             for page in look(place, at: 1).next {
                 let (found, _) = directory.page(after: 0, limit: page.limit)
-                neighbours.end(page, page.answered(by: OpenDirectory(node: 1, page: found, came: now)))
+                neighbours.end(page, page.answered(by: DirectoryPage(page: found, came: now)))
             }
         }
         #expect(look(4, at: 2).item != nil)

@@ -18,9 +18,9 @@ import Testing
 
     /// As the kernel does it: an object without a name is forgotten.
     private func beKernel() {
-        mount.notify.set { [weak mount] parent, what in
+        mount.kernel.notify.set { [weak mount] parent, what in
             guard let mount, case .name(let name) = what else { return }
-            let number = mount.state.withLock { $0.nodes.number(at: Place(parent: parent, name: name)) }
+            let number = mount.inodes.with { $0.number(at: Place(parent: parent, name: name)) }
             if let number { mount.forget(number, 1) }
         }
     }
@@ -42,14 +42,14 @@ import Testing
         for index in range {
             _ = give(index)
             guard index % 50 == 0 else { continue }
-            while mount.state.withLock({ $0.lettingGo.isUnderWay }) { await Task.yield() }
+            while mount.inodes.with({ $0.isEvicting }) { await Task.yield() }
             most = max(most, known)
         }
         return most
     }
 
-    private var known: Int { mount.state.withLock { $0.nodes.nodes.count } }
-    private func isKnown(_ index: Int) -> Bool { mount.state.withLock { $0.nodes.number(at: place(index)) } != nil }
+    private var known: Int { mount.inodes.with { $0.nodes.count } }
+    private func isKnown(_ index: Int) -> Bool { mount.inodes.with { $0.number(at: place(index)) } != nil }
 
     @Test func aLongWalkIsForgotten() async {
         beKernel()
@@ -76,9 +76,9 @@ import Testing
     /// Where the kernel does not let go as fast as they come listings give no more.
     @Test func listingsStop() async {
         _ = await walk(0..<1_400)
-        #expect(mount.hasRoom)
+        #expect(mount.inodes.with { $0.hasRoom })
         _ = await walk(1_400..<1_600)
-        #expect(known == 1_601 && !mount.hasRoom)
+        #expect(known == 1_601 && !mount.inodes.with { $0.hasRoom })
     }
 
     /// They stay, and are on top of the files that there may be.
@@ -86,11 +86,11 @@ import Testing
         beKernel()
         for index in 0..<5_000 { _ = give(index, .directory) }
         let most = await walk(5_000..<15_000)
-        #expect(mount.hasRoom)
+        #expect(mount.inodes.with { $0.hasRoom })
         #expect(most > 5_900 && most <= 6_050)
         #expect(isKnown(0) && isKnown(14_500) && !isKnown(5_000))
         // The kernel forgets them.
-        for index in 0..<5_000 { mount.forget(mount.state.withLock { $0.nodes.number(at: place(index)) }!, 1) }
+        for index in 0..<5_000 { mount.forget(mount.inodes.with { $0.number(at: place(index)) }!, 1) }
         let left = await walk(15_000..<20_000)
         #expect(left > 900 && left <= 1_050)
     }

@@ -17,25 +17,29 @@ import Testing
     @Test func nobodyIsAskedForAListThatIsNotThere() async throws {
         let mount = mount(believing: 3_600)
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
-        #expect(mount.isWithoutList(number, AccessControlList.accessName) && mount.isWithoutList(number, AccessControlList.defaultName))
-        #expect(!mount.isWithoutList(number, Array("user.k".utf8)))
+        #expect(
+            mount.xattrs.isMissingACL(number, AccessControlList.accessName)
+                && mount.xattrs.isMissingACL(number, AccessControlList.defaultName))
+        #expect(!mount.xattrs.isMissingACL(number, Array("user.k".utf8)))
         let failure = await #expect(throws: FileFailure.self) {
-            try await mount.removeExtendedAttribute(number, AccessControlList.defaultName)
+            try await mount.xattrs.remove(number, AccessControlList.defaultName)
         }
         #expect(failure?.code == .noData)
         let list = try AccessControlList(owner: 6, users: [.init(id: 5, rights: 4)], group: 4, mask: 4, other: 0).xattr
-        try await mount.setExtendedAttribute(number, AccessControlList.accessName, list, flags: 0)
+        try await mount.xattrs.set(number, AccessControlList.accessName, list, flags: 0)
         // Not known until attributes are told again.
-        #expect(!mount.isWithoutList(number, AccessControlList.accessName))
-        #expect(try await mount.extendedAttribute(number, AccessControlList.accessName) == list)
+        #expect(!mount.xattrs.isMissingACL(number, AccessControlList.accessName))
+        #expect(try await mount.xattrs.get(number, AccessControlList.accessName) == list)
         _ = try await mount.status(number)
-        #expect(!mount.isWithoutList(number, AccessControlList.accessName) && mount.isWithoutList(number, AccessControlList.defaultName))
+        #expect(
+            !mount.xattrs.isMissingACL(number, AccessControlList.accessName)
+                && mount.xattrs.isMissingACL(number, AccessControlList.defaultName))
     }
 
     /// Where the kernel asks for attributes each time, so does the mount for lists.
     @Test func whatIsNotBelievedIsAskedFor() async throws {
         let mount = mount(believing: 0)
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
-        #expect(!mount.isWithoutList(number, AccessControlList.accessName))
+        #expect(!mount.xattrs.isMissingACL(number, AccessControlList.accessName))
     }
 }

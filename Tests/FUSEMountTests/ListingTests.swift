@@ -36,7 +36,7 @@ import Testing
         let rest = try await mount.entries(directory, after: page[0].offset)
         #expect(names(rest) == ["f", "z"] && listings == 1)
         #expect(mount.give(rest[0], in: NodeTable.root) == nil)
-        #expect(mount.told(rest[0]).size == 7)
+        #expect(mount.inodes[number]?.size == 7)
         #expect(mount.give(rest[1], in: NodeTable.root) != nil)
         // A listing that begins now knows it.
         let again = try await mount.entries(try mount.openDirectory(NodeTable.root), after: 2)

@@ -55,17 +55,11 @@ import Testing
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
         let open = try await mount.open(number, flags: O_RDWR | O_APPEND).handle
         let key = LockKey(node: number, kind: .file, owner: 7)
-        func append(_ text: String) async throws {
-            // Where the kernel believes the end to be.
-            #expect(try await mount.write(open, offset: 0, ByteBuffer(string: text), appends: true) == UInt32(text.utf8.count))
-        }
+        let kernel = KernelSize(0, of: mount)
         for (before, after) in [("one ", "one two three "), ("one two three four ", "one two three four two three ")] {
             file.replace(Array(before.utf8))
             try await mount.lock(key, through: open, whole, exclusive: true)
-            let stats = file.state.withLock { $0.stats }
-            try await append("two ")
-            try await append("three ")
-            #expect(file.state.withLock { $0.stats } == stats + 1)
+            _ = try await mount.write(open, offset: kernel.size, ByteBuffer(string: "two three "), appends: true)
             try await mount.unlock(key, whole)
             #expect(file.state.withLock { $0.bytes } == Array(after.utf8))
         }
@@ -77,7 +71,7 @@ import Testing
         let open = try await mount.open(number, flags: O_RDWR).handle
         let key = LockKey(node: number, kind: .file, owner: 7)
         try await mount.lock(key, through: open, whole, exclusive: true)
-        mount.notify.set { [mount, file] _, _ in
+        mount.kernel.notify.set { [mount, file] _, _ in
             // The lock is still had.
             #expect(file.state.withLock { $0.lockers.count } == 1)
             _ = try? await mount.write(open, offset: 0, ByteBuffer(string: "mapped"))

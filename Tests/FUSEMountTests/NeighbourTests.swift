@@ -45,7 +45,7 @@ import Testing
             for count in 0..<10 {
                 let place = Place(parent: directory, name: [UInt8(count)])
                 guard let page = neighbours.look(place, lost: 0, asked: 1, now: moment, age: age).next.first else { continue }
-                neighbours.end(page, page.answered(by: OpenDirectory(node: directory, isLast: true, came: moment)))
+                neighbours.end(page, page.answered(by: DirectoryPage(isLast: true, came: moment)))
                 return count
             }
             return 10
@@ -69,12 +69,12 @@ import Testing
         let mount = mount(from: "away")
         let entry = try await mount.lookup(NodeTable.root, Array("a".utf8))
         func listed() -> DirectoryItem {
-            DirectoryItem(name: Array("a".utf8), attributes: entry.attributes, offset: 3, asked: mount.moment())
+            DirectoryItem(name: Array("a".utf8), attributes: entry.attributes, offset: 3, asked: mount.inodes.tick())
         }
         // A name in it, and one of its own.
-        for path in [try mount.path(entry.number, Array("b".utf8)), try mount.path(NodeTable.root, Array("a".utf8))] {
+        for path in [FilePath(base: entry.attributes.inode, components: [[98]]), FilePath(base: .root, components: [[97]])] {
             let before = listed()
-            _ = try? await mount.ask(.remove(path: path, recursive: false))
+            _ = try? await mount.calls.ask(.remove(path: path, recursive: false))
             #expect(mount.give(before, in: NodeTable.root) == nil)
             #expect(mount.give(listed(), in: NodeTable.root) != nil)
         }

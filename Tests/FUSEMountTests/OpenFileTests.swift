@@ -41,86 +41,63 @@ import Testing
 
     // MARK: Refused writes
 
-    /// Told once; the file is as it was, and whoever has it open writes on, at its end and not at that of what was lost.
-    @Test func aQuotaIsReached() async throws {
+    /// Near the quota, a write is refused before it is acknowledged, and the file stays usable.
+    @Test func aWriteBeyondTheQuotaIsRefusedAtOnce() async throws {
+        file.state.withLock { ($0.quota, $0.reportsQuota) = (10, true) }
         let (number, open) = try await open()
-        file.state.withLock { $0.quota = 10 }
-        try await write(open, " and far too much", at: 4)
-        #expect(try await mount.status(number).size == 21)
-        #expect(await failure { try await mount.synchronize(number, through: open) } == .quotaExceeded)
+        #expect(await failure { try await write(open, " and far too much", at: 4) } == .quotaExceeded)
         #expect(try await mount.status(number).size == 4)
-        #expect(try await text(open) == "kept")
-        try await mount.synchronize(number, through: open)
-        try await write(open, ", on", at: 21, appends: true)
+        try await write(open, ", on", at: 4)
         #expect(try await text(open) == "kept, on")
+        try await mount.synchronize(number)
         try await mount.close(open, owner: 0)
-        await mount.release(open)
         #expect(content == "kept, on")
     }
 
-    /// A reader gets what there is; the writer is told when it asks.
-    @Test func aReaderMeetsTheRefusal() async throws {
-        let (number, open) = try await open()
-        file.state.withLock { $0.quota = 10 }
-        try await write(open, " and far too much", at: 4)
-        #expect(try await text(open) == "kept")
-        #expect(await failure { try await mount.close(open, owner: 0) } == .quotaExceeded)
-        #expect(try await mount.status(number).size == 4)
-        #expect(await failure { try await mount.synchronize(number, through: open) } == .quotaExceeded)
-        try await mount.close(open, owner: 0)
-    }
-
-    /// Others come between the write and its sync, and meet the refusal first: it is neither theirs to hear nor to take away.
-    @Test func bystandersLeaveTheRefusal() async throws {
+    /// Whoever meets the refusal first, every descriptor fails until it is reopened. No later write can leave a gap.
+    @Test(arguments: ["sync", "read", "close", "allocate", "commit"]) func droppedBytesFailTheFile(first: String) async throws {
         let (number, writer) = try await open()
-        let other = try await mount.open(number, flags: O_RDONLY).handle
-        let key = LockKey(node: number, kind: .process, owner: 7)
-        let whole = LockRange(start: 0, length: .max)
+        let reader = try await mount.open(number, flags: O_RDONLY).handle
         file.state.withLock { $0.quota = 10 }
         try await write(writer, " and far too much", at: 4)
-        try await mount.allocate(number, mode: 1, offset: 0, length: 4)
-        try await mount.lock(key, through: other, whole, exclusive: false)
-        try await mount.unlock(key, whole)
-        try await mount.close(other, owner: 7)
-        // The whole mount hears of it by itself, once.
-        #expect(await failure { try await mount.commit(CommitOptions()) } == .quotaExceeded)
-        try await mount.commit(CommitOptions())
-        #expect(await failure { try await mount.synchronize(number, through: writer) } == .quotaExceeded)
-        try await mount.close(writer, owner: 0)
+        let refusal = await failure {
+            switch first {
+            case "sync": try await mount.synchronize(number)
+            case "read": _ = try await text(reader)
+            case "close": try await mount.close(writer, owner: 0)
+            case "allocate": try await mount.ranges.allocate(number, mode: 1, offset: 0, length: 4)
+            default: try await mount.commits.commit(CommitOptions())
+            }
+        }
+        let code: FileFailure.Code = first == "read" ? .ioError : .quotaExceeded
+        #expect(refusal == code)
+        file.state.withLock { $0.quota = nil }
+        for handle in [writer, reader] { #expect(await failure { _ = try await text(handle) } == .ioError) }
+        #expect(await failure { try await write(writer, "behind the gap", at: 21) } == code)
+        for _ in 0..<2 { #expect(await failure { try await mount.synchronize(number) } == code) }
+        #expect(await failure { try await mount.close(writer, owner: 0) } == code)
+
+        let (fresh, reopened) = try await open()
+        #expect(fresh != number)
+        try await write(reopened, ", on", at: 4)
+        try await mount.synchronize(fresh)
+        for handle in [writer, reader, reopened] { await mount.release(handle) }
+        #expect(content == "kept, on")
     }
 
-    /// Whose bytes they were is not known: all who had the file open are told, and nobody who came later.
-    @Test func eachWriterIsToldOnce() async throws {
-        let (number, one) = try await open()
-        let other = try await open().handle
-        file.state.withLock { $0.quota = 10 }
-        try await write(one, " and far too much", at: 4)
-        try await mount.flush(number)
-        let later = try await open().handle
-        try await mount.synchronize(number, through: later)
-        #expect(await failure { try await mount.close(other, owner: 0) } == .quotaExceeded)
-        #expect(await failure { try await mount.synchronize(number, through: one) } == .quotaExceeded)
-        // That close may have been of a child's copy of the descriptor.
-        #expect(await failure { try await mount.synchronize(number, through: other) } == .quotaExceeded)
-        for handle in [one, other, later] { try await mount.close(handle, owner: 0) }
-    }
-
-    /// A service that never syncs goes on to write its log when there is room again.
+    /// A service that never syncs learns of the loss from its next write.
     @Test(.timeLimit(.minutes(1))) func aLogThatStaysOpen() async throws {
         let (number, open) = try await open()
-        let task = Task { await mount.flushInBackground(after: .milliseconds(10)) }
+        let task = Task { await mount.opens.writer.flushInBackground(after: .milliseconds(10)) }
         defer { task.cancel() }
         file.state.withLock { $0.quota = 10 }
         try await write(open, " and far too much", at: 4, appends: true)
-        while file.state.withLock({ $0.failed.isEmpty }) { await Task.yield() }
-        while try await mount.status(number).size != 4 { await Task.yield() }
-        try await write(open, ", on", at: 21, appends: true)
-        while content != "kept, on" { await Task.yield() }
-        #expect(await failure { try await mount.synchronize(number, through: open) } == .quotaExceeded)
-        try await mount.synchronize(number, through: open)
+        while mount.inodes[number]?.failure == nil { await Task.yield() }
+        #expect(await failure { try await write(open, ", on", at: 21, appends: true) } == .quotaExceeded)
+        #expect(content == "kept")
     }
 
-    /// Under a lock the write itself is refused. What was taken before it is lost as well, which the next sync says.
+    /// The refused write takes the handle's earlier one with it.
     @Test func aWriteUnderALock() async throws {
         let (number, open) = try await open()
         let key = LockKey(node: number, kind: .process, owner: 7)
@@ -129,25 +106,20 @@ import Testing
         file.state.withLock { $0.refusal = .noSpace }
         #expect(await failure { try await write(open, "two", at: 3) } == .noSpace)
         file.state.withLock { $0.refusal = nil }
-        #expect(await failure { try await mount.synchronize(number, through: open) } == .noSpace)
-        #expect(try await text(open) == "kept")
-        try await write(open, "three", at: 0)
-        try await mount.synchronize(number, through: open)
-        #expect(content == "three")
+        #expect(await failure { try await mount.synchronize(number) } == .noSpace)
+        #expect(await failure { _ = try await text(open) } == .ioError)
+        #expect(content == "kept")
     }
 
-    /// Its time was over before the node answered: what was written after it does not leave a hole in its place.
     @Test func aWriteThatWasNotAnswered() async throws {
         let (number, open) = try await open()
         file.state.withLock { $0.refusal = .timedOut }
         try await write(open, "lost", at: 4)
-        try await mount.settleWrites(number)
+        try await mount.opens.writer.drain(number)
         file.state.withLock { $0.refusal = nil }
-        #expect(await failure { try await mount.synchronize(number, through: open) } == .timedOut)
+        #expect(await failure { try await write(open, "later", at: 8) } == .timedOut)
+        #expect(await failure { try await mount.synchronize(number) } == .timedOut)
         #expect(content == "kept")
-        try await write(open, ", on", at: 4)
-        try await mount.synchronize(number, through: open)
-        #expect(content == "kept, on")
     }
 
     // MARK: Removal
@@ -205,9 +177,9 @@ import Testing
         try await mount.remove(NodeTable.root, Array("f".utf8))
         try await write(open, "more", at: 0)
         #expect(file.state.withLock { $0.names.count } == 3 && file.state.withLock { $0.renames } == 1)
-        #expect(mount.hasWork)
-        _ = try await mount.end()
-        #expect(file.state.withLock { $0.names } == ["a", "z"] && !mount.hasWork)
+        #expect(mount.commits.hasWork)
+        _ = try await mount.commits.end()
+        #expect(file.state.withLock { $0.names } == ["a", "z"] && !mount.commits.hasWork)
     }
 
     /// A program has ended, and the mount with it, before what it had removed is gone.
@@ -218,9 +190,9 @@ import Testing
         mount.willRelease(open)
         let closing = Task { await mount.release(open) }
         while file.state.withLock({ $0.removals }) == 0 { await Task.yield() }
-        #expect(mount.hasWork)
+        #expect(mount.commits.hasWork)
         let ending = Task {
-            _ = try await mount.end()
+            _ = try await mount.commits.end()
             return file.state.withLock { $0.names }
         }
         for _ in 0..<100 { await Task.yield() }

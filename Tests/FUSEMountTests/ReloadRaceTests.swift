@@ -21,6 +21,7 @@ private final class MovingVolume: MountableSession {
     var snapshot: SessionSnapshot {
         var snapshot = SessionSnapshot()
         snapshot.epoch = state.withLock { $0.version }
+        snapshot.view = snapshot.epoch
         return snapshot
     }
 
@@ -37,6 +38,8 @@ private final class MovingVolume: MountableSession {
         pause?.began.end()
         await pause?.end.wait()
         switch operation {
+        case .stat(let path, _) where path.components.isEmpty && path.base != before.inode:
+            throw .refused(.stale, "stat", "the file was replaced")
         case .stat: return CachingSession.reply(.attributes(before))
         case .open: return CachingSession.reply(.opened(HandleID(1), file))
         default: return CachingSession.reply(.done)
@@ -53,17 +56,18 @@ private final class MovingVolume: MountableSession {
 
     init() { mount = MountedFiles(endpoint: CachingSession(node) { _ in }, options: MountOptions(kind: .volume, source: "volume/test")) }
 
-    @Test func aDelayedOpenDropsThePagesOfTheEarlierVersion() async throws {
+    /// After ESTALE the kernel looks the name up again.
+    @Test func aDelayedOpenDoesNotBringNewContentUnderTheOldNode() async throws {
         let number = try await mount.lookup(place.parent, place.name).number
         await mount.release(try await mount.open(number, flags: O_RDONLY).handle)
         node.state.withLock { $0.pause = (began, end) }
         let open = Task { try await mount.open(number, flags: O_RDONLY) }
         await began.wait()
-        _ = try await mount.lookup(place.parent, place.name)
-        node.state.withLock { $0.version = 2 }
+        node.state.withLock { ($0.version, $0.inode) = (2, InodeID(8)) }
         end.end()
-        #expect(try await !open.value.keepsCache)
-        #expect(mount.state.withLock { $0.nodes[number]?.size } == 2)
+        #expect(await #expect(throws: FileFailure.self) { try await open.value }?.code == .stale)
+        let entry = try await mount.lookup(place.parent, place.name)
+        #expect(entry.number != number && entry.attributes.size == 2 && mount.inodes[number]?.size == 1)
     }
 
     @Test func aDelayedLookupDoesNotRestoreTheEarlierName() async throws {
@@ -71,10 +75,10 @@ private final class MovingVolume: MountableSession {
         let delayed = Task { try await mount.lookup(place.parent, place.name).number }
         await began.wait()
         node.state.withLock { ($0.version, $0.inode) = (2, InodeID(8)) }
-        await mount.renew(always: true)
+        await mount.commits.renewal?.renew()
         let number = try await mount.lookup(place.parent, place.name).number
         end.end()
         #expect(try await delayed.value == number)
-        #expect(mount.inode(at: place) == InodeID(8))
+        #expect(mount.inodes.with { $0.node(at: place)?.inode } == InodeID(8))
     }
 }

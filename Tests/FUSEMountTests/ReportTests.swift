@@ -12,7 +12,7 @@ import Testing
             inode: InodeID(inode), type: type, mode: 0o755, links: 1, owner: 0, group: 0, size: 0, accessed: time, modified: time,
             changed: time, changeID: 1)
         let number = table.give(attributes.inode, type, at: Place(parent: parent, name: Array(name.utf8)))
-        table.update(number) { $0.wasTold(attributes, for: 1) }
+        table.learn(number, attributes, asked: table.tick())
         return number
     }
 

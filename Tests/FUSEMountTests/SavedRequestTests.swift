@@ -69,17 +69,17 @@ import Testing
         let open = try await mount.open(number, flags: O_RDWR).handle
         let before = stats
         _ = try await mount.write(open, offset: 3, ByteBuffer(string: "er"))
-        #expect(try await mount.recentStatus(number).attributes.size == 5)
+        #expect(try await mount.attributes.recentStatus(number).attributes.size == 5)
         #expect(stats == before)
         try await mount.flush(number)
-        for _ in 0..<2 { #expect(try await mount.recentStatus(number).attributes.changeID == 2) }
+        for _ in 0..<2 { #expect(try await mount.attributes.recentStatus(number).attributes.changeID == 2) }
         #expect(stats == before + 1)
         file.replace(Array("much newer".utf8))
         try await mount.lock(LockKey(node: number, kind: .file, owner: 1), through: open, whole, exclusive: false)
-        #expect(try await mount.recentStatus(number).attributes.size == 10)
+        #expect(try await mount.attributes.recentStatus(number).attributes.size == 10)
         await mount.release(open)
         file.replace([])
-        #expect(try await mount.recentStatus(number).attributes.size == 0)
+        #expect(try await mount.attributes.recentStatus(number).attributes.size == 0)
     }
 
     @Test func withoutAnAttributeCacheEveryStatusIsRequested() async throws {
@@ -87,7 +87,7 @@ import Testing
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
         _ = try await mount.open(number, flags: O_RDONLY)
         file.replace([])
-        #expect(try await mount.recentStatus(number).attributes.size == 0)
+        #expect(try await mount.attributes.recentStatus(number).attributes.size == 0)
     }
 
     @Test(arguments: [8, 100]) func aScanInThePrimaryRegionListsTheDirectory(names: Int) async throws {
@@ -107,7 +107,7 @@ import Testing
         let open = try await mount.open(number, flags: O_RDWR).handle
         let before = stats
         for offset in stride(from: 0, to: 250 * 1_100, by: 250) {
-            _ = try await mount.recentStatus(number)
+            _ = try await mount.attributes.recentStatus(number)
             #expect(try await read(open, offset, 300) == Array(model[offset..<offset + 300]))
             _ = try await mount.write(open, offset: UInt64(offset + 245), ByteBuffer(string: "0123456789"))
             model.replaceSubrange(offset + 245..<offset + 255, with: "0123456789".utf8)

@@ -136,7 +136,7 @@ import Testing
         // It is on its way, and waited for.
         let next = try await mount.lookup(NodeTable.root, order[3])
         let caller = Caller(user: 0, group: 0, umask: 0)
-        _ = try await mount.makeDirectory(next.number, Array("new".utf8), mode: 0o755, by: caller)
+        _ = try await mount.names.make(Place(parent: next.number, name: Array("new".utf8)), .directory, mode: 0o755, by: caller)
         #expect(try await list(order[3], tree, mount) == ["file", "new"])
     }
 
@@ -151,14 +151,14 @@ import Testing
         let entries = (0..<100).map {
             FileEntry(name: name($0), attributes: Tree.attributes(100 + UInt64($0), .directory), cookie: 100 + UInt64($0))
         }
-        let begun = walk.learn(OpenDirectory(node: NodeTable.root, page: entries, isLast: true), of: .root, asked: 1, now: start)
+        let begun = walk.learn(DirectoryPage(page: entries, isLast: true), of: .root, asked: 1, now: start)
         #expect(begun.isEmpty)
         for number in 0..<2 { #expect(walk.follow(name(number), in: .root, asked: 1, now: start).isEmpty) }
         return walk
     }
 
     private func answer(_ guess: TreeWalk.Guess) -> TreeWalk.Answer {
-        .init(attributes: Tree.attributes(guess.child.inode.rawValue, .directory), page: OpenDirectory(node: 0, isLast: true))
+        .init(attributes: Tree.attributes(guess.child.inode.rawValue, .directory), page: DirectoryPage(isLast: true))
     }
 
     @Test func listingsGrowOld() throws {
@@ -195,7 +195,7 @@ import Testing
         var walk = TreeWalk()
         func list(_ inode: UInt64, children: Range<UInt64>) -> [[UInt8]] {
             let entries = children.map { FileEntry(name: name(Int($0)), attributes: Tree.attributes($0, .directory), cookie: 100 + $0) }
-            let page = OpenDirectory(node: 0, page: entries, isLast: true)
+            let page = DirectoryPage(page: entries, isLast: true)
             return walk.learn(page, of: InodeID(inode), asked: 1, now: start).map(\.child.name)
         }
         #expect(list(1, children: 10..<20).isEmpty)

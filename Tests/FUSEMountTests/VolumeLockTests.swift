@@ -13,10 +13,13 @@ import Testing
 
     private let whole = LockRange(start: 0, length: .max)
 
-    private func makeMount(refusesLocks: Bool = false) -> MountedFiles {
+    /// Its file has the node id 2.
+    private func makeMount(refusesLocks: Bool = false, localLocks: Bool = false) -> MountedFiles {
         var options = MountOptions(kind: .volume, source: "volume/test")
-        options.refusesLocks = refusesLocks
-        return MountedFiles(endpoint: FileOfBytes([]), options: options)
+        (options.refusesLocks, options.localLocks) = (refusesLocks, localLocks)
+        let mount = MountedFiles(endpoint: FileOfBytes([]), options: options)
+        mount.inodes.with { $0.give(InodeID(7), .file, at: nil) }
+        return mount
     }
 
     /// Nil if the lock is granted. Each owner has its own open file, with the owner's number.
@@ -39,12 +42,13 @@ import Testing
         #expect(await request(mount, .file, 9, whole, exclusive: true) == nil)
         try await mount.unlock(LockKey(node: 2, kind: .process, owner: 7), low)
         #expect(await request(mount, .process, 8, low, exclusive: false) == nil)
-        let found = try await mount.test(LockKey(node: 2, kind: .process, owner: 8), through: 8, whole, exclusive: false)
+        let probe = LockRequest(key: LockKey(node: 2, kind: .process, owner: 8), open: 8, range: whole, exclusive: false)
+        let found = try await mount.locks.test(probe)?.lock
         #expect(found == RangeLock(range: high, exclusive: true))
-        await mount.releaseLocks(2, ofProcess: 7)
+        await mount.locks.release(LockKey(node: 2, kind: .process, owner: 7))
         #expect(await request(mount, .process, 8, whole, exclusive: true) == nil)
         #expect(await request(mount, .file, 10, whole, exclusive: false) == .wouldBlock)
-        await mount.releaseLocks(2, through: 9)
+        await mount.locks.release(through: 9)
         #expect(await request(mount, .file, 10, whole, exclusive: false) == nil)
     }
 
@@ -58,10 +62,28 @@ import Testing
                 group.addTask {
                     let failure = await request(mount, .file, owner, whole, exclusive: true, waitsUntil: Flight())
                     #expect(failure == nil)
-                    await mount.releaseLocks(2, through: owner)
+                    await mount.locks.release(through: owner)
                 }
             }
         }
+    }
+
+    @Test(.timeLimit(.minutes(1))) func withLocalLocksADeadlockIsAnError() async {
+        let mount = makeMount(localLocks: true)
+        let ranges = [LockRange(start: 0, length: 1), LockRange(start: 1, length: 1)]
+        for index in 0..<2 { #expect(await request(mount, .process, UInt64(7 + index), ranges[index], exclusive: true) == nil) }
+        let refusals = await withTaskGroup(of: Bool.self) { group in
+            for index in 0..<2 {
+                group.addTask {
+                    let owner = UInt64(7 + index)
+                    let failure = await request(mount, .process, owner, ranges[1 - index], exclusive: true, waitsUntil: Flight())
+                    await mount.locks.release(through: owner)
+                    return failure != nil
+                }
+            }
+            return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
+        }
+        #expect(refusals == 1)
     }
 
     @Test func aSignalEndsTheWait() async {

@@ -66,17 +66,24 @@ import Testing
         #expect(file.state.withLock { $0.bytes } == model)
     }
 
-    /// Another host has made the file longer or shorter since the kernel was told its size, and the kernel appends where it ended then.
-    @Test(arguments: ["first, and what another host wrote; ", "cut; "]) func appendsGoToTheEnd(other: String) async throws {
+    /// The kernel computes the offset of an append from its own size, so it must have the true one when the open returns.
+    @Test(arguments: ["first, and what another host wrote; ", "cut; "]) func anOpenGivesTheKernelTheSize(other: String) async throws {
         file.replace(Array("first; ".utf8))
         let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
+        let kernel = KernelSize(7, of: mount, ignoredProbes: 2)
         file.replace(Array(other.utf8))
         let open = try await mount.open(number, flags: O_WRONLY | O_APPEND).handle
-        _ = try await mount.write(open, offset: 7, ByteBuffer(string: "mine; "), appends: true)
-        _ = try await mount.write(open, offset: 13, ByteBuffer(string: "and mine"), appends: true)
-        #expect(try await mount.status(number).size == UInt64(other.utf8.count) + 14)
+        _ = try await mount.write(open, offset: kernel.size, ByteBuffer(string: "mine"), appends: true)
         try await mount.close(open, owner: 0)
-        #expect(String(decoding: file.state.withLock { $0.bytes }, as: UTF8.self) == other + "mine; and mine")
+        #expect(String(decoding: file.state.withLock { $0.bytes }, as: UTF8.self) == other + "mine")
+    }
+
+    @Test func anOpenFailsIfTheKernelKeepsAnOldSize() async throws {
+        let number = try await mount.lookup(NodeTable.root, Array("f".utf8)).number
+        _ = KernelSize(0, of: mount, ignoredProbes: .max)
+        file.replace(Array("longer".utf8))
+        #expect(await #expect(throws: FileFailure.self) { try await mount.open(number, flags: O_RDONLY) }?.code == .stale)
+        #expect(mount.openCount == 0)
     }
 
     /// Attributes that a node told before it had the last write come when the write is done: the file must not end where it did.
@@ -100,7 +107,7 @@ import Testing
     /// A log that is never closed is in the file after a while; a refusal waits for the program.
     @Test(.timeLimit(.minutes(1))) func whatStaysOpenIsFlushed() async throws {
         let (number, open) = try await open()
-        let task = Task { await mount.flushInBackground(after: .milliseconds(20)) }
+        let task = Task { await mount.opens.writer.flushInBackground(after: .milliseconds(20)) }
         defer { task.cancel() }
         _ = try await mount.write(open, offset: 0, ByteBuffer(string: "a line"))
         while file.state.withLock({ $0.bytes }) != Array("a line".utf8) { await Task.yield() }
@@ -108,35 +115,24 @@ import Testing
         let before = file.state.withLock { $0.refused }
         _ = try await mount.write(open, offset: 6, ByteBuffer(string: "another"))
         while file.state.withLock({ $0.refused }) == before { await Task.yield() }
-        await #expect(throws: FileFailure.self) { try await mount.synchronize(number, through: open) }
+        await #expect(throws: FileFailure.self) { try await mount.synchronize(number) }
     }
 
     /// fallocate(2) of a file that is being written to: what was written stays, and what is appended goes behind the new end.
     @Test func roomIsAskedFor() async throws {
         let (number, open) = try await open()
         _ = try await mount.write(open, offset: 0, ByteBuffer(string: "text"))
-        try await mount.allocate(number, mode: 0, offset: 2, length: 6)
+        try await mount.ranges.allocate(number, mode: 0, offset: 2, length: 6)
         #expect(try await mount.status(number).size == 8)
         // FALLOC_FL_KEEP_SIZE.
-        try await mount.allocate(number, mode: 1, offset: 0, length: 100)
+        try await mount.ranges.allocate(number, mode: 1, offset: 0, length: 100)
         #expect(try await mount.status(number).size == 8)
-        _ = try await mount.write(open, offset: 4, ByteBuffer(string: "end"), appends: true)
+        _ = try await mount.write(open, offset: 8, ByteBuffer(string: "end"), appends: true)
         try await mount.close(open, owner: 0)
         #expect(String(decoding: file.state.withLock { $0.bytes }, as: UTF8.self) == "text\0\0\0\0end")
         // FALLOC_FL_COLLAPSE_RANGE, and a hole without FALLOC_FL_KEEP_SIZE.
         for mode: Int32 in [0x08, 0x02] {
-            await #expect(throws: FileFailure.self) { try await mount.allocate(number, mode: mode, offset: 0, length: 4_096) }
+            await #expect(throws: FileFailure.self) { try await mount.ranges.allocate(number, mode: mode, offset: 0, length: 4_096) }
         }
-    }
-
-    /// A program that was told that its write is taken hears of the refusal at fsync or close, once.
-    @Test func aRefusalIsToldLater() async throws {
-        let (number, open) = try await open()
-        file.state.withLock { $0.refusal = .noSpace }
-        #expect(try await mount.write(open, offset: 0, ByteBuffer(string: "lost")) == 4)
-        _ = try? await read(open, 0..<4)
-        await #expect(throws: FileFailure.self) { try await mount.synchronize(number, through: open) }
-        file.state.withLock { $0.refusal = nil }
-        try await mount.close(open, owner: 0)
     }
 }

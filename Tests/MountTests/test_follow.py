@@ -1,6 +1,5 @@
 """`atoll mount --follow`."""
 
-import errno
 import itertools
 import json
 import mmap
@@ -174,12 +173,7 @@ def test_a_slow_path_lookup_outlasts_a_tag_that_keeps_moving(volume):
 
     with repeating(move):
         for _ in range(scaled(quick=4, long=20)):
-            began = time.monotonic()
-            try:
-                assert (point / path).read_bytes() in map(model, range(3))
-            except OSError as error:
-                # A move waits 10 s for a lookup.
-                assert error.errno == errno.ESTALE and time.monotonic() - began > 10
+            assert (point / path).read_bytes() in map(model, range(3))
             time.sleep(0.05)
 
 

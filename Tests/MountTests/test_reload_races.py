@@ -4,6 +4,7 @@ import contextlib
 import errno
 import os
 import time
+from pathlib import Path
 
 import pytest
 
@@ -40,8 +41,8 @@ def stale():
 
 
 @pytest.mark.parametrize("reader", ["open", "closed", "closed-after-stat"])
-def test_a_superseded_inode_cannot_be_opened(cluster, point, reader):
-    """The O_PATH descriptor represents a lookup that ended just before the reload. ESTALE would make the kernel repeat it."""
+def test_a_superseded_inode_keeps_its_version(cluster, point, reader):
+    """The O_PATH descriptor represents a lookup that ended just before the reload."""
     with descriptor(point / "file", os.O_PATH) as found, open(point / "file", "rb") as old:
         cluster.cli("volume", "reload", point)
         if reader != "closed":
@@ -49,25 +50,23 @@ def test_a_superseded_inode_cannot_be_opened(cluster, point, reader):
         if reader != "open":
             old.close()
             sync(point)
+        assert Path(f"/proc/self/fd/{found}").read_bytes() == OLD
         with stale():
-            os.close(os.open(f"/proc/self/fd/{found}", os.O_RDONLY))
+            os.close(os.open(f"/proc/self/fd/{found}", os.O_WRONLY))
         assert (point / "file").read_bytes() == NEW
 
 
-def test_a_stale_writer_fails_one_commit_only(cluster, volume, point):
+def test_a_stale_writer_fails_at_once_and_blocks_no_commit(cluster, volume, point):
     with descriptor(point / "file", os.O_WRONLY) as writer:
         with open(point / "file", "rb"):
             cluster.cli("volume", "reload", point)
-        os.write(writer, b"refused")
+        with stale():
+            os.write(writer, b"refused")
         (point / "other").write_bytes(b"other")
-        with stale():
-            sync(point)
-        with stale():
-            os.write(writer, b"more")
         sync(point)
         assert volume.published() == {"file": NEW, "other": b"other"}
         with stale():
-            os.fsync(writer)
+            os.write(writer, b"more")
 
 
 def test_an_old_reader_can_seek_and_copy(cluster, point):
@@ -82,7 +81,8 @@ def test_an_old_reader_can_seek_and_copy(cluster, point):
     assert (point / "copy").read_bytes() == OLD
 
 
-def test_sendfile_during_a_reload_reaches_the_new_end(cluster, volume, tmp_path):
+@pytest.mark.parametrize("seen_by", ["stat", "read"])
+def test_sendfile_during_a_reload_sends_a_whole_version(cluster, volume, tmp_path, seen_by):
     """The mount invalidates inodes in the order of their first lookup, so `last` is opened before its turn."""
     names = ["first", *(f"{number}/file" for number in range(400)), "last"]
     volume.put(dict.fromkeys(names, OLD))
@@ -95,11 +95,12 @@ def test_sendfile_during_a_reload_reaches_the_new_end(cluster, volume, tmp_path)
 
     def send():
         deadline = time.monotonic() + 60
-        while (point / "first").stat().st_size != len(NEW):
+        first = point / "first"
+        while (first.stat().st_size if seen_by == "stat" else len(first.read_bytes())) != len(NEW):
             assert time.monotonic() < deadline
         with descriptor(point / "last", os.O_RDONLY) as source, open(tmp_path / "sent", "wb") as target:
             while os.sendfile(target.fileno(), source, None, 1 << 20):
                 pass
 
     together(send, lambda: cluster.cli("volume", "reload", point))
-    assert (tmp_path / "sent").read_bytes() == NEW
+    assert (tmp_path / "sent").read_bytes() in ([OLD, NEW] if seen_by == "stat" else [NEW])

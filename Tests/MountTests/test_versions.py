@@ -1,5 +1,6 @@
 """What a volume's versions contain, and how long they are retained."""
 
+import contextlib
 import errno
 import mmap
 import os
@@ -9,7 +10,7 @@ import pytest
 
 from clusters import wait_for
 from http_api import apis
-from mounts import EVERY_SECOND, HOME, LOCAL, MANUAL, MIB, THIRD, prepared, run, scaled, sync, together
+from mounts import EVERY_SECOND, HOME, LOCAL, MANUAL, MIB, THIRD, prepared, scaled, sync, together
 
 
 def next_background_commit(volume, point):
@@ -89,11 +90,15 @@ def test_the_version_of_a_live_mount_is_retained(cluster, create):
 
 
 def test_sync_reports_once_an_error_that_a_shell_ignored(create):
-    volume, content = create("volume", "--quota-bytes", "1MiB"), b"x" * MIB
+    volume, content = create("volume"), b"x" * MIB
     volume.put({"log": content})
-    point = volume.mount(*MANUAL)
-    # The write is buffered, and the shell ignores the result of close(2).
-    run("sh", "-c", "echo more >> log", cwd=point)
+    point = volume.mount(*MANUAL, region=HOME)
+    # The quota comes after the write was buffered, and a shell ignores the result of close(2).
+    log = os.open(point / "log", os.O_WRONLY | os.O_APPEND)
+    os.write(log, b"more")
+    volume.api("PATCH", f"{volume.url}/quota", json={"quota_bytes": MIB})
+    with contextlib.suppress(OSError):
+        os.close(log)
     with pytest.raises(OSError) as raised:
         sync(point)
     assert raised.value.errno == errno.EDQUOT

@@ -76,8 +76,8 @@ extension Processes {
             // All the while this shell works in a directory, and has a file open.
             let walk = await shell("cd 1 && exec 3< 1 && find .. -type f -size 0 | wc -l && /bin/pwd && readlink /proc/self/fd/3", in: path)
             #expect(walk.output == "20000\n\(path)/1\n\(path)/1/1\n", "\(walk)")
-            let isForgotten = await LocalCluster.eventually { files.state.withLock { $0.nodes.nodes.count } < 4_000 }
-            #expect(isForgotten, "\(files.state.withLock { $0.nodes.nodes.count }) are known")
+            let isForgotten = await LocalCluster.eventually { files.inodes.with { $0.nodes.count } < 4_000 }
+            #expect(isForgotten, "\(files.inodes.with { $0.nodes.count }) are known")
             // Each file can be found again.
             #expect(await shell("ls -l 1/1 20/1000 | wc -l", in: path).output == "2\n")
         }

@@ -61,15 +61,16 @@ extension Processes {
                 #expect(store(mount.at("first"), first) == 0)
                 #expect(store(mount.at("second"), noise(2_000_000)) == EDQUOT)
                 var status = stat()
-                #expect(lstat(mount.at("second"), &status) == 0 && status.st_size == 0)
+                #expect(lstat(mount.at("second"), &status) == 0 && status.st_size > 0 && status.st_size <= (1 << 20) - first.count)
+                #expect(holds(mount.at("second"), Array(noise(2_000_000).prefix(status.st_size))))
 
-                // A file that stays open is as it was, and is written on.
+                // A file that stays open has what was acknowledged, and can be written again once there is room.
                 let file = open(mount.at("first"), O_RDWR | O_APPEND)
-                #expect(put(file, noise(2_000_000)))
-                #expect(fsync(file) == -1 && errno == EDQUOT, "\(String(cString: strerror(errno)))")
-                #expect(size(file) == first.count && holds(mount.at("first"), first))
-                #expect(put(file, Array("more".utf8)) && fsync(file) == 0)
-                #expect(holds(mount.at("first"), first + Array("more".utf8)))
+                #expect(!put(file, noise(2_000_000)) && errno == EDQUOT, "\(String(cString: strerror(errno)))")
+                let kept = first + noise(2_000_000).prefix(size(file) - first.count)
+                #expect(fsync(file) == 0 && holds(mount.at("first"), kept))
+                #expect(unlink(mount.at("second")) == 0 && put(file, Array("more".utf8)) && fsync(file) == 0)
+                #expect(holds(mount.at("first"), kept + Array("more".utf8)))
 
                 // What is removed makes room.
                 #expect(store(mount.at("third"), noise(900_000)) == EDQUOT)
@@ -126,10 +127,11 @@ extension Processes {
             for index in 0..<60 where refused == 0 { refused = store(share.at("f\(index)"), noise(2 << 20, UInt64(10 + index))) }
             #expect(refused == ENOSPC, "\(String(cString: strerror(refused)))")
             #expect(store(data.at("large"), noise(2 << 20, 99)) == ENOSPC)
-            // Those who have a file open are told, and what is small fits yet.
+            // The write itself is refused, and the file stays usable.
             for (mount, log) in zip([share, data], logs) {
-                #expect(put(log, noise(2 << 20, 98)) && fsync(log) == -1 && errno == ENOSPC, "\(mount.path)")
-                #expect(put(log, Array("two\n".utf8)) && fsync(log) == 0, "\(mount.path)")
+                #expect(!put(log, noise(2 << 20, 98)) && errno == ENOSPC, "\(mount.path)")
+                #expect(holds(mount.at("log"), Array("one\n".utf8) + noise(2 << 20, 98).prefix(size(log) - 4)), "\(mount.path)")
+                #expect(ftruncate(log, 4) == 0 && put(log, Array("two\n".utf8)) && fsync(log) == 0, "\(mount.path)")
                 #expect(mount.text("log") == "one\ntwo\n" && holds(mount.at("kept"), kept), "\(mount.path)")
             }
 
@@ -176,12 +178,14 @@ extension Processes {
             var buffer = [UInt8](repeating: 0, count: 8)
             #expect(size(reader) == 4, "\(String(cString: strerror(errno)))")
             #expect(pread(reader, &buffer, 8, 0) == 4 && buffer.starts(with: "text".utf8), "\(String(cString: strerror(errno)))")
-            #expect(pwrite(writer, "lost", 4, 0) == 4 && fsync(writer) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
             #expect(openat(directory, "new", O_CREAT | O_WRONLY, 0o644) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
             #expect(open(here.at("file"), O_RDONLY) == -1 && errno == ENOENT)
             try here.write("file", "another")
             #expect(there.text("file") == "another")
             #expect(pread(reader, &buffer, 8, 0) == 4 && buffer.starts(with: "text".utf8), "\(String(cString: strerror(errno)))")
+            #expect(pwrite(writer, "lost", 4, 0) == 4 && fsync(writer) == -1 && errno == ESTALE, "\(String(cString: strerror(errno)))")
+            // Acknowledged bytes are lost, so the file's reads fail too.
+            #expect(pread(reader, &buffer, 8, 0) == -1 && errno == EIO)
             for file in [reader, writer, directory] { close(file) }
             try await readersOfAVolume(cluster)
 

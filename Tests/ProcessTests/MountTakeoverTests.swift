@@ -119,6 +119,9 @@ extension Processes {
             #expect(flock(locked, LOCK_EX) == 0)
             try mount.write("y", "other")
             let reader = open(mount.at("y"), O_RDONLY)
+            try mount.write("z", "whole")
+            let unwritten = open(mount.at("z"), O_RDWR)
+            #expect(flock(unwritten, LOCK_EX) == 0)
             // What the node does with a session that was idle too long, through its API.
             let session = try #require((mount.record["session"] as? String).flatMap(UInt64.init))
             let client = cluster.client(cluster.nodes[0])
@@ -130,10 +133,16 @@ extension Processes {
             #expect(pread(reader, &buffer, 8, 1) == 4, "\(String(cString: strerror(errno)))")
             #expect(mount.text("y") == "other")
             #expect(pwrite(locked, "x", 1, 0) == -1 && errno == EIO)
-            #expect(mount.log.contains("locks on 1 file were lost"), "\(mount.log)")
+            #expect(ftruncate(unwritten, 0) == -1 && errno == EIO)
+            #expect(posix_fallocate(unwritten, 0, 100) == EIO)
+            #expect(mount.log.contains("locks on 2 files were lost"), "\(mount.log)")
+            #expect(flock(unwritten, LOCK_UN) == 0 && mount.text("z") == "whole")
+            #expect(flock(unwritten, LOCK_EX) == 0 && pwrite(unwritten, "W", 1, 0) == 1 && fsync(unwritten) == 0)
             #expect(flock(locked, LOCK_UN) == 0)
-            #expect(flock(locked, LOCK_EX) == 0 && pwrite(locked, "T", 1, 0) == 1 && fsync(locked) == 0)
-            for file in [plain, locked, reader] { close(file) }
+            #expect(pwrite(locked, "x", 1, 8) == -1 && errno == EIO)
+            let again = open(mount.at("x"), O_RDWR)
+            #expect(flock(again, LOCK_EX) == 0 && pwrite(again, "T", 1, 0) == 1 && fsync(again) == 0)
+            for file in [plain, locked, reader, again, unwritten] { close(file) }
             #expect(mount.text("x") == "Text")
         }
     }

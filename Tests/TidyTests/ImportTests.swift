@@ -79,7 +79,7 @@ import Testing
         ],
         "Diagnostics": [
             "Primitives", "Chunks", "FileAPI", "APISchema", "Catalog", "Consensus", "Namespace", "NodeCore", "NodeAPI", "Storage",
-            "ReplicaStorage", "Transport", "NodeRuntime", "APIClient", "Workloads", "Console", "LocalCluster", "NodeServer",
+            "ReplicaStorage", "Transport", "NodeRuntime", "APIClient", "Workloads", "Console", "LocalCluster", "NodeServer", "MountHost",
         ],
     ]
     static let pure: Set<String> = [

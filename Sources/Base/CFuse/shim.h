@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mount.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -19,28 +20,23 @@ static inline struct fuse_session *atoll_fuse_session_new(struct fuse_args *argu
 
 static inline int atoll_syncfs(int descriptor) { return (int)syscall(SYS_syncfs, descriptor); }
 
-static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int keeps_cache, int is_direct) {
+static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int keeps_cache) {
     struct fuse_file_info info;
     memset(&info, 0, sizeof info);
     info.fh = handle;
     info.keep_cache = keeps_cache != 0;
-    info.direct_io = is_direct != 0;
     return fuse_reply_open(request, &info);
 }
 
-static inline int atoll_fuse_reply_create(fuse_req_t request, const struct fuse_entry_param *entry, uint64_t handle, int is_direct) {
+static inline int atoll_fuse_reply_create(fuse_req_t request, const struct fuse_entry_param *entry, uint64_t handle) {
     struct fuse_file_info info;
     memset(&info, 0, sizeof info);
     info.fh = handle;
-    info.direct_io = is_direct != 0;
     return fuse_reply_create(request, entry, &info);
 }
 
-// Whether a WRITE goes to the end of the file, wherever that is. Parts of a long one come one after the other, but for those with O_DIRECT:
-// they stay where the kernel has put them.
-static inline int atoll_fuse_appends(const struct fuse_file_info *info) {
-    return !info->writepage && (info->flags & (O_APPEND | __O_DIRECT)) == O_APPEND;
-}
+// Whether a WRITE comes through a descriptor with O_APPEND.
+static inline int atoll_fuse_appends(const struct fuse_file_info *info) { return !info->writepage && (info->flags & O_APPEND) != 0; }
 
 static inline int atoll_fuse_is_writeback(const struct fuse_file_info *info) { return info->writepage; }
 static inline int atoll_fuse_is_direct(const struct fuse_file_info *info) { return (info->flags & __O_DIRECT) != 0; }
@@ -53,3 +49,25 @@ static inline uint32_t atoll_fuse_minor(uint64_t device) { return minor(device);
 
 // Takes a mount away: at once though it is in use, or not at all where it is.
 static inline int atoll_fuse_unmount(const char *path, int lazily) { return umount2(path, lazily ? MNT_DETACH : 0); }
+
+static inline int atoll_is_on_fuse(const char *path) {
+    struct statfs found;
+    return statfs(path, &found) == 0 && found.f_type == 0x65735546;
+}
+
+static inline int atoll_thread_id(void) { return (int)syscall(SYS_gettid); }
+
+// Gives the calling thread a descriptor table of its own, and closes everything in it. Returns -1 if that fails.
+static inline int atoll_drop_descriptors(void) {
+    const long close_range = 436, unshare_flag = 2, clone_files = 0x400;
+    if (syscall(close_range, 0, ~0U, unshare_flag) == 0) return 0;
+    if (syscall(SYS_unshare, clone_files) != 0) return -1;
+    for (long file = sysconf(_SC_OPEN_MAX) - 1; file >= 0; file--) close((int)file);
+    return 0;
+}
+
+// The size that the kernel has cached for a path, by statx(2) with AT_STATX_DONT_SYNC and AT_SYMLINK_NOFOLLOW; -1 if that fails.
+static inline int64_t atoll_cached_size(const char *path) {
+    uint64_t status[32];
+    return syscall(SYS_statx, AT_FDCWD, path, 0x4000 | 0x100, 0x200, status) == 0 ? (int64_t)status[5] : -1;
+}

@@ -18,7 +18,7 @@ package struct MountOptions: Sendable {
     package var attributeSeconds: Double
     /// Volumes: the kernel keeps names and attributes until a reload instead, if the node reports reloads.
     package var cachesUntilReload = false
-    /// Volumes: the kernel handles `flock` and `fcntl` locks instead of `VolumeLocks`, and lock files of flufl.lock are allowed.
+    /// Volumes: locks raise no warning and behave as on a local disk, and lock files of flufl.lock are allowed.
     package var localLocks = false
     /// Volumes: `flock` and `fcntl` locks fail with EOPNOTSUPP.
     package var refusesLocks = false
@@ -34,6 +34,9 @@ package struct MountOptions: Sendable {
 
     /// Bytes that the kernel reads ahead, and around a page fault. A volume is near, so unused bytes cost little there.
     package var kernelReadahead: Int { kind == .volume ? 2 << 20 : 1 << 20 }
+
+    /// Whether each request waits for another region.
+    var isFar: Bool { kind == .nfs && home != nil && home != region }
 
     package init(kind: FilesystemKind, source: String) {
         self.kind = kind

@@ -8,9 +8,11 @@ package enum Examination {
         let isRemote = try RemoteEndpoint.named(by: cluster, "doctor") != nil
         let nodes = isRemote ? [] : MachineExamination.nodes(of: directory)
         var findings = await MachineExamination(directory: directory.path, nodes: nodes).findings()
+        var reached: ClusterNodes?
         if isRemote || LocalFiles.exists(directory.clusterFile) {
             do {
                 let members = try await ClusterNodes.find(cluster, "doctor")
+                reached = members
                 findings += await ClusterExamination(cluster: members).findings()
                 findings += await ExportExamination(cluster: members).findings()
                 findings += await BucketExamination(cluster: members).findings()
@@ -20,6 +22,6 @@ package enum Examination {
         } else {
             findings.append(Finding(.note, "cluster", "no cluster at \(directory.path); start one with `atoll up`"))
         }
-        return findings
+        return findings + (await JournalExamination(cluster: reached).findings())
     }
 }

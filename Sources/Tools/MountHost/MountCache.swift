@@ -1,5 +1,3 @@
-import AtollClient
-import Chunks
 import Console
 import FUSEMount
 import Foundation
@@ -8,24 +6,13 @@ import Foundation
 package struct MountCache: Sendable {
     private let cacheDir: String?
     let limit: UInt64?
-    private let spoolLimit: UInt64
+    let spoolLimit: UInt64
 
     /// Limits are in bytes. A nil `directory` selects the default. A nil `limit` disables the cache, a `spoolLimit` of 0 the spool.
     package init(directory: String?, limit: UInt64?, spoolLimit: UInt64) {
         cacheDir = directory
         self.limit = limit
         self.spoolLimit = spoolLimit
-    }
-
-    /// Nil where none is wanted, or it can not be had. Before the mount is there, which may cover the directory.
-    func spool() -> JournalSpool? {
-        guard spoolLimit > 0 else { return nil }
-        let directories = [ProcessInfo.processInfo.environment["TMPDIR"], "/var/tmp"].compactMap { $0 }
-        for directory in directories {
-            if let spool = JournalSpool(in: directory, limit: spoolLimit, checksum: CRC64.checksum) { return spool }
-        }
-        Terminal.error("warning: no spool in /var/tmp (\(MountPoint.words)): large changes will not survive a node failure; set TMPDIR")
-        return nil
     }
 
     private var directory: String {

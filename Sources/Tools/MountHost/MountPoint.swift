@@ -53,6 +53,14 @@ package struct MountPoint: Sendable {
     /// The mountinfo of a process; nil if it cannot be read.
     static func table(of process: String = "self") -> [UInt8]? { try? LocalFiles.read("/proc/\(process)/mountinfo") }
 
+    /// A path at which the root of this device is mounted and not covered.
+    static func path(ofDevice device: String) -> String? {
+        guard let table = table() else { return nil }
+        let entries = String(decoding: table, as: UTF8.self).split(separator: "\n").map { $0.split(separator: " ") }
+        let paths = entries.filter { $0.count > 4 && $0[2] == device && $0[3] == "/" }.map { unescaped($0[4]) }
+        return paths.first { MountPoint(canonical: $0).mounts(in: table).last?.device == device }
+    }
+
     /// The mounts at this path in a mountinfo table.
     func mounts(in table: [UInt8]) -> [Mounted] {
         var found: [Mounted] = []

@@ -44,6 +44,10 @@ package struct MountRecord: Codable, Sendable {
     var node: UInt64?
     /// A warning that has reached only the log; `atoll unmount` prints it.
     var warning: String?
+    /// The directory of its journal; nil if it has none.
+    var journal: String?
+    /// The addresses of the region's nodes, any of which can rebuild its session.
+    var neighbours: [String]?
 
     package var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
 
@@ -73,7 +77,7 @@ package struct MountRecord: Codable, Sendable {
 
     static func base(_ point: MountPoint) -> String { folder + "/" + name(point) }
 
-    private static func name(_ point: MountPoint) -> String { String(SHA256.hash(Array(point.path.utf8)).hex.prefix(32)) }
+    static func name(_ point: MountPoint) -> String { String(SHA256.hash(Array(point.path.utf8)).hex.prefix(32)) }
 
     package static func makeFolder() throws {
         do {
@@ -92,7 +96,7 @@ package struct MountRecord: Codable, Sendable {
 
     package static func read(_ point: MountPoint) -> MountRecord? { read(base(point) + ".json") }
 
-    private static func read(_ file: String) -> MountRecord? {
+    static func read(_ file: String) -> MountRecord? {
         guard let bytes = try? LocalFiles.read(file) else { return nil }
         return try? JSONDecoder().decode(MountRecord.self, from: Data(bytes))
     }
@@ -129,11 +133,13 @@ package struct MountRecord: Codable, Sendable {
         return nil
     }
 
-    func write(_ point: MountPoint) throws {
+    func encoded() throws -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys]
-        try LocalFiles.write(Array(try encoder.encode(self)), to: Self.base(point) + ".json", secret: true)
+        return Array(try encoder.encode(self))
     }
+
+    func write(_ point: MountPoint) throws { try LocalFiles.write(try encoded(), to: Self.base(point) + ".json", secret: true) }
 
     package static func remove(_ point: MountPoint) {
         for end in [".json", ".log"] { unlink(base(point) + end) }

@@ -15,11 +15,13 @@ import Synchronization
 package struct MountRun: Sendable {
     /// How long the commit at the end may take.
     static let lastCommit = Duration.seconds(60)
-    /// How long open files may keep a mount that was taken away.
+    /// How long files that are open for writing may keep a mount that was taken away.
     private static let farewell = Duration.seconds(5)
 
     let settings: MountSettings
     let point: MountPoint
+    /// Discards the journal; set once there is one.
+    private let discardJournal = Hook<@Sendable () -> Void>()
 
     package init(_ settings: MountSettings, _ point: MountPoint) {
         self.settings = settings
@@ -33,7 +35,6 @@ package struct MountRun: Sendable {
             let found = try await files.find(settings.name, connection)
             let served = try await begin(found, connection, isGuarded: false)
             Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
-                // What is open stays usable while the last commit is made.
                 if !served.mount.hasEnded { _ = point.unmount(lazily: true) }
                 served.over.leave()
             }
@@ -44,7 +45,8 @@ package struct MountRun: Sendable {
 
     /// Whoever had started it is gone, and the cluster perhaps: what is staged is of no use to anybody.
     private func endWithInput() {
-        StandardInput.whenEnded { [point] in
+        StandardInput.whenEnded { [point, discardJournal] in
+            discardJournal.function?()
             if point.mounted?.isOurs ?? false { _ = point.unmount(lazily: true) }
             MountRecord.remove(point)
             Exit.now(1)
@@ -69,6 +71,7 @@ package struct MountRun: Sendable {
     /// A mount that is there.
     private struct Served {
         let endpoint: SessionEndpoint
+        let journal: JournalFile?
         let mount: FUSESession
         let recorder: MountRecorder?
         let record: SharedRecord
@@ -81,7 +84,13 @@ package struct MountRun: Sendable {
         Allocator.configure()
         let delegate = MountSessionDelegate()
         let tag = try await followedTag(found, connection)
-        let (endpoint, nodes, version) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
+        let (endpoint, nodes, version, journal) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
+        discardJournal.set { journal?.remove() }
+        /// What the previous mount had staged stays for the next attempt.
+        func abort() async {
+            if !endpoint.isAdopted { journal?.remove() }
+            await endpoint.end(closes: !endpoint.isAdopted)
+        }
         var options = FUSEMount.MountOptions(kind: found.id.kind, source: "\(found.id.kind.word)/\(found.label)")
         (options.region, options.home) = (endpoint.nodes.region, found.location)
         options.readOnly = settings.readOnly || settings.at != nil
@@ -93,7 +102,7 @@ package struct MountRun: Sendable {
         options.cachesUntilReload = settings.attributeCache == nil
         if let path = settings.subPath {
             do { options.root = try await directory(path, endpoint) } catch {
-                await endpoint.end(closes: !endpoint.isAdopted)
+                await abort()
                 throw error
             }
         }
@@ -107,7 +116,7 @@ package struct MountRun: Sendable {
             recorder = try self.recorder(options, home: found.region)
             mount = FUSESession(files: files, mountPoint: point.path, accessLog: accessLog, recorder: recorder)
         } catch {
-            await endpoint.end(closes: !endpoint.isAdopted)
+            await abort()
             throw CommandFailure("mount", point.path, error.description, hint: "choose a writable file")
         }
         if found.id.kind == .volume {
@@ -115,8 +124,7 @@ package struct MountRun: Sendable {
             mount.control.handler.set { await handler.reply(to: $0) }
         }
         if let refusal = attach(mount, isGuarded: isGuarded) {
-            // What the last mount had staged stays for the next attempt.
-            await endpoint.end(closes: !endpoint.isAdopted)
+            await abort()
             if let path = settings.record { unlink(LocalFiles.absolute(path)) }
             throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
@@ -127,29 +135,33 @@ package struct MountRun: Sendable {
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
                 state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection),
                 caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }, readOnly: options.readOnly,
-                node: endpoint.link.nodeID.rawValue), at: point)
+                node: endpoint.link.nodeID.rawValue, journal: journal?.path, neighbours: nodes.candidates.map(\.address)), at: point,
+            journal: journal)
         delegate.onMove.set { record.moved(to: $0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }
         let over = reader(mount)
-        do { try record.write() } catch {
+        do {
+            try record.describeJournal()
+            warnAboutAbandonedJournals()
+            try record.write()
+        } catch {
             _ = point.unmount(lazily: true)
-            await endpoint.end(closes: !endpoint.isAdopted)
+            await abort()
             throw error
         }
         if settings.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
-        var tasks =
-            [Task { await endpoint.keepAlive() }, Task { await files.sendInBackground() }, Task { await files.flushInBackground() }]
-            + [Task { await files.renewOpenFiles() }, Task { await files.followSnapshot() }] + background(files, found.id.kind)
+        if let device = point.mounted?.device { mount.whenMoved { MountPoint.path(ofDevice: device) } }
+        var tasks = [Task { await endpoint.keepAlive() }, Task { await files.maintain() }] + background(files, found.id.kind)
         if settings.follows {
             let path = settings.subPath.flatMap { FilePath($0) }
             let follower = Follower(volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes)
             tasks.append(Task { await follower.run(from: version) })
         }
         return Served(
-            endpoint: endpoint, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
+            endpoint: endpoint, journal: journal, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
     }
 
     /// Also checks that the node can be followed. A region that is cut off starts on the position that it knows, and catches up later.
@@ -183,7 +195,7 @@ package struct MountRun: Sendable {
     }
 
     private func end(_ served: Served) async throws {
-        await served.over.ended(Self.farewell)
+        await served.over.ended { served.mount.files.hasWriters ? Self.farewell : .zero }
         for task in served.tasks { task.cancel() }
         // They have what was closed last, too.
         defer { endLogs(served) }
@@ -201,12 +213,14 @@ package struct MountRun: Sendable {
     private func endpoint(
         _ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate, startingAt start: VersionID?
     ) async throws
-        -> (SessionEndpoint, RegionNodes, VersionID)
+        -> (SessionEndpoint, RegionNodes, VersionID, JournalFile?)
     {
-        let options = options(found.id.kind, version: try await connection.client.resolve(optional: settings.version(), in: found.id))
+        var options = Self.sessionOptions(found.id.kind)
+        options.version = try await connection.client.resolve(optional: settings.version(), in: found.id)
+        (options.readOnly, options.requireLocal) = (settings.readOnly, settings.requireLocal)
         let nodes = RegionNodes(connection.client, region: try await connection.client.status().region.name)
         do {
-            let left = try await leftBehind(found, nodes, connection)
+            let left = try await leftBehind(found, options, nodes, connection)
             let node = left?.node ?? nodes.node(connection.client.address)
             // That of the connection tells what it waits for.
             let client = left?.node.client ?? connection.client
@@ -216,12 +230,13 @@ package struct MountRun: Sendable {
             guard case .session(let begun) = try await client.perform(.sessionStatus, session: session).outcome.value else {
                 throw CommandFailure("mount", point.path, "the node did not report the session's status")
             }
-            let spool = found.id.kind == .volume && !begun.readOnly ? settings.cache.spool() : nil
+            let stages = found.id.kind == .volume && !begun.readOnly
+            let journal = left?.journal ?? (stages ? MountJournals.create(for: point, spoolLimit: settings.cache.spoolLimit) : nil)
             let endpoint = SessionEndpoint(
-                nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: spool,
-                delegate: delegate)
+                nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: journal?.spool,
+                journalFile: journal, delegate: delegate)
             if found.id.kind == .volume { await endpoint.maintainCheckpoint() }
-            return (endpoint, nodes, begun.version)
+            return (endpoint, nodes, begun.version, journal)
         } catch {
             await nodes.shutdown()
             throw error
@@ -231,7 +246,7 @@ package struct MountRun: Sendable {
     private func background(_ files: MountedFiles, _ kind: FilesystemKind) -> [Task<Void, Never>] {
         let seconds = settings.commitEvery ?? 5
         guard kind == .volume, !settings.readOnly, settings.at == nil, seconds > 0 else { return [] }
-        return [Task { await files.commitInBackground(every: .seconds(Int64(seconds))) }]
+        return [Task { await files.commits.commitInBackground(every: .seconds(Int64(seconds))) }]
     }
 
     private func reader(_ mount: FUSESession) -> MountEnd {
@@ -254,9 +269,9 @@ package struct MountRun: Sendable {
         return try await connection.client.openSession(found.id, options: options)
     }
 
-    private func options(_ kind: FilesystemKind, version: VersionID?) -> SessionOptions {
+    static func sessionOptions(_ kind: FilesystemKind) -> SessionOptions {
         var options = SessionOptions(
-            readOnly: settings.readOnly, version: version, userID: geteuid(), groupID: getegid(),
+            userID: geteuid(), groupID: getegid(),
             idleLimit: kind == .volume ? .seconds(900) : .seconds(60),
             // The kernel keeps attributes; a second cache under it would make them twice as old.
             attributeCache: kind == .volume ? .seconds(3) : .zero)
@@ -264,7 +279,6 @@ package struct MountRun: Sendable {
         options.keepsSnapshot = kind == .volume
         options.asksOnce = true
         options.tellsWaits = true
-        options.requireLocal = settings.requireLocal
         // Commits are the mount's own: its journal has to know what they published.
         return options
     }
@@ -279,13 +293,13 @@ package struct MountRun: Sendable {
         return attributes.inode
     }
 
-    /// The last commit; what it can not publish stays with the node for a while, and the record says so.
+    /// The last commit. What it cannot publish stays in the journal, and the record says so.
     private func finish(_ served: Served) async throws {
         let (endpoint, record) = (served.endpoint, served.record)
-        if served.mount.files.hasWork { record.finishes() }
+        if served.mount.files.commits.hasWork { record.finishes() }
         do {
             let receipt = try await Self.within(Self.lastCommit) {
-                try await served.mount.files.end { failure in
+                try await served.mount.files.commits.end { failure in
                     Terminal.error(
                         "warning: a write failed, and its program may not have noticed: \(Terminal.escaped(failure.description))")
                 }
@@ -298,9 +312,12 @@ package struct MountRun: Sendable {
             // The next mount would know nothing of it.
             let loss = endpoint.loss.map { "; before that, \($0.cause)" } ?? ""
             record.failed((failure?.description ?? "\(error)") + loss, isFinal: failure?.code == .stale)
+            await endpoint.leaveJournal(hasUnsent: served.mount.files.commits.hasUnsentChanges)
+            if failure?.code == .stale { served.journal?.remove() }
             await endpoint.end(closes: false)
             throw failure ?? CommandFailure("mount", point.path, "\(error)")
         }
+        served.journal?.remove()
         record.remove()
         await endpoint.end()
     }
@@ -332,8 +349,9 @@ final class MountEnd: Sendable {
     }
     func leave() { tellLeft.finish() }
 
-    func ended(_ grace: Duration) async {
+    func ended(after grace: () -> Duration) async {
         for await _ in left {}
+        let grace = grace()
         await withTaskGroup(of: Void.self) { group in
             group.addTask { [ends] in for await _ in ends {} }
             group.addTask { try? await Task.sleep(for: grace) }

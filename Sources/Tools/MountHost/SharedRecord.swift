@@ -8,8 +8,10 @@ import Synchronization
 final class SharedRecord: Sendable {
     private let record: Mutex<MountRecord>
     private let point: MountPoint
+    private let journal: JournalFile?
 
-    init(_ record: MountRecord, at point: MountPoint) {
+    init(_ record: MountRecord, at point: MountPoint, journal: JournalFile?) {
+        self.journal = journal
         self.record = Mutex(record)
         self.point = point
     }
@@ -19,8 +21,12 @@ final class SharedRecord: Sendable {
 
     func write() throws { try record.withLock { $0 }.write(point) }
 
+    /// Gives the journal its copy, by which a later mount or unmount finds it.
+    func describeJournal() throws { try record.withLock { try journal?.describe(try $0.encoded(), as: MountJournals.recordName) } }
+
     func moved(to link: SessionEndpoint.Link) {
         change { ($0.address, $0.session, $0.node) = (link.node.address, String(link.session.rawValue), link.nodeID.rawValue) }
+        try? describeJournal()
     }
 
     func finishes() { change { $0.state = "finishing" } }

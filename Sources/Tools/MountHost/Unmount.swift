@@ -9,12 +9,15 @@ package enum Unmount {
     /// (a container, a service) has a copy of the mount: the process is told then.
     private static let notice = Duration.seconds(2)
 
+    package static let recoveryHint = "repeat this command or remount it at the same mount point to recover the staged changes"
+
     /// `lazy` detaches the mount even if files are open.
     package static func run(_ point: MountPoint, lazy: Bool) async throws {
         let record = MountRecord.read(point)
         guard let there = point.mounted else {
             // The mount's process may be on its way out, and what it has to say is not to be lost.
             guard let record else {
+                if MountJournals.hasLeftovers(at: point) { return try await publishLeftovers(at: point, record: nil) }
                 throw CommandFailure("unmount", point.path, "nothing is mounted there", hint: "see `findmnt -t fuse.atoll`")
             }
             return try await finish(point, record, lazy: lazy)
@@ -32,10 +35,11 @@ package enum Unmount {
         }
         if isStale { Terminal.error("removed a stale mount of \(there.source) at \(point.path): its process had exited") }
         guard let record else {
+            if MountJournals.hasLeftovers(at: point) { return try await publishLeftovers(at: point, record: nil) }
             guard isStale, there.source.hasPrefix("volume/"), !there.isReadOnly else { return }
             throw CommandFailure(
                 "unmount", point.path, "unmounted, but this user has no record of the mount here, so its staged changes are uncommitted",
-                hint: "within 15 minutes of its exit, run `atoll unmount` as its user and in its mount namespace to commit them")
+                hint: "run `atoll unmount` as its user and in its mount namespace to commit them")
         }
         try await finish(point, record, lazy: lazy)
     }
@@ -43,7 +47,7 @@ package enum Unmount {
     /// What is waited for, and what becomes of it for whoever does not want to.
     private static func patience(_ record: MountRecord, said log: String?) -> String {
         let waits = log?.split(separator: "\n").last { $0.hasPrefix("waits: ") }
-        let loss = record.source.hasPrefix("volume/") ? "the node keeps staged changes for 15 minutes" : "the latest writes are lost"
+        let loss = record.source.hasPrefix("volume/") ? "what was synced stays in its journal" : "the latest writes are lost"
         return
             "the mount process (\(record.owner.pid)) flushes writes to \(record.source) for \(Int(MountRun.lastCommit.components.seconds)) s"
             + " at most\(waits.map { "; it \($0)" } ?? ""); `kill -9 \(record.owner.pid)` aborts the flush: \(loss)"
@@ -71,7 +75,7 @@ package enum Unmount {
             Terminal.error(Self.patience(record, said: try? LocalFiles.text(MountRecord.base(point) + ".log")))
             isTold = true
         }
-        guard let left = MountRecord.read(point) else { return }
+        guard let left = MountRecord.read(point) else { return try await publishLeftovers(at: point, record: nil) }
         if let failure = left.failure, !isRetry {
             var reported = left
             reported.wasReported = true
@@ -79,12 +83,26 @@ package enum Unmount {
             throw CommandFailure(
                 "unmount", point.path, "unmounted, but some changes were not committed: \(failure)",
                 hint: record.source.hasPrefix("volume/")
-                    ? "within 15 minutes, repeat this command or remount it at the same mount point to recover the staged changes"
+                    ? recoveryHint
                     : "repeat the latest writes; a network file system does not stage changes")
         }
-        // Of a network file system its locks are left, which the next mount here ends.
-        guard record.source.hasPrefix("volume/") else { return }
-        guard left.readOnly != true else { return MountRecord.remove(point) }
-        try await DeadMount(record: left, point: point).publish()
+        try await publishLeftovers(at: point, record: left)
+    }
+
+    /// `record` is that of the last mount here, if it has left one.
+    private static func publishLeftovers(at point: MountPoint, record: MountRecord?) async throws {
+        var losses: [String] = []
+        for left in try Leftover.all(at: point, record: record, spoolLimit: .max) {
+            if let loss = try await DeadMount(left: left, point: point).publish() { losses.append(loss) }
+        }
+        // That of a network file system stays, so that the next mount here ends its locks.
+        if record?.source.hasPrefix("volume/") == true { MountRecord.remove(point) }
+        losses += MountJournals.unidentified(at: point).map {
+            "its changes in \($0) cannot be recovered: \(MountJournals.recordName) is damaged"
+        }
+        guard let loss = losses.first else { return }
+        throw CommandFailure(
+            "unmount", point.path, "unmounted, but the mount process had exited and \(loss)",
+            hint: "see `atoll volume history` for its last commit")
     }
 }

@@ -1,4 +1,5 @@
 import AtollClient
+import Catalog
 import FileAPI
 import FileService
 import Foundation
@@ -8,7 +9,7 @@ import NodeCore
 import Primitives
 
 /// A `TestCluster` that real client code can call. One thread runs its virtual time, and decides from a seed when each request
-/// arrives and which requests and replies are lost. The first region has two nodes, between which clients fail over.
+/// arrives and which requests and replies are lost. The first region has `nearNodes` nodes, between which clients fail over.
 final class InProcessCluster: @unchecked Sendable {
     enum Fault {
         /// The caller gets an error at once; the request still arrives, later.
@@ -30,6 +31,7 @@ final class InProcessCluster: @unchecked Sendable {
     static let unreachable = FileFailure(.unavailable, operation: "call", object: "node", cause: "the connection broke")
 
     let volume: FilesystemID
+    let nearNodes: Int
     private let cluster: TestCluster
     private let lock = NSLock()
     private var generator: SeededGenerator
@@ -41,16 +43,32 @@ final class InProcessCluster: @unchecked Sendable {
     /// Nodes stay down while this is false.
     private var restartsNodes = true
 
-    init(seed: UInt64, keptVersions: UInt32 = 1_000, mutant: NodeMutant? = nil, older: [Int] = []) throws {
+    init(seed: UInt64, keptVersions: UInt32 = 1_000, mutant: NodeMutant? = nil, older: [Int] = [], nearNodes: Int = 2) throws {
+        self.nearNodes = nearNodes
         generator = SeededGenerator(seed: seed)
         cluster = TestCluster(
-            [.init(name: "eu", nodes: 2), .init(name: "us", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: { _, _ in 20 }, seed: seed,
+            [.init(name: "eu", nodes: nearNodes), .init(name: "us", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: { _, _ in 20 },
+            seed: seed,
             older: older, settings: { ($0.mutant, $0.snapshotEntries) = (mutant, 16) })
         precondition(cluster.settle())
-        volume = try cluster.create(.volume, "v", region: "us", on: 2, keptVersions: keptVersions)
+        volume = try cluster.create(.volume, "v", region: "us", on: nearNodes, keptVersions: keptVersions)
         cluster.run(for: .seconds(10))
         cluster.storeTime = { [unowned self] _ in .microseconds(200 + generator.below(4_000)) }
         Thread { [self] in while advance() {} }.start()
+    }
+
+    /// The node of the last region. No fault reaches it but those that are injected into its requests.
+    var farNode: Int { nearNodes + 1 }
+    var now: Instant { paused { $0.now } }
+
+    /// Its primary is the second region.
+    func createNetworkFileSystem(quota: UInt64) throws -> FilesystemID {
+        try paused { cluster in
+            var options = FilesystemOptions()
+            options.quotaBytes = quota
+            defer { cluster.run(for: .seconds(10)) }
+            return try cluster.create(.nfs, "n", region: "us", on: nearNodes, options: options)
+        }
     }
 
     var deaths: Int { lock.withLock { deathCount } }
@@ -70,11 +88,11 @@ final class InProcessCluster: @unchecked Sendable {
         inject { operation, _ in matches(operation) && !exchange(&isDone, with: true) ? fault : nil }
     }
 
-    /// Kills both nodes of the first region. They restart at once, or with `restart`.
+    /// Kills all nodes of the first region. They restart at once, or with `restart`.
     func killRegion(restarts: Bool = true) {
         lock.withLock {
             restartsNodes = restarts
-            for node in 0..<2 { kill(node) }
+            for node in 0..<nearNodes { kill(node) }
         }
     }
 
@@ -83,7 +101,7 @@ final class InProcessCluster: @unchecked Sendable {
     /// Cuts the first region off from the others, for a span of virtual time.
     func isolate(for span: Duration) {
         lock.withLock {
-            cluster.cut = { ($0 < 2) != ($1 < 2) }
+            cluster.cut = { [nearNodes] in ($0 < nearNodes) != ($1 < nearNodes) }
             timeline.append((cluster.now + span, { $0.cluster.cut = { _, _ in false } }))
         }
     }
@@ -91,8 +109,8 @@ final class InProcessCluster: @unchecked Sendable {
     /// The volume as a node of another region has it, once that has `version`.
     func state(atLeast version: VersionID = VersionID(0)) -> NamespaceState {
         paused { cluster in
-            precondition(cluster.run(for: .seconds(120)) { cluster.hosts[2].state.namespace(of: volume)!.version >= version })
-            return cluster.hosts[2].state.namespace(of: volume)!
+            precondition(cluster.run(for: .seconds(120)) { cluster.hosts[nearNodes].state.namespace(of: volume)!.version >= version })
+            return cluster.hosts[nearNodes].state.namespace(of: volume)!
         }
     }
 
@@ -103,7 +121,7 @@ final class InProcessCluster: @unchecked Sendable {
         bytes += [UInt8](repeating: 0, count: Int(size) - bytes.count)
         paused { cluster in
             for extent in (try? tree.extents(of: id, in: 0..<max(1, size))) ?? [] {
-                let chunk = cluster.hosts[2].chunks[extent.chunk.id] ?? cluster.hosts[3].chunks[extent.chunk.id] ?? []
+                let chunk = cluster.hosts[nearNodes].chunks[extent.chunk.id] ?? cluster.hosts[farNode].chunks[extent.chunk.id] ?? []
                 let part = chunk.dropFirst(Int(extent.chunkOffset)).prefix(Int(extent.length))
                 bytes.replaceSubrange(Int(extent.offset)..<Int(extent.offset) + part.count, with: part)
             }
@@ -122,7 +140,7 @@ final class InProcessCluster: @unchecked Sendable {
             let due = timeline.filter { $0.at <= cluster.now }
             timeline.removeAll { $0.at <= cluster.now }
             for item in due { item.action(self) }
-            if isStopped { for node in 0..<4 { failCalls(to: node) } }
+            if isStopped { for node in 0...farNode { failCalls(to: node) } }
             return (!calls.isEmpty, !isStopped)
         }
         usleep(isBusy ? 1 : 200)
@@ -194,19 +212,26 @@ final class InProcessCluster: @unchecked Sendable {
 
     // MARK: Clients
 
-    /// A session as a mount opens it.
-    func endpoint(on node: Int = 0, readOnly: Bool = false, log: @escaping @Sendable (String) -> Void = { _ in }) async throws
-        -> SessionEndpoint
-    {
+    /// A session as a mount opens it, by default of the volume. It continues what `journal` has saved.
+    func endpoint(
+        on node: Int = 0, of filesystem: FilesystemID? = nil, readOnly: Bool = false, journal: JournalFile? = nil,
+        log: @escaping @Sendable (String) -> Void = { _ in }
+    ) async throws -> SessionEndpoint {
+        let filesystem = filesystem ?? volume
         var options = SessionOptions(readOnly: readOnly, idleLimit: .seconds(86_400))
-        (options.keepsNumbers, options.keepsSnapshot) = (true, true)
-        let nodes = Nodes(region: "test", candidates: (node < 2 ? [node, 1 - node] : [node]).map { Node(cluster: self, index: $0) })
+        (options.keepsNumbers, options.keepsSnapshot) = (true, filesystem.kind == .volume)
+        let indices = node < nearNodes ? (0..<nearNodes).map { (node + $0) % nearNodes } : [node]
+        let nodes = Nodes(region: "test", candidates: indices.map { Node(cluster: self, index: $0) })
         let first = nodes.candidates[0]
-        let session = try await first.open(volume, options: options, within: .seconds(30))
+        let rebuilt = try await journal?.rebuildSession(on: first, of: filesystem, options: options)
+        let session = if let rebuilt { rebuilt } else { try await first.open(filesystem, options: options, within: .seconds(30)) }
+        let close = FileOperation.close(handle: .longestOpen, abandon: false)
+        while rebuilt != nil, (try? await first.perform(close, session: session, payload: nil, within: .seconds(30))) != nil {}
         guard case .session(let status) = try await first.status(of: session, within: .seconds(30)) else { throw Self.unreachable }
         let link = SessionEndpoint.Link(generation: 1, node: first, nodeID: try await first.identity(), session: session)
         let endpoint = SessionEndpoint(
-            nodes, volume, options, link: link, status: status, timeoutPolicy: .block, spool: nil, delegate: Delegate(write: log))
+            nodes, filesystem, options, link: link, status: status, timeoutPolicy: .block, spool: journal?.spool, journalFile: journal,
+            delegate: Delegate(write: log))
         await endpoint.maintainCheckpoint()
         return endpoint
     }

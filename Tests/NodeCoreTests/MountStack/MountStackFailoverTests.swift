@@ -51,6 +51,17 @@ import Testing
         }
     }
 
+    /// The successor replays the commit's changes, because no checkpoint has followed it.
+    @Test func aFailoverDuringAReloadDoesNotFindTheLastCommitStaged() async throws {
+        try await run { cluster, mount in
+            try await mount.put(large, as: "file")
+            cluster.inject { operation, _ in operation == .resume(.checkpoint(part: 0)) ? .lostReply : nil }
+            try await mount.commit()
+            cluster.injectOnce(.deathAfterExecution) { if case .resume(.prepareReload) = $0 { true } else { false } }
+            #expect(try await mount.reload() == VersionID(1) && cluster.deaths == 1)
+        }
+    }
+
     @Test func aReopenedTemporaryFileIsNotPublishedEmpty() async throws {
         try await run { cluster, mount in
             try await mount.put([1], as: "settings")
@@ -70,11 +81,11 @@ import Testing
             try await mount.commit()
             let file = try await mount.create("packed")
             try await mount.write([2], at: 0, to: file)
-            try await mount.files.close(file.open, owner: 1)
-            mount.files.willRelease(file.open)
+            try await mount.files.opens.close(file.open, owner: 1)
+            mount.files.opens.willRelease(file.open)
             let removal = Task { try await mount.remove("plain") }
             for _ in 0..<20 { #expect(try await mount.names().contains("plain")) }
-            await mount.files.release(file.open)
+            await mount.files.opens.release(file.open)
             try await removal.value
         }
     }
@@ -124,7 +135,7 @@ import Testing
             try await mount.put(large, as: "committed")
             try await mount.commit()
             try await mount.put(large, as: "staged")
-            await mount.files.awaitWriterCloses()
+            await mount.files.opens.closes.awaitWriters()
             let list = FileOperation.list(path: .root, cookie: 0, limit: 10)
             let before = try await mount.endpoint.perform(list).value
             cluster.killRegion()
@@ -190,10 +201,11 @@ import Testing
             try await mount.put([1], as: "kept")
             let unsynced = try await mount.create("unsynced")
             try await mount.write(large, at: 0, to: unsynced)
-            try await mount.files.flush(unsynced.number)
+            try await mount.files.opens.writer.flush(unsynced.number)
             try await mount.commitInBackground()
             let reader = try await mount.open("kept", writes: false)
-            _ = try await mount.files.volume?.realHandle(try #require(mount.files.state.withLock { $0.files[reader.open]?.reader }))
+            _ = try await mount.files.calls.volume?.realHandle(
+                try #require(mount.files.inodes.with { $0.opens.files[reader.open]?.reader }))
             try await mount.put([2], as: "lost")
             mount.endpoint.state.withLock { $0.volume.journal.tear("the spool is full") }
             cluster.killRegion()

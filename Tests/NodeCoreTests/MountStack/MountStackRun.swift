@@ -161,7 +161,8 @@ final class MountStackRun: Sendable {
                 case 3 where content.count > 2_000:
                     content.replaceSubrange(0..<900, with: content[1_000..<1_900])
                     try await history.change(to: content) {
-                        _ = try await mount.files.copy(file.number, to: file.number, RangeCopy(source: 1_000, target: 0, length: 900))
+                        _ = try await mount.files.ranges.copy(
+                            file.number, to: file.number, RangeCopy(source: 1_000, target: 0, length: 900))
                     }
                 default:
                     let offset = chance.below(min(content.count, 20_000) + 1)
@@ -231,7 +232,7 @@ final class MountStackRun: Sendable {
             case 5:
                 // The attempt fails or stays undecided, while the threads go on.
                 cluster.isolate(for: .milliseconds(chance.below(600)))
-                try? await mount.files.commitSettledFiles(within: .milliseconds(1 + chance.below(100)))
+                try? await mount.files.commits.commitSettledFiles(within: .milliseconds(1 + chance.below(100)))
             case 6: try await reload(expecting: rivalContent)
             default:
                 rivalContent = [UInt8](repeating: UInt8(chance.below(256)), count: 5_000 + chance.below(100))
@@ -276,7 +277,7 @@ final class MountStackRun: Sendable {
     }
 
     private func latestVersion() async throws -> VersionID {
-        try await retrying { try await mount.files.sessionStatus(within: .seconds(600)).version }
+        try await retrying { try await mount.files.commits.sessionStatus(within: .seconds(600)).version }
     }
 
     /// A reload and a status request return a lost reply to their caller, who repeats them.

@@ -23,4 +23,19 @@ import Testing
         for seed in 1...UInt64(40) where try await !MountStackRun.run(seed: seed, steps: 150, mutant: mutant).violations.isEmpty { return }
         Issue.record("40 seeds did not catch it")
     }
+
+    @Test(arguments: [1, 3]) func severalHostsAreExact(nodes: Int) async throws {
+        var counts: [String: Int] = [:]
+        for seed in 1...Self.seeds {
+            let run = try await HostsRun.run(seed: seed, steps: 60, nodes: nodes)
+            #expect(run.violation == nil)
+            counts.merge(run.counts, uniquingKeysWith: +)
+        }
+        #expect(counts.keys.sorted() == ["mount deaths", "moves", "reads", "refused writes", "reloads", "restarts under a lock"])
+    }
+
+    @Test(arguments: [NodeMutant.changesUnnoticed, .lockNotReclaimed]) func theCheckerOfHostsCatches(_ mutant: NodeMutant) async throws {
+        for seed in 1...UInt64(20) where try await HostsRun.run(seed: seed, steps: 60, nodes: 1, mutant: mutant).violation != nil { return }
+        Issue.record("20 seeds did not catch it")
+    }
 }

@@ -1,5 +1,6 @@
 import AtollClient
 import FileAPI
+import FileService
 import Glibc
 import NIOCore
 import Primitives
@@ -18,53 +19,82 @@ struct TestMount: Sendable {
     let endpoint: SessionEndpoint
     let files: MountedFiles
 
-    init(_ endpoint: SessionEndpoint, burstThreshold: Int = 32) {
+    init(_ endpoint: SessionEndpoint, kind: FilesystemKind = .volume, burstThreshold: Int = 32) {
         self.endpoint = endpoint
-        files = MountedFiles(
-            endpoint: CachingSession(endpoint, burstThreshold: burstThreshold, log: { _ in }),
-            options: MountOptions(kind: .volume, source: "v"))
+        let session: any MountableSession =
+            kind == .nfs ? endpoint : CachingSession(endpoint, burstThreshold: burstThreshold, log: { _ in })
+        files = MountedFiles(endpoint: session, options: MountOptions(kind: kind, source: "test"))
     }
 
     func stat(_ name: String) async throws(FileFailure) -> FileAttributes {
-        try await files.lookup(NodeTable.root, Array(name.utf8)).attributes
+        try await files.names.lookup(NodeTable.root, Array(name.utf8)).attributes
     }
 
     func create(_ name: String) async throws(FileFailure) -> File {
-        let made = try await files.create(NodeTable.root, Array(name.utf8), mode: 0o644, flags: O_RDWR, by: Self.caller)
+        let made = try await files.opens.create(NodeTable.root, Array(name.utf8), mode: 0o644, flags: O_RDWR, by: Self.caller)
         return File(number: made.entry.number, open: made.handle)
     }
 
-    func open(_ name: String, writes: Bool) async throws(FileFailure) -> File {
-        let number = try await files.lookup(NodeTable.root, Array(name.utf8)).number
-        return File(number: number, open: try await files.open(number, flags: writes ? O_RDWR : O_RDONLY).handle)
+    func lookUp(_ name: String) async throws(FileFailure) -> UInt64 {
+        try await files.names.lookup(NodeTable.root, Array(name.utf8)).number
     }
 
-    func write(_ bytes: [UInt8], at offset: Int, to file: File) async throws(FileFailure) {
+    func open(_ name: String, writes: Bool) async throws(FileFailure) -> File { try await open(name, flags: writes ? O_RDWR : O_RDONLY) }
+
+    /// As the kernel does, it looks the name up once more after ESTALE.
+    func open(_ name: String, flags: Int32) async throws(FileFailure) -> File {
+        do throws(FileFailure) { return try await open(node: lookUp(name), flags: flags) } catch {
+            guard error.code == .stale else { throw error }
+        }
+        return try await open(node: lookUp(name), flags: flags)
+    }
+
+    func open(node number: UInt64, flags: Int32) async throws(FileFailure) -> File {
+        File(number: number, open: try await files.opens.open(number, flags: flags).handle)
+    }
+
+    /// Takes an exclusive `flock` without waiting.
+    func lock(_ file: File) async throws(FileFailure) {
+        let key = LockKey(node: file.number, kind: .file, owner: file.open)
+        let request = LockRequest(key: key, open: file.open, range: LockRange(start: 0, length: .max), exclusive: true)
+        try await files.locks.lock(request, waitsUntil: nil)
+    }
+
+    func unlock(_ file: File) async throws(FileFailure) {
+        try await files.locks.unlock(LockKey(node: file.number, kind: .file, owner: file.open), LockRange(start: 0, length: .max))
+    }
+
+    /// The size that the kernel has once it has taken all replies.
+    func size(_ file: File) -> Int { Int(files.inodes[file.number]?.size ?? 0) }
+
+    func append(_ bytes: [UInt8], to file: File) async throws(FileFailure) {
+        try await write(bytes, at: size(file), to: file, appends: true)
+    }
+
+    func write(_ bytes: [UInt8], at offset: Int, to file: File, appends: Bool = false) async throws(FileFailure) {
         let buffer = ByteBuffer(bytes: bytes)
-        guard !files.writeToNewFile(file.open, offset: UInt64(offset), buffer, appends: false) else { return }
-        _ = try await files.write(file.open, offset: UInt64(offset), buffer)
+        var write = KernelWrite(
+            number: file.number, open: file.open, offset: UInt64(offset), bytes: buffer, source: .direct, appends: appends, thread: 0)
+        if !files.pages.admit(&write) { _ = try await files.pages.perform(write) }
     }
 
     func read(_ file: File, offset: Int = 0, length: Int = 1 << 20) async throws(FileFailure) -> [UInt8] {
-        try await files.read(file.open, offset: UInt64(offset), length: UInt32(length)).flatMap { Array(buffer: $0) }
+        try await files.reader.read(file.open, offset: UInt64(offset), length: UInt32(length)).flatMap { Array(buffer: $0) }
     }
 
     func truncate(_ file: File, to size: Int) async throws(FileFailure) {
-        _ = try await files.change(file.number, AttributeChanges(size: UInt64(size)))
+        _ = try await files.attributes.change(file.number, AttributeChanges(size: UInt64(size)))
     }
 
-    func sync(_ file: File) async throws(FileFailure) {
-        try await files.sendQueuedChanges()
-        try await files.synchronize(file.number, through: file.open)
-    }
+    func sync(_ file: File) async throws(FileFailure) { try await files.opens.synchronize(file.number) }
 
     /// As close(2), it returns while the release is still in progress.
     func close(_ file: File) async throws(FileFailure) {
         defer {
-            files.willRelease(file.open)
-            Task { await files.release(file.open) }
+            files.opens.willRelease(file.open)
+            Task { await files.opens.release(file.open) }
         }
-        try await files.close(file.open, owner: 1)
+        try await files.opens.close(file.open, owner: 1)
     }
 
     func put(_ bytes: [UInt8], as name: String) async throws(FileFailure) {
@@ -83,23 +113,29 @@ struct TestMount: Sendable {
 
     func rename(_ name: String, to other: String) async throws(FileFailure) {
         let root = NodeTable.root
-        try await files.rename(Place(parent: root, name: Array(name.utf8)), to: Place(parent: root, name: Array(other.utf8)), flags: 0)
+        try await files.names.rename(
+            Place(parent: root, name: Array(name.utf8)), to: Place(parent: root, name: Array(other.utf8)), flags: 0)
     }
 
-    func remove(_ name: String) async throws(FileFailure) { try await files.remove(NodeTable.root, Array(name.utf8)) }
+    func remove(_ name: String) async throws(FileFailure) {
+        try await files.names.remove(Place(parent: NodeTable.root, name: Array(name.utf8)))
+    }
 
     func names() async throws(FileFailure) -> [String] {
-        guard case .entries(let entries, _) = try await files.ask(.list(path: .root, cookie: 0, limit: 10_000)) else { return [] }
+        guard case .entries(let entries, _) = try await files.calls.ask(.list(path: .root, cookie: 0, limit: 10_000)) else { return [] }
         return entries.map { String(decoding: $0.name, as: UTF8.self) }.sorted()
     }
 
     @discardableResult
-    func commit() async throws(FileFailure) -> CommitReceipt { try await files.commit(CommitOptions())! }
+    func commit() async throws(FileFailure) -> CommitReceipt { try await files.commits.commit(CommitOptions())! }
 
-    func commitInBackground() async throws(FileFailure) { try await files.commitSettledFiles(within: .seconds(600)) }
+    func commitInBackground() async throws(FileFailure) { try await files.commits.commitSettledFiles(within: .seconds(600)) }
 
     @discardableResult
     func reload(discard: Bool = false) async throws(FileFailure) -> VersionID {
-        try await files.reload(.latest, discard: discard, within: .seconds(600)).version
+        let version = try await files.commits.reload(.latest, discard: discard, within: .seconds(600)).version
+        // A mount's keep-alive does this within a second.
+        await endpoint.maintainCheckpoint()
+        return version
     }
 }

@@ -5,8 +5,7 @@ import NIOCore
 import Primitives
 import Synchronization
 
-/// Where a journal's content goes that is too much for memory: a file without a name (O_TMPFILE of open(2)), which ends with the process
-/// however that does. It is never synced: nobody reads it but this process.
+/// Where a journal's content goes that is too much for memory, or that a `JournalFile` references.
 package final class JournalSpool: Sendable {
     package typealias Checksum = @Sendable (UnsafeRawBufferPointer) -> UInt64
 
@@ -23,19 +22,24 @@ package final class JournalSpool: Sendable {
 
     private let file: Int32
     private let limit: UInt64
-    private let checksum: Checksum
+    let checksum: Checksum
     /// All work on the file, in order: a place is not used again before its hole is made.
     private let queue = DispatchQueue(label: "atoll.mount.spool")
     private let extent = Mutex<(end: Int64, used: Int64)>((0, 0))
+    private let isFrozen = Atomic(false)
 
-    /// Nil, with errno set, where the directory takes no such file. `limit`: bytes.
-    /// The default `checksum` is slow, but adds no system library to the programs that use this module.
-    package init?(in directory: String, limit: UInt64, checksum: Checksum? = nil) {
+    /// A spool without a name, which ends with the process. Nil, with errno set, if the directory takes no such file. `limit`: bytes.
+    /// Its checksum is slow, but adds no system library to the programs that use this module.
+    package convenience init?(in directory: String, limit: UInt64) {
         let file = open(directory, Self.withoutName | O_RDWR | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else { return nil }
-        self.file = file
-        self.limit = limit
-        self.checksum = checksum ?? { UInt64(truncatingIfNeeded: SHA256.hash($0).hashValue) }
+        self.init(file: file, limit: limit) { UInt64(truncatingIfNeeded: SHA256.hash($0).hashValue) }
+    }
+
+    /// Takes ownership of an open file, and appends after what it has.
+    init(file: Int32, limit: UInt64, checksum: @escaping Checksum) {
+        (self.file, self.limit, self.checksum) = (file, limit, checksum)
+        extent.withLock { $0.end = Self.room(max(0, lseek(file, 0, SEEK_END))) }
     }
 
     deinit { close(file) }
@@ -49,6 +53,21 @@ package final class JournalSpool: Sendable {
             queue.async { done.resume(returning: writes.allSatisfy { $0.move(to: self) }) }
         }
     }
+
+    /// Blocks its thread.
+    func takeWhatFits(_ writes: [KeptWrite]) { if !writes.isEmpty { queue.sync { _ = writes.allSatisfy { $0.move(to: self) } } } }
+
+    /// Blocks its thread. Returns false with errno set if it fails.
+    func sync() -> Bool { fdatasync(file) == 0 }
+
+    /// A write whose content an earlier process has put here.
+    func adopt(_ place: Place, offset: UInt64) -> KeptWrite {
+        extent.withLock { $0.used += Self.room(place.length) }
+        return KeptWrite(offset: offset, length: place.length, at: .spooled(self, place))
+    }
+
+    /// No content is released from now on, because a later process needs it.
+    func freeze() { isFrozen.store(true, ordering: .relaxed) }
 
     fileprivate func append(_ bytes: ByteBuffer) -> Place? {
         let (room, (end, used)) = (Self.room(bytes.readableBytes), extent.withLock { $0 })
@@ -75,6 +94,7 @@ package final class JournalSpool: Sendable {
     }
 
     fileprivate func release(_ place: Place) {
+        guard !isFrozen.load(ordering: .relaxed) else { return }
         queue.async { [self] in
             let room = Self.room(place.length)
             _ = atoll_fallocate(file, Self.punch, place.offset, room)
@@ -85,7 +105,7 @@ package final class JournalSpool: Sendable {
 
 /// A write that another session may have to be told: in memory, or in the spool for as long as somebody holds it.
 final class KeptWrite: Sendable {
-    private enum Content {
+    enum Content {
         case memory(ByteBuffer)
         case spooled(JournalSpool, JournalSpool.Place)
     }
@@ -94,14 +114,16 @@ final class KeptWrite: Sendable {
     let length: Int
     private let content: Mutex<Content>
 
-    init(offset: UInt64, bytes: ByteBuffer) {
-        self.offset = offset
-        length = bytes.readableBytes
-        content = Mutex(.memory(bytes))
+    convenience init(offset: UInt64, bytes: ByteBuffer) { self.init(offset: offset, length: bytes.readableBytes, at: .memory(bytes)) }
+
+    fileprivate init(offset: UInt64, length: Int, at location: Content) {
+        (self.offset, self.length) = (offset, length)
+        content = Mutex(location)
     }
 
     deinit { if case .spooled(let spool, let place) = content.withLock({ $0 }) { spool.release(place) } }
 
+    var location: Content { content.withLock { $0 } }
     var isInMemory: Bool { if case .memory = content.withLock({ $0 }) { true } else { false } }
 
     func bytes() async throws(FileFailure) -> ByteBuffer {

@@ -8,11 +8,18 @@ import Synchronization
 extension SessionEndpoint {
     /// An operation with the present session's handle, and how many unflushed writes its file has.
     func translated(_ operation: FileOperation, _ link: Link) async throws(FileFailure) -> (operation: FileOperation, unflushed: Int) {
-        guard let handle = operation.handle else { return (operation, 0) }
+        guard let handle = operation.handle else {
+            // The node fences these by its session's locks, but a successor does not have the lost ones.
+            if state.withLock({ state in operation.contentPaths.contains { $0.components.isEmpty && state.hasLostLocks(on: $0.base) } }) {
+                throw Self.lostLock(operation)
+            }
+            return (operation, 0)
+        }
         guard let file = state.withLock({ $0.files[handle] }) else {
             throw FileFailure(.badHandle, operation: operation.name, object: operation.object, cause: "the file is not open")
         }
         if let failure = try failure(of: file, operation) { throw failure }
+        let operation = file.refusal == nil ? operation : operation.abandoning
         guard file.generation < link.generation, file.failure == nil else {
             return (operation.with(handle: file.real), file.unflushed.count)
         }
@@ -22,6 +29,7 @@ extension SessionEndpoint {
 
     /// A file whose session was lost, and could not be put in place again; or under a lock that was.
     private func failure(of file: OpenFile, _ operation: FileOperation) throws(FileFailure) -> FileFailure? {
+        if let refusal = file.refusal, operation.storesWrites { return refusal }
         switch operation {
         case .close, .unlock: return nil
         case .flush, .sync: if file.failure == nil, file.unflushed.isEmpty, !file.hasLostWrites { return nil }
@@ -29,7 +37,11 @@ extension SessionEndpoint {
         }
         if let failure = file.failure { return failure }
         guard file.hasLostWrites || state.withLock({ $0.hasLostLocks(on: file.object) }) else { return nil }
-        return FileFailure(
+        return Self.lostLock(operation)
+    }
+
+    private static func lostLock(_ operation: FileOperation) -> FileFailure {
+        FileFailure(
             .ioError, operation: operation.name, object: "open file", cause: "its lock was lost with the session",
             hint: "close the file, and lock it again")
     }
@@ -42,7 +54,9 @@ extension SessionEndpoint {
         state.withLock { state in
             guard state.isPresent(link) || !isVolume && !operation.isOfSession(value) else { return nil }
             switch (operation, value) {
-            case (.open(_, let mode), .opened(let real, let attributes)):
+            case (.open(let path, let mode), .opened(let real, let attributes)):
+                // A file of an earlier view has a number of its own, which a successor learns from the next checkpoint.
+                if isVolume, path.components.isEmpty, path.base != attributes.inode { state.volume.wantsCheckpoint = true }
                 return .opened(state.open(real, of: attributes.inode, writes: mode != .read), attributes)
             case (.make, .opened(let real, let attributes)):
                 return .opened(state.open(real, of: attributes.inode, writes: true), attributes)
@@ -55,6 +69,9 @@ extension SessionEndpoint {
             case (.lock(let handle, let range, let exclusive, _), _):
                 state.files[handle]?.unlocked(range)
                 state.files[handle]?.locks.append((range, exclusive))
+                if let real = state.files[handle]?.real {
+                    state.files[handle]?.lockOwners = [LockOwner(node: link.nodeID, session: link.session, owner: real.rawValue)]
+                }
             case (.unlock(let handle, let range), _):
                 state.files[handle]?.unlocked(range)
                 if range.start == 0, range.length == .max { state.files[handle]?.hasLostLocks = false }
@@ -133,16 +150,30 @@ extension SessionEndpoint.State {
     }
 
     /// Another session is told nothing of what was refused; and a close that was has closed the file all the same.
-    mutating func wasRefused(_ operation: FileOperation, _ unflushed: Int) {
+    mutating func wasRefused(_ operation: FileOperation, _ failure: FileFailure) {
+        guard let handle = operation.handle else { return }
+        if case .close = operation { return forget(handle) }
+        guard operation.storesWrites else { return }
+        _ = takeUnflushed(handle, .max)
+        if files[handle]?.refusal == nil { files[handle]?.refusal = failure }
+    }
+
+    /// A lock request may take effect without a reply. A successor must therefore not claim more than the request would leave.
+    mutating func willSend(_ operation: FileOperation) {
         switch operation {
-        case .flush(let handle), .sync(let handle): _ = takeUnflushed(handle, unflushed)
-        case .close(let handle, _): forget(handle)
+        case .unlock(let handle, let range): files[handle]?.unlocked(range)
+        case .lock(let handle, let range, exclusive: false, _): files[handle]?.downgrade(range)
         default: break
         }
     }
 }
 
 extension SessionEndpoint.OpenFile {
+    private func end(_ range: LockRange) -> UInt64 { range.length > .max - range.start ? .max : range.start + range.length }
+
+    /// Whether it can still store writes.
+    var isWriting: Bool { writes && failure == nil && refusal == nil }
+
     /// A flush ends a chunk. A long file is flushed at fixed offsets, just within `unflushedLimit`, so that saving it again gives the
     /// same chunks.
     func isFlushDue(beforeWriteAt offset: UInt64) -> Bool {
@@ -151,9 +182,18 @@ extension SessionEndpoint.OpenFile {
         return offset / stride > last.offset / stride && offset - last.offset <= 4 << 20
     }
 
+    /// The parts of its locks within `range` become shared.
+    fileprivate mutating func downgrade(_ range: LockRange) {
+        let parts = locks.compactMap { lock -> (range: LockRange, exclusive: Bool)? in
+            let (start, stop) = (max(lock.range.start, range.start), min(end(lock.range), end(range)))
+            return start < stop ? (LockRange(start: start, length: stop == .max ? .max : stop - start), false) : nil
+        }
+        unlocked(range)
+        locks += parts
+    }
+
     /// What was held of the range is given back; the rest of a lock stays.
     mutating func unlocked(_ range: LockRange) {
-        func end(_ range: LockRange) -> UInt64 { range.length > .max - range.start ? .max : range.start + range.length }
         var left: [(range: LockRange, exclusive: Bool)] = []
         for lock in locks {
             if lock.range.start < range.start {
@@ -171,6 +211,25 @@ extension SessionEndpoint.OpenFile {
 }
 
 extension FileOperation {
+    /// The files whose content it uses without a handle.
+    fileprivate var contentPaths: [FilePath] {
+        switch self {
+        case .zeroRange, .allocate, .copyRange: paths
+        case .setAttributes(_, let changes) where changes.size != nil: paths
+        default: []
+        }
+    }
+
+    var storesWrites: Bool {
+        switch self {
+        case .write, .flush, .sync: true
+        default: false
+        }
+    }
+
+    /// A close that drops what is unflushed; any other operation stays.
+    var abandoning: FileOperation { if case .close(let handle, _) = self { .close(handle: handle, abandon: true) } else { self } }
+
     /// Of a network file system: what it did is in the session, and not in the file system.
     fileprivate func isOfSession(_ value: FileValue) -> Bool { if case .opened = value { true } else { handle != nil } }
 }

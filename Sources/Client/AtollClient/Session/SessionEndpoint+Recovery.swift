@@ -15,9 +15,6 @@ extension SessionEndpoint {
     static let heartbeat = Duration.seconds(5)
     /// Unanswered, one after the other, until a node counts as gone; a connection that breaks tells it at once.
     private static let beatsMissed = 2
-    /// A leader lets go of the locks of a node that it has not heard for 30 s (`sessionLease`); until then nobody else can
-    /// have had them.
-    private static let lockGrace = Duration.seconds(20)
 
     /// The session is asked about itself: that costs no way to another node.
     func isAlive(_ link: Link) async -> Liveness {
@@ -102,8 +99,11 @@ extension SessionEndpoint {
                     try await takeOver(by: node, from: lost, wasEnded: present == .hasEnded)
                     return
                 } catch {
-                    if error.code == .notFound || error.code == .stale, error.operation == "open session" {
-                        let cause = FileFailure(.stale, operation: "use", object: "\(filesystem)", cause: error.cause, hint: error.hint)
+                    // The file system has been deleted, or this region may no longer use it.
+                    if [.notFound, .stale, .notPermitted].contains(error.code), error.operation == "open session" {
+                        let cause = FileFailure(
+                            error.code == .notPermitted ? .notPermitted : .stale, operation: "use", object: "\(filesystem)",
+                            cause: error.cause, hint: error.hint)
                         state.withLock { state in
                             (state.end, state.isRecovering) = (cause, false)
                             state.volume.stopCaching()
@@ -126,14 +126,7 @@ extension SessionEndpoint {
             let found = try await successor(on: node)
             (link, adopt) = (Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: found.session), found.adopt)
         } else {
-            var options = options
-            options.succeeds = SessionPredecessor(node: lost.nodeID, session: lost.session)
-            let session = try await node.open(filesystem, options: options, within: .seconds(10))
-            link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
-            do throws(FileFailure) { try await openAgain(link, keepsLocks: !wasEnded) } catch {
-                await node.close(session)
-                throw error
-            }
+            link = try await networkSuccessor(on: node, nodeID, of: lost, wasEnded: wasEnded)
         }
         // Before anybody goes on who then looks where the session is.
         delegate.moved(to: link)
@@ -144,77 +137,4 @@ extension SessionEndpoint {
         }
         delegate.log("the node at \(node.address) now serves this mount")
     }
-
-    // MARK: Open files of a network file system
-
-    private func openAgain(_ link: Link, keepsLocks: Bool) async throws(FileFailure) {
-        let (open, contact) = state.withLock { ($0.files, $0.contact) }
-        // Locks first, which have handles of their own: what is written again depends on what has become of them.
-        let locking = Array(open.filter { !$0.value.locks.isEmpty }.keys)
-        let files = locking + Array(open.filter { $0.value.locks.isEmpty }.keys)
-        let mayLock = keepsLocks && ContinuousClock.now - contact < Self.lockGrace
-        var lost = 0
-        for handle in files {
-            do throws(FileFailure) {
-                try await reopen(handle, link)
-                if try await !lockAgain(handle, link, mayLock: mayLock) { lost += 1 }
-            } catch {
-                guard ![.unavailable, .timedOut, .overloaded].contains(error.code) else { throw error }
-                let failure = FileFailure(
-                    error.code == .notFound || error.code == .stale ? .stale : .ioError, operation: "use", object: "open file",
-                    cause: "cannot reopen it: \(error.cause)")
-                state.withLock { state in
-                    state.files[handle]?.failure = failure
-                    if locking.contains(handle) { state.files[handle]?.hasLostLocks = true }
-                }
-                delegate.log(failure.description)
-            }
-        }
-        if !files.isEmpty { delegate.log("reopened \(files.count) \(files.count == 1 ? "file" : "files")") }
-        if lost > 0 { delegate.log("locks on \(lost) \(lost == 1 ? "file" : "files") were lost: other clients may have acquired them") }
-    }
-
-    /// Opened by what it is, not by its name; what was written and not flushed is written again, unless a lock on it was lost.
-    func reopen(_ handle: HandleID, _ link: Link) async throws(FileFailure) {
-        state.withLock { $0.dropWritesUnderLostLocks(handle) }
-        guard let file = state.withLock({ $0.files[handle] }), file.failure == nil else { return }
-        let operation = FileOperation.open(path: FilePath(base: file.object, components: []), mode: file.writes ? .write : .read)
-        let reply = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(20))
-        guard case .opened(let real, _) = reply.outcome.value else { return }
-        try await write(file.unflushed, real, link)
-        state.withLock { state in
-            state.files[handle]?.real = real
-            state.files[handle]?.generation = link.generation
-        }
-    }
-
-    /// False where a lock is lost.
-    private func lockAgain(_ handle: HandleID, _ link: Link, mayLock: Bool) async throws(FileFailure) -> Bool {
-        guard let file = state.withLock({ $0.files[handle] }), !file.locks.isEmpty else { return true }
-        do throws(FileFailure) {
-            for lock in file.locks {
-                guard mayLock else {
-                    throw FileFailure(.wouldBlock, operation: "lock", object: "open file", cause: "too late to reclaim the lock")
-                }
-                let operation = FileOperation.lock(handle: file.real, range: lock.range, exclusive: lock.exclusive, wait: false)
-                _ = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(10))
-            }
-            return true
-        } catch {
-            guard error.code == .wouldBlock else { throw error }
-            state.withLock { state in
-                state.files[handle]?.hasLostLocks = true
-                state.files[handle]?.locks = []
-            }
-            return false
-        }
-    }
-
-    private func write(_ writes: [KeptWrite], _ handle: HandleID, _ link: Link) async throws(FileFailure) {
-        for write in writes {
-            let operation = FileOperation.write(handle: handle, offset: write.offset)
-            _ = try await link.node.perform(operation, session: link.session, payload: write.bytes(), within: .seconds(60))
-        }
-    }
-
 }

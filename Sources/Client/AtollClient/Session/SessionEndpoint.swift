@@ -50,10 +50,12 @@ package final class SessionEndpoint: MountableSession {
         /// Written and not flushed: what another session has to be told again.
         var unflushed: [KeptWrite] = []
         var unflushedBytes = 0
-        /// Volumes: why a flush failed that no caller had requested. The next flush, sync or close reports it.
-        var flushFailure: FileFailure?
         var locks: [(range: LockRange, exclusive: Bool)] = []
+        /// The owners under which the leader may have these locks: that of the last session, and of successors that failed midway.
+        var lockOwners: [LockOwner] = []
         var hasLostLocks = false
+        /// Why a write or a flush was refused. Bytes are missing, so no later write may reach the file: it would leave a gap.
+        var refusal: FileFailure?
         /// What it had not flushed when a lock on its object was lost is given up. It fails from then on, as a node's handle that failed to write.
         var hasLostWrites = false
         /// Why it is of no more use.
@@ -76,12 +78,16 @@ package final class SessionEndpoint: MountableSession {
 
         /// Among `files`: closed by their programs, and not at the node.
         var leftOpen: [HandleID] = []
+        /// Sessions of a failover in progress whose locks have yet to be ended.
+        var predecessors: [SessionPredecessor] = []
         var volume = VolumeState()
     }
 
     /// How long a node goes on with one request that may not be repeated, the API's bound, and with others.
     static let longest = Duration.seconds(600)
     static let usual = Duration.seconds(60)
+    /// How often in a row all nodes must lack a chunk before its read fails.
+    private static let searchLimit = 3
     /// Bytes written to one file, and to all together, that are kept for another session; then they are flushed.
     static let (unflushedLimit, unflushedLimitOfAll) = (32 << 20, 128 << 20)
 
@@ -90,6 +96,8 @@ package final class SessionEndpoint: MountableSession {
     let options: SessionOptions
     let timeoutPolicy: TimeoutPolicy
     let spool: JournalSpool?
+    /// The copy of a volume's journal that outlives this process; nil if the owner keeps none.
+    let journalFile: JournalFile?
     let state: Mutex<State>
     let turns = TurnQueue()
     let delegate: any SessionDelegate
@@ -99,18 +107,20 @@ package final class SessionEndpoint: MountableSession {
     /// `status` is that of the session of `link`. If it has staged changes, they are those of a client that has died.
     package init(
         _ nodes: any SessionNodes, _ filesystem: FilesystemID, _ options: SessionOptions, link: Link, status: SessionStatus,
-        timeoutPolicy: TimeoutPolicy, spool: JournalSpool?, delegate: any SessionDelegate
+        timeoutPolicy: TimeoutPolicy, spool: JournalSpool?, journalFile: JournalFile? = nil, delegate: any SessionDelegate
     ) {
         self.nodes = nodes
         self.filesystem = filesystem
         self.options = options
         self.timeoutPolicy = timeoutPolicy
         self.spool = spool
+        self.journalFile = journalFile
         self.delegate = delegate
         var initial = State(link: link)
         if filesystem.kind == .volume {
             initial.volume.follow(status)
             (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
+            (initial.volume.hasSynced, initial.volume.isPristine) = (status.staged > 0, status.staged == 0)
             initial.volume.plainVersion = status.staged > 0 ? nil : status.version
             initial.volume.journal.tear("the session has no checkpoint")
         }
@@ -139,7 +149,7 @@ package final class SessionEndpoint: MountableSession {
             var snapshot = state.volume.snapshot
             // A change without a caller may take effect at any moment.
             if state.volume.abandoned > 0 || state.volume.loss != nil || state.volume.lostView != nil { snapshot.acceptsBatches = false }
-            snapshot.hasStaged = state.volume.hasStaged && !state.isRecovering
+            (snapshot.hasStaged, snapshot.isRecovering) = (state.volume.hasStaged, state.isRecovering)
             (snapshot.isCutOff, snapshot.hasLoss) = (state.volume.isCutOff, state.volume.loss != nil)
             return snapshot
         }
@@ -157,6 +167,7 @@ package final class SessionEndpoint: MountableSession {
     package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
         do throws(FileFailure) {
             guard !isVolume else { return try await performOnVolume(operation, payload) }
+            state.withLock { $0.willSend(operation) }
             let answer = try await insistently(operation, payload, object)
             if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) {
                 _ = try await insistently(.flush(handle: handle), nil, nil)
@@ -165,6 +176,18 @@ package final class SessionEndpoint: MountableSession {
         } catch {
             // Nobody asks for that again, and commits leave out what is open.
             if case .close(let handle, _) = operation, error.code == .timedOut { state.withLock { $0.leftOpen.append(handle) } }
+            throw error
+        }
+    }
+
+    package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?, inView view: UInt64)
+        async throws(FileFailure) -> FileReply
+    {
+        do throws(FileFailure) { return try await performOnVolume(operation, payload, inView: view) } catch {
+            guard error.isMove else { throw error }
+            // The caller's next attempt needs the new view.
+            await awaitMove()
+            if snapshot.view == view { _ = await isAlive(link) }
             throw error
         }
     }
@@ -180,13 +203,12 @@ package final class SessionEndpoint: MountableSession {
     func insistently(_ operation: FileOperation, _ payload: ByteBuffer?, _ object: InodeID?) async throws(FileFailure) -> FileReply {
         let end = timeoutPolicy.end
         var pause = Duration.milliseconds(20)
-        var isUncertain = false
+        var (isUncertain, searches) = (false, 0)
         while true {
             let link = try await present(until: end, operation)
-            if let lost = state.withLock({ $0.volume.lostView }), !operation.survivesLostView { throw lost }
+            if let lost = state.withLock({ $0.volume.lostView }), !operation.unwrapped.survivesLostView { throw lost }
             if case .close(let handle, _) = operation, isVolume, state.withLock({ $0.forgetIfFailed(handle) }) { return Self.reply(.done) }
             let failure: FileFailure
-            var unflushed = 0
             do throws(FileFailure) {
                 if isUncertain, !operation.mayBeRepeated, let settled = try await settled(operation, object, link, end),
                     let value = note(operation, nil, settled, 0, link)
@@ -194,12 +216,11 @@ package final class SessionEndpoint: MountableSession {
                     return Self.reply(value)
                 }
                 let asked = try await translated(operation, link)
-                unflushed = asked.unflushed
                 let answer = try await call(asked.operation, payload, link, end)
                 delegate.completed(operation, answer.outcome, node: link.node.address)
                 await awaitMove()
-                try state.withLock { state throws(FileFailure) in try state.requireUnaffected(operation, answer.outcome.value) }
-                if let value = note(operation, payload, answer.outcome.value, asked.unflushed, link) {
+                try state.withLock { state throws(FileFailure) in try state.requireUnaffected(operation.unwrapped, answer.outcome.value) }
+                if let value = note(operation.unwrapped, payload, answer.outcome.value, asked.unflushed, link) {
                     return (FileOutcome(value: value, cost: answer.outcome.cost, waits: answer.outcome.waits), answer.data)
                 }
                 // The session that did it is no more.
@@ -212,13 +233,19 @@ package final class SessionEndpoint: MountableSession {
                 return Self.reply(.done)
             }
             guard !Task.isCancelled else { throw failure }
+            // A copy may be in transit, so the nodes are searched more than once.
+            searches = failure.lacksIntactCopy ? searches + 1 : 0
+            if searches == Self.searchLimit {
+                delegate.log("warning: \(failure)")
+                throw FileFailure(.corrupt, operation: failure.operation, object: failure.object, cause: failure.cause, hint: failure.hint)
+            }
             // What became of the node `keepAlive` finds out: nobody waits for that whose time is over.
             if let end, end <= .now, [.unavailable, .timedOut].contains(failure.code) {
                 tell(failure)
                 throw Self.late(operation, failure)
             }
             guard await mayGoOn(failure, operation, link, &isUncertain) else {
-                state.withLock { $0.wasRefused(operation, unflushed) }
+                state.withLock { $0.wasRefused(operation, failure) }
                 delegate.refused(operation, failure, node: link.node.address)
                 reportFullDisk(failure)
                 throw failure
@@ -243,7 +270,7 @@ package final class SessionEndpoint: MountableSession {
             return true
         }
         // Content is had without it.
-        if case .extents = operation { return false }
+        if case .extents = operation.unwrapped { return false }
         if failure.code == .ioError, !failure.isLockLoss, case .nfs = filesystem.kind, let handle = operation.handle,
             await canWriteAgain(handle, link)
         {

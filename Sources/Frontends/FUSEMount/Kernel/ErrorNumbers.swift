@@ -13,7 +13,7 @@ extension FileFailure {
         case .badHandle: EIO
         case .wouldBlock: EAGAIN
         case .permissionDenied: EACCES
-        case .busy: EBUSY
+        case .busy: self == .deadlock ? EDEADLK : EBUSY
         case .exists: EEXIST
         case .crossDevice: EXDEV
         case .notDirectory: ENOTDIR
@@ -41,6 +41,8 @@ extension FileFailure {
         case .wrongKind: EINVAL
         }
     }
+
+    static var deadlock: FileFailure { .refused(.busy, "lock", "waiting for it would deadlock") }
 
     /// Trying again comes to the same.
     var isRefusal: Bool { ![.timedOut, .unavailable, .overloaded, .wouldBlock].contains(code) }

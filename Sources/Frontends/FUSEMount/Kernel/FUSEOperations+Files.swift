@@ -11,7 +11,7 @@ extension FUSEOperations {
             var subject = RequestSubject(.open, UInt64(number), detail: .opens(writing: flags & O_ACCMODE != O_RDONLY))
             subject.appends = flags & O_APPEND != 0
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
-                await asked.reply(try await asked.session.files.open(UInt64(number), flags: flags, thread: asked.thread), flags: flags)
+                await asked.reply(try await asked.session.files.opens.open(UInt64(number), flags: flags, thread: asked.thread))
             }
         }
         table.create = { request, parent, name, mode, info in
@@ -20,27 +20,27 @@ extension FUSEOperations {
             var subject = RequestSubject(.create, UInt64(parent), name)
             subject.appends = flags & O_APPEND != 0
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
-                let made = try await asked.session.files.create(UInt64(parent), name, mode: mode, flags: flags, by: asked.caller)
-                await asked.reply(created: made.entry, handle: made.handle, flags: flags)
+                let made = try await asked.session.files.opens.create(UInt64(parent), name, mode: mode, flags: flags, by: asked.caller)
+                await asked.reply(created: made.entry, handle: made.handle)
             }
         }
         table.read = { request, number, size, offset, info in
             let (number, handle, offset, length) = (UInt64(number), info!.pointee.fh, UInt64(offset), UInt32(clamping: size))
             let session = FUSESession.of(request!)
             let (files, subject) = (session.files, RequestSubject(.read, number, detail: .at(offset)))
-            files.willRead(handle, offset: offset, length: length)
+            files.inodes.with { $0.willRead(handle, upTo: offset + UInt64(length)) }
             // Only a direct read names a lock owner (`fuse_direct_io` in fs/fuse/file.c). It fills no page.
             let (fillsPages, thread) = (info!.pointee.lock_owner == 0, fuse_req_ctx(request)?.pointee.pid ?? 0)
-            let transfer = fillsPages ? files.beginPageRead(number, offset: offset, length: size, thread: thread) : nil
-            if let kept = files.readKept(handle, offset: offset, length: length) {
+            let transfer = fillsPages ? files.pages.beginPageRead(number, offset: offset, length: size, thread: thread) : nil
+            if let kept = files.reader.readCached(handle, offset: offset, length: length) {
                 session.answer(request!, subject, kept)
                 transfer?.isAnswered.end()
                 return
             }
-            let isSlow = size > ChangeBatch.fileLimit || files.chunks != nil
+            let isSlow = size > ChangeBatch.fileLimit || files.hasDiskCache
             let isAccepted = session.carryOut(request!, subject, isSlow: isSlow) { asked throws(FileFailure) in
                 defer { transfer?.isAnswered.end() }
-                asked.reply(try await files.read(handle, offset: offset, length: length))
+                asked.reply(try await files.reader.read(handle, offset: offset, length: length))
             }
             if !isAccepted { transfer?.isAnswered.end() }
         }
@@ -53,35 +53,37 @@ extension FUSEOperations {
                 appends: atoll_fuse_appends(info) != 0, thread: fuse_req_ctx(request)?.pointee.pid ?? 0)
             let subject = RequestSubject(.write, write.number, detail: .at(write.offset))
             let session = FUSESession.of(request!)
-            if session.files.admit(&write) { return session.answer(request!, subject, written: size) }
-            let isAccepted = session.carryOut(request!, subject) { [write] asked throws(FileFailure) in
-                asked.reply(written: try await session.files.perform(write))
+            let gate = session.files.commits.gate
+            guard gate.enter() else {
+                fuse_reply_err(request, EROFS)
+                return
             }
-            if !isAccepted { session.files.finish(write) }
+            defer { gate.leave() }
+            if session.files.pages.admit(&write) { return session.answer(request!, subject, written: size) }
+            let isAccepted = session.carryOut(request!, subject) { [write] asked throws(FileFailure) in
+                asked.reply(written: try await session.files.pages.perform(write))
+            }
+            if !isAccepted { session.files.pages.finish(write) }
         }
 
         table.flush = { request, number, info in
             let (handle, owner) = (info!.pointee.fh, info!.pointee.lock_owner)
             FUSESession.of(request!).carryOut(request!, .init(.flush, UInt64(number)), isRelease: true) { asked throws(FileFailure) in
-                try await asked.session.files.close(handle, owner: owner)
+                try await asked.session.files.opens.close(handle, owner: owner)
                 asked.done()
             }
         }
         table.release = { request, number, info in
             let handle = info!.pointee.fh
-            // close(2) has returned already, so the next request may be for one of these locks.
-            FUSESession.of(request!).files.volumeLocks.release(UInt64(number), through: handle)
-            FUSESession.of(request!).files.willRelease(handle)
+            FUSESession.of(request!).files.opens.willRelease(handle)
             FUSESession.of(request!).carryOut(request!, .init(.release, UInt64(number)), isRelease: true) { asked throws(FileFailure) in
-                await asked.session.files.release(handle)
+                await asked.session.files.opens.release(handle)
                 asked.done()
             }
         }
-        table.fsync = { request, number, _, info in
-            let handle = info!.pointee.fh
+        table.fsync = { request, number, _, _ in
             FUSESession.of(request!).carryOut(request!, .init(.fsync, UInt64(number))) { asked throws(FileFailure) in
-                try await asked.session.files.sendQueuedChanges()
-                try await asked.session.files.synchronize(UInt64(number), through: handle)
+                try await asked.session.files.opens.synchronize(UInt64(number))
                 asked.done()
             }
         }
@@ -89,12 +91,12 @@ extension FUSEOperations {
             FUSESession.of(request!).carryOut(request!, .init(.lseek, UInt64(number))) { asked throws(FileFailure) in
                 // SEEK_DATA 3, SEEK_HOLE 4; the kernel does the others itself.
                 guard offset >= 0 else { throw .refused(.noSuchPlace, "seek", "negative offset") }
-                asked.reply(place: try await asked.session.files.seek(UInt64(number), from: UInt64(offset), hole: whence == 4))
+                asked.reply(place: try await asked.session.files.ranges.seek(UInt64(number), from: UInt64(offset), hole: whence == 4))
             }
         }
         table.fallocate = { request, number, mode, offset, length, _ in
             FUSESession.of(request!).carryOut(request!, .init(.fallocate, UInt64(number))) { asked throws(FileFailure) in
-                try await asked.session.files.allocate(UInt64(number), mode: mode, offset: UInt64(offset), length: UInt64(length))
+                try await asked.session.files.ranges.allocate(UInt64(number), mode: mode, offset: UInt64(offset), length: UInt64(length))
                 asked.done()
             }
         }
@@ -104,7 +106,7 @@ extension FUSEOperations {
             let subject = RequestSubject(.copy, UInt64(target), detail: .copies(UInt64(source), copy))
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 guard offset >= 0, place >= 0 else { throw .refused(.invalid, "copy", "negative offset") }
-                asked.reply(copied: try await asked.session.files.copy(UInt64(source), to: UInt64(target), copy))
+                asked.reply(copied: try await asked.session.files.ranges.copy(UInt64(source), to: UInt64(target), copy))
             }
         }
     }
@@ -116,8 +118,7 @@ extension FUSEOperations {
             let (open, owner, asked) = (info!.pointee.fh, info!.pointee.lock_owner, lock!.pointee)
             FUSESession.of(request!).carryOut(request!, .init(.getlk, UInt64(number))) { request throws(FileFailure) in
                 let key = LockKey(node: UInt64(number), kind: .process, owner: owner)
-                let found = try await request.session.files.test(key, through: open, asked.range, exclusive: Int32(asked.l_type) == F_WRLCK)
-                request.reply(lock: asked.answered(found))
+                request.reply(lock: asked.answered(try await request.session.files.locks.test(asked.request(by: key, through: open))))
             }
         }
         table.setlk = { request, number, info, lock, waits in
@@ -129,11 +130,9 @@ extension FUSEOperations {
                 request throws(FileFailure) in
                 let key = LockKey(node: UInt64(number), kind: .process, owner: owner)
                 if unlocks {
-                    try await request.session.files.unlock(key, asked.range)
+                    try await request.session.files.locks.unlock(key, asked.range)
                 } else {
-                    try await request.session.files.lock(
-                        key, through: open, asked.range, exclusive: Int32(asked.l_type) == F_WRLCK, waitsUntil: interruption,
-                        by: request.thread)
+                    try await request.session.files.locks.lock(asked.request(by: key, through: open), waitsUntil: interruption)
                 }
                 request.done()
             }
@@ -149,10 +148,10 @@ extension FUSEOperations {
                 request throws(FileFailure) in
                 let key = LockKey(node: UInt64(number), kind: .file, owner: owner)
                 if unlocks {
-                    try await request.session.files.unlock(key, whole)
+                    try await request.session.files.locks.unlock(key, whole)
                 } else {
-                    try await request.session.files.lock(
-                        key, through: open, whole, exclusive: operation & LOCK_EX != 0, waitsUntil: interruption, by: request.thread)
+                    let lock = LockRequest(key: key, open: open, range: whole, exclusive: type == F_WRLCK, process: request.thread)
+                    try await request.session.files.locks.lock(lock, waitsUntil: interruption)
                 }
                 request.done()
             }
@@ -164,17 +163,20 @@ extension flock {
     /// From the start of the file, as the kernel gives it; no length is to the end, however the file grows.
     var range: LockRange { LockRange(start: UInt64(max(0, l_start)), length: l_len == 0 ? .max : UInt64(max(0, l_len))) }
 
-    func answered(_ found: RangeLock?) -> flock {
+    func request(by key: LockKey, through open: UInt64) -> LockRequest {
+        LockRequest(key: key, open: open, range: range, exclusive: Int32(l_type) == F_WRLCK, process: l_pid)
+    }
+
+    func answered(_ conflict: (lock: RangeLock, process: Int32)?) -> flock {
         var answer = self
-        guard let found else {
+        guard let (found, process) = conflict else {
             answer.l_type = Int16(F_UNLCK)
             return answer
         }
         answer.l_type = Int16(found.exclusive ? F_WRLCK : F_RDLCK)
         answer.l_start = Int(clamping: found.range.start)
         answer.l_len = found.range.length == .max ? 0 : Int(clamping: found.range.length)
-        // The holder may be a process of another machine: it has no number here.
-        answer.l_pid = 0
+        answer.l_pid = process
         return answer
     }
 }

@@ -13,14 +13,14 @@ enum FUSEOperations {
         return Array(UnsafeRawBufferPointer(start: text, count: strlen(text)))
     }
 
-    static func table(localLocks: Bool) -> fuse_lowlevel_ops {
+    static func table() -> fuse_lowlevel_ops {
         var table = fuse_lowlevel_ops()
         table.`init` = { data, connection in FUSEOperations.agree(connection, Unmanaged.fromOpaque(data!).takeUnretainedValue()) }
         addNames(&table)
         addAttributes(&table)
         addFiles(&table)
         addDirectories(&table)
-        if !localLocks { addLocks(&table) }
+        addLocks(&table)
         return table
     }
 
@@ -40,8 +40,8 @@ enum FUSEOperations {
             connection.pointee.want &= ~UInt32(FUSE_CAP_AUTO_INVAL_DATA)
             connection.pointee.want |= UInt32(FUSE_CAP_EXPLICIT_INVAL_DATA) & connection.pointee.capable
         }
-        // The parts of a long direct append must arrive in order, because the mount positions each of them.
-        if session.options.kind == .nfs { connection.pointee.want &= ~UInt32(FUSE_CAP_ASYNC_DIO) }
+        // The parts of a long direct write must arrive in order, so that a refused one leaves no gap.
+        if !session.options.readOnly || session.options.kind == .nfs { connection.pointee.want &= ~UInt32(FUSE_CAP_ASYNC_DIO) }
         // The kernel checks access control lists, and leaves to the file system what a new entry has of its directory's, and the umask
         // with that (libfuse, FUSE_CAP_POSIX_ACL and FUSE_CAP_DONT_MASK).
         let wanted = FUSESession.knowsAllUsers ? [FUSE_CAP_POSIX_ACL, FUSE_CAP_DONT_MASK] : [FUSE_CAP_DONT_MASK]
@@ -59,54 +59,63 @@ enum FUSEOperations {
 
     private static func addNames(_ table: inout fuse_lowlevel_ops) {
         table.lookup = { request, parent, name in
+            if FUSESession.of(request!).answerProbe(request!, attributesOf: nil) { return }
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.lookup, UInt64(parent), name)) { asked throws(FileFailure) in
-                let moment = asked.session.files.moment()
+                let moment = asked.session.files.inodes.tick()
                 do throws(FileFailure) {
-                    let entry = try await asked.session.files.lookup(UInt64(parent), name, thread: asked.thread)
-                    await asked.session.files.invalidateOutgrownPages(entry.number)
+                    let entry = try await asked.session.files.names.lookup(UInt64(parent), name, thread: asked.thread)
+                    await asked.session.files.kernel.invalidateOutgrownPages(entry.number)
                     asked.reply(entry)
                 } catch {
                     guard error.code == .notFound,
-                        let seconds = asked.session.files.believesMissing(Place(parent: UInt64(parent), name: name), asked: moment)
+                        let seconds = asked.session.files.policy.cacheMissing(Place(parent: UInt64(parent), name: name), asked: moment)
                     else { throw error }
                     asked.reply(missingFor: seconds)
                 }
             }
         }
         table.forget = { request, number, count in
-            FUSESession.of(request!).files.forget(UInt64(number), count)
+            FUSESession.of(request!).files.inodes.with { $0.forget(UInt64(number), count) }
             fuse_reply_none(request)
         }
         table.forget_multi = { request, count, list in
             let files = FUSESession.of(request!).files
-            for index in 0..<count { files.forget(UInt64(list![index].ino), list![index].nlookup) }
+            files.inodes.with { for index in 0..<count { $0.forget(UInt64(list![index].ino), list![index].nlookup) } }
             fuse_reply_none(request)
         }
         table.mkdir = { request, parent, name, mode in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.mkdir, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.makeDirectory(UInt64(parent), name, mode: mode, by: asked.caller))
+                asked.reply(
+                    try await asked.session.files.names.make(
+                        Place(parent: UInt64(parent), name: name), .directory, mode: mode, by: asked.caller
+                    ).entry)
             }
         }
         table.mknod = { request, parent, name, mode, device in
             let name = FUSEOperations.bytes(name)
             let place = UInt64(atoll_fuse_major(UInt64(device))) << 32 | UInt64(atoll_fuse_minor(UInt64(device)))
             FUSESession.of(request!).carryOut(request!, .init(.mknod, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.makeNode(UInt64(parent), name, mode: mode, device: place, by: asked.caller))
+                asked.reply(
+                    try await asked.session.files.names.makeNode(
+                        Place(parent: UInt64(parent), name: name), mode: mode, device: place, by: asked.caller))
             }
         }
         table.symlink = { request, target, parent, name in
             let (target, name) = (FUSEOperations.bytes(target), FUSEOperations.bytes(name))
             FUSESession.of(request!).carryOut(request!, .init(.symlink, UInt64(parent), name)) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.symlink(target, UInt64(parent), name, by: asked.caller))
+                asked.reply(
+                    try await asked.session.files.names.make(
+                        Place(parent: UInt64(parent), name: name), .symlink(target: target), mode: 0o777, by: asked.caller
+                    ).entry)
             }
         }
         table.link = { request, number, parent, name in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.link, UInt64(parent), name)) { asked throws(FileFailure) in
-                let entry = try await asked.session.files.link(UInt64(number), UInt64(parent), name)
-                await asked.session.files.invalidateOutgrownPages(entry.number)
+                let entry = try await asked.session.files.names.link(UInt64(number), as: Place(parent: UInt64(parent), name: name))
+                await asked.session.files.kernel.invalidateOutgrownPages(entry.number)
                 asked.reply(entry)
             }
         }
@@ -117,23 +126,20 @@ enum FUSEOperations {
             let to = Place(parent: UInt64(newParent), name: FUSEOperations.bytes(newName))
             FUSESession.of(request!).carryOut(request!, .init(.rename, UInt64(parent), from.name, detail: .to(to))) {
                 asked throws(FileFailure) in
-                await asked.session.files.endRetryPin(of: asked.thread)
-                try await asked.session.files.rename(from, to: to, flags: flags)
+                try await asked.session.files.names.rename(from, to: to, flags: flags)
                 asked.done()
             }
         }
         table.readlink = { request, number in
             FUSESession.of(request!).carryOut(request!, .init(.readlink, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(link: try await asked.session.files.readLink(UInt64(number)))
+                asked.reply(link: try await asked.session.files.names.readLink(UInt64(number)))
             }
         }
     }
 
     private static func remove(_ name: RequestName, _ request: fuse_req_t, _ parent: UInt64, _ entry: [UInt8]) {
         FUSESession.of(request).carryOut(request, .init(name, parent, entry)) { asked throws(FileFailure) in
-            let files = asked.session.files
-            await files.endRetryPin(of: asked.thread)
-            if name == .rmdir { try await files.removeDirectory(parent, entry) } else { try await files.remove(parent, entry) }
+            try await asked.session.files.names.remove(Place(parent: parent, name: entry))
             asked.done()
         }
     }
@@ -142,27 +148,28 @@ enum FUSEOperations {
 
     private static func addAttributes(_ table: inout fuse_lowlevel_ops) {
         table.getattr = { request, number, _ in
+            if FUSESession.of(request!).answerProbe(request!, attributesOf: UInt64(number)) { return }
             FUSESession.of(request!).carryOut(request!, .init(.getattr, UInt64(number))) { asked throws(FileFailure) in
-                let (attributes, seconds) = try await asked.session.files.recentStatus(UInt64(number))
-                await asked.session.files.invalidateOutgrownPages(UInt64(number))
-                asked.reply(attributes, for: seconds)
+                let entry = try await asked.session.files.attributes.recentStatus(UInt64(number))
+                await asked.session.files.kernel.invalidateOutgrownPages(UInt64(number))
+                asked.reply(entry.attributes, for: entry.seconds)
             }
         }
         table.setattr = { request, number, status, valid, _ in
             let changes = FUSEOperations.changes(status!.pointee, UInt32(bitPattern: valid))
             FUSESession.of(request!).carryOut(request!, .init(.setattr, UInt64(number))) { asked throws(FileFailure) in
                 let files = asked.session.files
-                if files.dropsPrivileges(changes, of: UInt64(number)) {
-                    try await files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
+                if files.attributes.dropsPrivileges(changes, of: UInt64(number)) {
+                    try await files.attributes.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
                 }
-                let changed = try await files.change(UInt64(number), changes)
-                if changes.size == nil { await files.invalidateOutgrownPages(UInt64(number)) }
-                asked.reply(changed, for: files.lifetime(ofAttributes: UInt64(number)))
+                let changed = try await files.attributes.change(UInt64(number), changes)
+                if changes.size == nil { await files.kernel.invalidateOutgrownPages(UInt64(number)) }
+                asked.reply(changed.attributes, for: changed.seconds)
             }
         }
         table.statfs = { request, number in
             FUSESession.of(request!).carryOut(request!, .init(.statfs, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(try await asked.session.files.statistics())
+                asked.reply(try await asked.session.files.attributes.statistics())
             }
         }
         table.getxattr = { request, number, name, room in
@@ -170,12 +177,13 @@ enum FUSEOperations {
             // The kernel asks for security labels before every write. `ls -l` queries the SELinux label of each file, until it learns
             // that the file system supports none.
             if name.starts(with: "security.".utf8) {
-                FUSESession.of(request!).files.didRequestSecurityLabel(of: UInt64(number), thread: fuse_req_ctx(request)?.pointee.pid ?? 0)
+                FUSESession.of(request!).files.pages.didRequestSecurityLabel(
+                    of: UInt64(number), thread: fuse_req_ctx(request)?.pointee.pid ?? 0)
                 fuse_reply_err(request, name.elementsEqual("security.selinux".utf8) ? EOPNOTSUPP : ENODATA)
                 return
             }
             // And for lists whenever somebody else than the owner comes by.
-            if FUSESession.of(request!).files.isWithoutList(UInt64(number), name) {
+            if FUSESession.of(request!).files.xattrs.isMissingACL(UInt64(number), name) {
                 fuse_reply_err(request, ENODATA)
                 return
             }
@@ -187,7 +195,7 @@ enum FUSEOperations {
                 return FUSESession.of(request!).answer(request!, report, UInt64(number), names, room: room)
             }
             FUSESession.of(request!).carryOut(request!, .init(.getxattr, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(attribute: try await asked.session.files.extendedAttribute(UInt64(number), name), room: room)
+                asked.reply(attribute: try await asked.session.files.xattrs.get(UInt64(number), name), room: room)
             }
         }
         table.setxattr = { request, number, name, value, size, flags in
@@ -200,22 +208,22 @@ enum FUSEOperations {
             }
             FUSESession.of(request!).carryOut(request!, .init(.setxattr, UInt64(number))) { asked throws(FileFailure) in
                 if name == AccessControlList.accessName {
-                    try await asked.session.files.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
+                    try await asked.session.files.attributes.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
                 }
-                try await asked.session.files.setExtendedAttribute(UInt64(number), name, value, flags: flags)
+                try await asked.session.files.xattrs.set(UInt64(number), name, value, flags: flags)
                 asked.done()
             }
         }
         table.listxattr = { request, number, room in
             FUSESession.of(request!).carryOut(request!, .init(.listxattr, UInt64(number))) { asked throws(FileFailure) in
-                let names = try await asked.session.files.extendedAttributes(UInt64(number))
+                let names = try await asked.session.files.xattrs.list(UInt64(number))
                 asked.reply(attribute: Array(names.map { $0 + [0] }.joined()), room: room)
             }
         }
         table.removexattr = { request, number, name in
             let name = FUSEOperations.bytes(name)
             FUSESession.of(request!).carryOut(request!, .init(.removexattr, UInt64(number))) { asked throws(FileFailure) in
-                try await asked.session.files.removeExtendedAttribute(UInt64(number), name)
+                try await asked.session.files.xattrs.remove(UInt64(number), name)
                 asked.done()
             }
         }
@@ -238,7 +246,7 @@ enum FUSEOperations {
     private static func addDirectories(_ table: inout fuse_lowlevel_ops) {
         table.opendir = { request, number, _ in
             FUSESession.of(request!).carryOut(request!, .init(.opendir, UInt64(number))) { asked throws(FileFailure) in
-                asked.reply(directory: try await asked.session.files.openListing(UInt64(number)))
+                asked.reply(directory: try asked.session.files.directories.open(UInt64(number)))
             }
         }
         table.readdir = { request, number, room, offset, info in
@@ -248,7 +256,7 @@ enum FUSEOperations {
             FUSEOperations.list(request!, number, room, offset, info!.pointee.fh, withAttributes: true)
         }
         table.releasedir = { request, _, info in
-            FUSESession.of(request!).files.releaseDirectory(info!.pointee.fh)
+            FUSESession.of(request!).files.directories.release(info!.pointee.fh)
             fuse_reply_err(request, 0)
         }
         // `sync MOUNTPOINT` syncs the mount's own directory: that publishes what a volume has staged.
@@ -256,9 +264,9 @@ enum FUSEOperations {
             FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
                 let files = asked.session.files
                 if number == NodeTable.root {
-                    try await files.commit(CommitOptions(message: "sync"))
+                    try await files.commits.commit(CommitOptions(message: "sync"))
                 } else {
-                    try await files.sendQueuedChanges()
+                    try await files.opens.synchronizeNames()
                 }
                 asked.done()
             }
@@ -269,7 +277,7 @@ enum FUSEOperations {
         _ request: fuse_req_t, _ number: fuse_ino_t, _ room: Int, _ offset: Int, _ handle: UInt64, withAttributes: Bool
     ) {
         FUSESession.of(request).carryOut(request, .init(.readdir, UInt64(number))) { asked throws(FileFailure) in
-            let items = try await asked.session.files.entries(handle, after: UInt64(UInt(bitPattern: offset)))
+            let items = try await asked.session.files.directories.entries(handle, after: UInt64(UInt(bitPattern: offset)))
             asked.reply(items, parent: UInt64(number), room: room, withAttributes: withAttributes)
         }
     }

@@ -27,13 +27,15 @@ struct FUSERequest: @unchecked Sendable {
 
     private var files: MountedFiles { session.files }
 
+    private func forget(_ number: UInt64) { files.inodes.with { $0.forget(number, 1) } }
+
     func fail(_ error: Int32) { fuse_reply_err(request, error) }
     func done() { fuse_reply_err(request, 0) }
 
     /// The object is the kernel's only if the answer reached it.
     func reply(_ entry: Entry) {
         var told = session.parameters(entry)
-        if fuse_reply_entry(request, &told) != 0 { files.forget(entry.number, 1) }
+        if fuse_reply_entry(request, &told) != 0 { forget(entry.number) }
     }
 
     /// There is no such name, and the kernel need not ask again for so long (seconds).
@@ -43,22 +45,20 @@ struct FUSERequest: @unchecked Sendable {
         fuse_reply_entry(request, &told)
     }
 
-    func reply(created entry: Entry, handle: UInt64, flags: Int32) async {
+    func reply(created entry: Entry, handle: UInt64) async {
         var told = session.parameters(entry)
-        let isDirect = files.chooseDirectIO(handle, flags: flags)
-        guard atoll_fuse_reply_create(request, &told, handle, isDirect ? 1 : 0) != 0 else { return }
-        await files.release(handle)
-        files.forget(entry.number, 1)
+        guard atoll_fuse_reply_create(request, &told, handle) != 0 else { return }
+        await files.opens.release(handle)
+        forget(entry.number)
     }
 
-    func reply(_ opened: MountedFiles.Opened, flags: Int32) async {
-        let isDirect = files.chooseDirectIO(opened.handle, flags: flags)
-        guard atoll_fuse_reply_open(request, opened.handle, opened.keepsCache ? 1 : 0, isDirect ? 1 : 0) != 0 else { return }
-        await files.release(opened.handle)
+    func reply(_ opened: OpenFiles.Opened) async {
+        guard atoll_fuse_reply_open(request, opened.handle, opened.keepsCache ? 1 : 0) != 0 else { return }
+        await files.opens.release(opened.handle)
     }
 
     func reply(directory handle: UInt64) {
-        if atoll_fuse_reply_open(request, handle, 0, 0) != 0 { files.releaseDirectory(handle) }
+        if atoll_fuse_reply_open(request, handle, 0) != 0 { files.directories.release(handle) }
     }
 
     func reply(_ attributes: FileAttributes, for seconds: Double) {
@@ -149,24 +149,24 @@ struct FUSERequest: @unchecked Sendable {
         var used = 0
         var given: [UInt64] = []
         var groupBegin = (used: 0, given: 0, offset: UInt64(0))
-        let gives = withAttributes && files.hasRoom
+        let gives = withAttributes && files.inodes.with { $0.hasRoom }
         for item in items {
             if item.offset != groupBegin.offset { groupBegin = (used, given.count, item.offset) }
             var told = fuse_entry_param()
             // Before anything is given: what does not fit was not told.
             let size = add(item, told, at: nil, room: 0, withAttributes)
             guard size <= room - used else {
-                for number in given[groupBegin.given...] { files.forget(number, 1) }
+                for number in given[groupBegin.given...] { forget(number) }
                 given.removeLast(given.count - groupBegin.given)
                 used = groupBegin.used
                 break
             }
-            if gives, let entry = files.give(item, in: parent) {
+            if gives, let entry = files.inodes.give(item, in: parent, files.kernel) {
                 given.append(entry.number)
                 told = session.parameters(entry)
             } else {
                 // Number 0: the kernel learns of the name, and keeps what it knows of the object.
-                told.attr = files.told(item).shared(with: files.options.group).status
+                told.attr = item.attributes.shared(with: files.options.group).status
             }
             buffer.withUnsafeMutableBufferPointer { buffer in
                 _ = add(item, told, at: buffer.baseAddress?.advanced(by: used), room: room - used, withAttributes)
@@ -174,7 +174,7 @@ struct FUSERequest: @unchecked Sendable {
             used += size
         }
         let sent = buffer.withUnsafeBufferPointer { fuse_reply_buf(request, $0.baseAddress, used) }
-        if sent != 0 { for number in given { files.forget(number, 1) } }
+        if sent != 0 { for number in given { forget(number) } }
     }
 
     /// Writes an entry to `place`, where there is one. Returns how many bytes it takes.

@@ -19,6 +19,7 @@ package final class FUSESession: @unchecked Sendable {
     package let control = MountControl()
     let tasks = RequestTasks()
     let log: RequestLog
+    let probe: SizeProbe
     /// Kept alive for the C side, which has a pointer to it.
     private var session: OpaquePointer?
     private var operations = fuse_lowlevel_ops()
@@ -33,7 +34,11 @@ package final class FUSESession: @unchecked Sendable {
         self.files = files
         options = files.options
         self.mountPoint = mountPoint
+        probe = SizeProbe(mountPoint: mountPoint)
     }
+
+    /// `locate` returns a path of the mount's root, for when the mount point no longer leads there.
+    package func whenMoved(_ locate: @escaping @Sendable () -> String?) { probe.locate.set(locate) }
 
     /// Mounts; requests wait in the kernel until `serve`.
     package func mount() throws(MountFailure) {
@@ -43,7 +48,7 @@ package final class FUSESession: @unchecked Sendable {
         var arguments: [UnsafeMutablePointer<CChar>?] = ["atoll", "-o", words].map { (word: String) in strdup(word) }
         defer { for argument in arguments { free(argument) } }
         let count = Int32(arguments.count)
-        operations = FUSEOperations.table(localLocks: options.kind == .volume && options.localLocks)
+        operations = FUSEOperations.table()
         let made = arguments.withUnsafeMutableBufferPointer { buffer -> OpaquePointer? in
             var list = fuse_args(argc: count, argv: buffer.baseAddress, allocated: 0)
             defer { fuse_opt_free_args(&list) }
@@ -57,15 +62,17 @@ package final class FUSESession: @unchecked Sendable {
         }
         session = made
         Self.passParallelWish(made)
-        files.didByItself.set { [log, weak files] request, number, trace in
+        files.calls.didInBackground.set { [log, weak files] request, number, trace in
             let took = ContinuousClock.now - trace.began
             let subject = RequestSubject(request, number)
             log.add(subject, process: 0, began: Date() - took / .seconds(1), took: took, error: 0, trace) {
-                files?.words($0) ?? ""
+                files?.inodes.words($0) ?? ""
             }
         }
-        files.volume?.didSend.set { [weak files] trace in files?.didByItself.function?(.writebehind, NodeTable.root, trace) }
-        files.notify.set { [weak self] number, what in await self?.invalidate(number, what) }
+        files.calls.volume?.didSend.set { [weak files] trace in files?.calls.didInBackground.function?(.writebehind, NodeTable.root, trace)
+        }
+        files.kernel.notify.set { [weak self] number, what in await self?.invalidate(number, what) }
+        files.kernel.probe.set { [probe] in await probe.cachedSize(of: $0) }
     }
 
     /// Reads requests until the file system is unmounted; blocks its thread.
@@ -85,14 +92,14 @@ package final class FUSESession: @unchecked Sendable {
     /// The end of the access log is written, and the chunks that were read last.
     package func endFiles() {
         log.flush()
-        files.chunks?.flush()
+        files.reader.disk.chunks?.flush()
     }
 
     /// Nothing is served any more: the mount was taken away.
     package var hasEnded: Bool { isOver.withLock { $0 } }
 
     /// The kernel is told by a thread of its own: it may wait for pages that tasks are filling.
-    private func invalidate(_ number: UInt64, _ what: MountedFiles.Staleness) async {
+    private func invalidate(_ number: UInt64, _ what: KernelCache.Staleness) async {
         guard !isOver.withLock({ $0 }) else { return }
         await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
             notices.async { [self] in
@@ -102,18 +109,10 @@ package final class FUSESession: @unchecked Sendable {
         }
     }
 
-    private func send(_ what: MountedFiles.Staleness, of number: UInt64, to session: OpaquePointer) {
+    private func send(_ what: KernelCache.Staleness, of number: UInt64, to session: OpaquePointer) {
         switch what {
-        case .content: files.invalidatingPages(of: number) { fuse_lowlevel_notify_inval_inode(session, number, 0, 0) }
+        case .content: files.pages.invalidatingPages(of: number) { fuse_lowlevel_notify_inval_inode(session, number, 0, 0) }
         case .pages(let range): fuse_lowlevel_notify_inval_inode(session, number, off_t(range.lowerBound), off_t(range.count))
-        case .size(let size, var lastByte):
-            // Storing bytes beyond the end raises the kernel's size (`fuse_notify_store` in fs/fuse/dev.c). An empty store does not.
-            withUnsafeMutableBytes(of: &lastByte) { byte in
-                var buffers = fuse_bufvec()
-                (buffers.count, buffers.buf.size, buffers.buf.mem) = (1, 1, byte.baseAddress)
-                fuse_lowlevel_notify_store(session, number, off_t(size - 1), &buffers, fuse_buf_copy_flags(0))
-            }
-
         // An offset below 0 leaves the pages alone.
         case .attributes: fuse_lowlevel_notify_inval_inode(session, number, -1, 0)
         case .name(let name):
@@ -134,13 +133,19 @@ package final class FUSESession: @unchecked Sendable {
 
     /// Carries a request out. `body` answers it, or throws what the kernel is told. A signal ends `interruption` at once, and the request only
     /// where its process is to end. `isSlow` keeps work that copies much, or reads the local disk, off the thread that reads requests.
-    /// Returns false if too many requests are in flight; the kernel then gets EAGAIN and `body` does not run.
+    /// Returns false, without running `body`, if too many requests are in flight (EAGAIN) or the mount is ending (EROFS).
     @discardableResult
     func carryOut(
         _ request: fuse_req_t, _ subject: RequestSubject, interruption: Flight? = nil, isRelease: Bool = false, isSlow: Bool = false,
         _ body: @escaping @Sendable (FUSERequest) async throws(FileFailure) -> Void
     ) -> Bool {
+        let gate = subject.isChange ? files.commits.gate : nil
+        guard gate?.enter() != false else {
+            fuse_reply_err(request, EROFS)
+            return false
+        }
         guard let number = tasks.begin(isRelease: isRelease) else {
+            gate?.leave()
             fuse_reply_err(request, EAGAIN)
             return false
         }
@@ -153,11 +158,11 @@ package final class FUSESession: @unchecked Sendable {
             }, UnsafeMutableRawPointer(bitPattern: UInt(number)))
         let process = fuse_req_ctx(request)?.pointee.pid ?? 0
         let (trace, began) = (RequestTrace(), Date())
-        let ticket = files.options.follows ? files.moves.begin(subject.request, of: process) : nil
         let work = { @Sendable [self] () async in
-            let error = await RequestTrace.$current.withValue(trace) { await self.answer(asked, of: process, ticket, interruption, body) }
+            let error = await RequestTrace.$current.withValue(trace) { await self.answer(asked, interruption, body) }
+            gate?.leave()
             // Before the next one begins where its number is free: what is shown does not miss what was answered.
-            log.add(subject, process: process, began: began, took: .now - trace.began, error: error, trace) { files.words($0) }
+            log.add(subject, process: process, began: began, took: .now - trace.began, error: error, trace) { files.inodes.words($0) }
             tasks.end(number)
         }
         // Most are on their way to the node before another thread would have woken.
@@ -184,26 +189,47 @@ package final class FUSESession: @unchecked Sendable {
         let (trace, began) = (RequestTrace(), Date())
         let process = fuse_req_ctx(request)?.pointee.pid ?? 0
         trace.moved(reply())
-        log.add(subject, process: process, began: began, took: .now - trace.began, error: 0, trace) { files.words($0) }
+        log.add(subject, process: process, began: began, took: .now - trace.began, error: 0, trace) { files.inodes.words($0) }
     }
 
     /// What the kernel was told: an errno(3), 0 where it was done.
     private func answer(
-        _ asked: FUSERequest, of thread: Int32, _ ticket: MoveGate.Ticket?, _ interruption: Flight?,
+        _ asked: FUSERequest, _ interruption: Flight?,
         _ body: @Sendable (FUSERequest) async throws(FileFailure) -> Void
     ) async -> Int32 {
         do throws(FileFailure) {
             try await body(asked)
-            if let ticket { files.moves.end(ticket, isStale: false) }
             return 0
         } catch {
-            if let ticket { files.moves.end(ticket, isStale: error.code == .stale) }
-            if error.code == .stale, files.options.follows { await files.moves.beginRetry(of: thread) }
             let isInterrupted = Task.isCancelled || interruption?.isOver ?? false
             let number = isInterrupted && [.timedOut, .unavailable, .wouldBlock].contains(error.code) ? EINTR : error.number
             asked.fail(number)
             return number
         }
+    }
+
+    /// Answers a request of the `SizeProbe` from what the mount knows. Returns false if it is another caller's. `number` is nil for a lookup.
+    func answerProbe(_ request: fuse_req_t, attributesOf number: UInt64?) -> Bool {
+        let asked = FUSERequest(request: request, session: self, number: 0)
+        guard probe.isOwn(asked.thread) else { return false }
+        @Sendable func known(_ number: UInt64, _ table: inout NodeTable) -> Entry? {
+            table[number]?.visibleAttributes.map { Entry(number: number, attributes: $0, seconds: 0) }
+        }
+        if let number {
+            guard let entry = files.inodes.with({ known(number, &$0) }) else { return false }
+            asked.reply(entry.attributes, for: 0)
+            return true
+        }
+        Task.immediate { [files, probe] in
+            guard let number = probe.takeTarget() else { return asked.fail(ENOENT) }
+            let entry = files.inodes.with { table in
+                table.giveAgain(number, at: nil)
+                return known(number, &table)
+            }
+            await files.kernel.invalidateOutgrownPages(number)
+            if let entry { asked.reply(entry) } else { asked.fail(ENOENT) }
+        }
+        return true
     }
 
     /// What the mount tells of itself; at once, whatever else waits.

@@ -5,7 +5,7 @@ struct KernelWrite {
     enum Source {
         /// write(2), which the kernel has copied into its pages.
         case cached
-        /// write(2) with O_DIRECT or FOPEN_DIRECT_IO.
+        /// write(2) with O_DIRECT.
         case direct
         /// Pages that a mapping has changed.
         case writeback
@@ -15,10 +15,10 @@ struct KernelWrite {
     let open: UInt64
     let offset: UInt64
     var bytes: ByteBuffer
-    var source: Source
+    let source: Source
     let appends: Bool
     let thread: Int32
-    /// Set by `MountedFiles.admit`, for a writeback.
+    /// Set by `PageGuard.admit`, for a writeback.
     var transfer: PageTraffic.Transfer?
 
     var range: Range<UInt64> { offset..<offset + UInt64(bytes.readableBytes) }

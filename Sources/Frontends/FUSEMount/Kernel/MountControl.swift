@@ -97,7 +97,7 @@ extension FUSESession {
         let isMounter = asked.caller.user == geteuid()
         if isMounter, options.readOnly || !Self.knowsAllUsers { return true }
         guard options.readOnly || isMounter && !options.allowsOthers && asked.caller.user != 0 else { return false }
-        let root = try await files.status(NodeTable.root).shared(with: options.group)
+        let root = try await files.attributes.status(NodeTable.root).attributes.shared(with: options.group)
         let bit: UInt32 = asked.caller.user == root.owner ? 0o200 : root.hasACL ? 0 : asked.isRootOrMember(of: root.group) ? 0o020 : 0o002
         return (root.mode & bit != 0) == options.readOnly
     }

@@ -167,7 +167,7 @@ extension FUSESession {
         case .profile: data = try? encoder.encode(profile())
         case .explanation:
             let found: (number: UInt64?, place: Place?)? =
-                if names.isEmpty { (number, files.place(number)) } else { files.state.withLock { $0.nodes.find(names, from: number) } }
+                if names.isEmpty { (number, files.inodes[number]?.place) } else { files.inodes.with { $0.find(names, from: number) } }
             guard let found else { return nil }
             var told = explanation(found.number, found.place, process)
             data = try? encoder.encode(told)
@@ -180,7 +180,7 @@ extension FUSESession {
         MountStatistics(
             source: options.source, region: options.region, age: Date().timeIntervalSince(log.began), underWay: tasks.count,
             openFiles: files.openCount, requests: Dictionary(uniqueKeysWithValues: log.totals.map { ($0.key.rawValue, $0.value) }),
-            chunks: files.chunks?.statistics, lockFiles: log.lockFiles, appends: log.appends)
+            chunks: files.reader.disk.chunks?.statistics, lockFiles: log.lockFiles, appends: log.appends)
     }
 
     private func profile() -> MountProfile {

@@ -63,7 +63,7 @@ extension CachingSession {
         var cookie: UInt64? = 0
         while let after = cookie {
             guard state.withLock({ $0.cache.isUnchanged(directory, since: asked) }),
-                case .entries(_, let next)? = try? await list(directory, cookie: after, limit: MountedFiles.pageEntries).outcome.value
+                case .entries(_, let next)? = try? await list(directory, cookie: after, limit: Directories.pageEntries).outcome.value
             else { return false }
             cookie = next
         }

@@ -25,7 +25,7 @@ extension CachingSession {
     private static let retryPause = Duration.milliseconds(100)
 
     /// Returns the result of a change if it was queued, and nil if it has to go to the node.
-    func enqueue(_ operation: FileOperation) async throws(FileFailure) -> FileValue? {
+    func enqueue(_ operation: FileOperation, in snapshot: Snapshot) async throws(FileFailure) -> FileValue? {
         var (needsStatus, hasRoom, isFull) = state.withLock { ($0.burst.begin(now: .now), $0.burst.hasRoom, $0.queue.isFull) }
         if needsStatus, case .session(let status) = try await forward(.sessionStatus).outcome.value {
             hasRoom = status.hasRoom
@@ -33,21 +33,39 @@ extension CachingSession {
         }
         guard hasRoom else { return nil }
         if isFull { try await drain() }
-        if let value = tryToEnqueue(operation) { return value }
+        if let value = tryToEnqueue(operation, in: snapshot) { return value }
         // The kernel may know names that this cache has evicted.
         let paths = operation.paths
         guard paths.allSatisfy({ $0.components.count <= 1 }) else { return nil }
         for path in paths.filter({ $0.name != nil }).map(\.parent) + paths {
             do throws(FileFailure) { _ = try await stat(path) } catch { guard error.code == .notFound else { throw error } }
         }
-        return tryToEnqueue(operation)
+        return tryToEnqueue(operation, in: snapshot)
     }
 
-    private func tryToEnqueue(_ operation: FileOperation) -> FileValue? {
+    private func tryToEnqueue(_ operation: FileOperation, in snapshot: Snapshot) -> FileValue? {
+        changeQueue { state in
+            guard state.snapshot == snapshot, state.reloads == 0, state.sender.loss == nil, state.burst.hasRoom else { return nil }
+            return state.enqueue(operation)
+        }
+    }
+
+    /// Lets the session free an orphan. The kernel usually forgets a removed file at once, so its removal is often still in the queue,
+    /// and then becomes a plain one.
+    func dropOrphan(_ inode: InodeID) {
+        // A session that has lost its changes has lost its orphans, and would refuse the batch.
+        guard !snapshot.hasLoss else { return }
+        _ = changeQueue { state in
+            state.cache.invalidate(inode)
+            if !state.queue.cancelOrphan(inode) { state.queue.append(.operation(.mount(.dropOrphan(inode))), at: .civil) }
+            return .done
+        }
+    }
+
+    /// Starts the sender unless `change` returns nil.
+    private func changeQueue(_ change: (inout State) -> FileValue?) -> FileValue? {
         let (value, starts, alarm) = state.withLock { state -> (FileValue?, Bool, Flight?) in
-            guard state.reloads == 0, state.sender.loss == nil, state.burst.hasRoom, let value = state.enqueue(operation) else {
-                return (nil, false, nil)
-            }
+            guard let value = change(&state) else { return (nil, false, nil) }
             return (value, !exchange(&state.sender.isRunning, with: true), state.queue.isUrgent ? state.sender.alarm : nil)
         }
         alarm?.end()
@@ -82,6 +100,12 @@ extension CachingSession {
 
     /// Later changes may depend on those that were dropped, so they fail until a commit or a reload has reported the loss.
     func requireNoLoss() throws(FileFailure) { if let loss = state.withLock({ $0.sender.loss }) { throw loss } }
+
+    /// Waits until the node has the queue. Fails if changes were dropped, until a commit has reported that.
+    func sendQueuedChanges() async throws(FileFailure) {
+        try await drain()
+        try requireNoLoss()
+    }
 
     // MARK: The sender
 
@@ -143,7 +167,8 @@ extension CachingSession.State {
         guard operation.paths.allSatisfy({ $0.components.count <= 1 }) else { return nil }
         cache.evictIfFull()
         let time = WallTime.civil
-        switch operation {
+        let keepsOrphan = operation.unwrapped != operation
+        switch operation.unwrapped {
         case .make(let path, let object):
             guard let made = cache.make(object, at: path, inode: InodeID(nextInode), time: time) else { return nil }
             nextInode += 1
@@ -156,10 +181,12 @@ extension CachingSession.State {
         case .remove(let path, recursive: false):
             guard let removed = cache.remove(path, time: time) else { return nil }
             queue.append(.operation(operation), at: time, affecting: [removed])
+            if keepsOrphan { queue.noteOrphan(removed) }
             return .done
         case .rename(let from, let to, let noReplace):
             guard let affected = cache.rename(from, to: to, noReplace: noReplace, time: time) else { return nil }
             queue.append(.operation(operation), at: time, affecting: affected)
+            if keepsOrphan, affected.count > 1 { queue.noteOrphan(affected[1]) }
             return .done
         case .setAttributes(let path, let changes):
             guard let changed = cache.setAttributes(path, changes, time: time) else { return nil }
@@ -194,7 +221,7 @@ extension CachingSession.State {
         queue.removeAll()
         burst.hasRoom = false
         sender.loss = sender.loss ?? loss
-        reset()
+        reset(afterLoss: true)
         return (unused, loss)
     }
 }

@@ -14,9 +14,11 @@ package final class CachingSession: MountableSession {
     struct LocalFile {
         let inode: InodeID
         let writes: Bool
+        /// `Snapshot.epoch` when it was opened.
+        let epoch: UInt32
         /// Its handle on the node, once it needs one.
         var real: HandleID?
-        /// A failover has lost staged changes, perhaps of this file, before it had that handle.
+        /// Staged changes were lost, perhaps of this file, before it had that handle.
         var isLost = false
     }
 
@@ -27,8 +29,7 @@ package final class CachingSession: MountableSession {
         /// `SessionSnapshot.epoch` of the cache's content.
         var epoch: UInt64
         var losses: UInt64 = 0
-        /// Counts the times that what the mount has shown became invalid.
-        var resets: UInt64 = 0
+        var snapshot: Snapshot
         /// Reloads in progress. Meanwhile everything goes to the node.
         var reloads = 0
 
@@ -55,7 +56,9 @@ package final class CachingSession: MountableSession {
     package init(_ inner: any MountableSession, burstThreshold: Int = 32, log: @escaping @Sendable (String) -> Void) {
         self.inner = inner
         self.log = log
-        state = Mutex(State(burst: Burst(threshold: burstThreshold), epoch: inner.snapshot.epoch))
+        let first = inner.snapshot
+        let snapshot = Snapshot(view: UInt32(truncatingIfNeeded: first.view))
+        state = Mutex(State(burst: Burst(threshold: burstThreshold), epoch: first.epoch, snapshot: snapshot))
     }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
@@ -63,7 +66,57 @@ package final class CachingSession: MountableSession {
     }
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
-        let isCaching = isCaching
+        try await route(operation, payload: payload, object: object, in: current)
+    }
+
+    /// Performs an operation on exactly this snapshot. It fails with `FileFailure.moved` if that is not the present one.
+    func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?, in snapshot: Snapshot) async throws(FileFailure)
+        -> FileReply
+    {
+        // The session keeps the content of a file that is open for reading, so such a read is exact in any case.
+        if case .read(let handle, _, _) = operation, let real = realReader(handle) { return try await read(operation, through: real) }
+        guard current == snapshot else { throw .moved(operation) }
+        let reply: FileReply
+        do throws(FileFailure) { reply = try await route(operation, payload: payload, object: object, in: snapshot) } catch {
+            throw !operation.isChange && error.isRefusal && current != snapshot ? .moved(operation) : error
+        }
+        guard !operation.isChange, current != snapshot else { return reply }
+        if case .opened(let handle, _) = reply.outcome.value { _ = try? await close(handle, abandon: true) }
+        throw .moved(operation)
+    }
+
+    /// Performs a query on a snapshot that the session has left. It fails with `FileFailure.moved` if the node no longer has that.
+    func perform(_ operation: FileOperation, inEarlier snapshot: Snapshot) async throws(FileFailure) -> FileReply {
+        guard case .read(let handle, _, _) = operation else {
+            guard hasView(snapshot) else { throw .moved(operation) }
+            return try await inner.perform(.mount(.inEarlierView(UInt64(snapshot.view), operation)), payload: nil)
+        }
+        let real = try await realHandle(handle) { path async throws(FileFailure) in
+            try await perform(.open(path: path, mode: .read), inEarlier: snapshot)
+        }
+        return try await read(operation, through: real)
+    }
+
+    /// Whether the node may still have this snapshot.
+    func hasView(_ snapshot: Snapshot) -> Bool { inner.snapshot.acceptsMountSteps && snapshot.losses == current.losses }
+
+    /// The node's handle of a file that is open only for reading, if it has one.
+    private func realReader(_ handle: HandleID) -> HandleID? {
+        state.withLock { state in
+            let real = handle.rawValue < Self.firstLocalHandle ? handle : state.files[handle]?.real
+            return real.flatMap { state.writers[$0] == nil ? $0 : nil }
+        }
+    }
+
+    private func read(_ operation: FileOperation, through real: HandleID) async throws(FileFailure) -> FileReply {
+        guard case .read(_, let offset, let length) = operation else { throw FileValue.unexpected }
+        return try await inner.perform(.read(handle: real, offset: offset, length: length), payload: nil)
+    }
+
+    private func route(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?, in snapshot: Snapshot) async throws(FileFailure)
+        -> FileReply
+    {
+        let (isCaching, view) = (isCaching, UInt64(snapshot.view))
         switch operation {
         case .stat(let path, followLinks: false) where isCaching && path.components.count <= 1: return try await stat(path)
         case .list(let path, let cookie, let limit) where isCaching && path.components.isEmpty:
@@ -72,14 +125,16 @@ package final class CachingSession: MountableSession {
             if let opened = openLocally(path.base) { return Self.reply(opened) }
         case .read(let handle, let offset, let length):
             if isCaching, let reply = try await readLocally(handle, offset: offset, length: length) { return reply }
-            return try await inner.perform(.read(handle: try await realHandle(handle), offset: offset, length: length), payload: nil)
+            let read = FileOperation.read(handle: try await realHandle(handle, in: snapshot), offset: offset, length: length)
+            return try await inner.perform(read, payload: nil, object: nil, inView: view)
         case .write(let handle, let offset):
-            return try await inner.perform(.write(handle: try await realHandle(handle), offset: offset), payload: payload)
+            let write = FileOperation.write(handle: try await realHandle(handle), offset: offset)
+            return try await inner.perform(write, payload: payload, object: nil, inView: view)
         case .flush(let handle): return try await forward(.flush(handle: try await realHandle(handle)))
         case .sync(let handle): return try await forward(.sync(handle: try await realHandle(handle)))
         case .close(let handle, let abandon): return try await close(handle, abandon: abandon)
-        case .make, .remove, .rename, .link, .setAttributes:
-            if isCaching, let value = try await enqueue(operation) { return Self.reply(value) }
+        case .make, .remove, .rename, .link, .setAttributes, .mount(.keepingOrphan):
+            if isCaching, let value = try await enqueue(operation, in: snapshot) { return Self.reply(value) }
         case .commit:
             return try await committing(operation) { () async throws(FileFailure) in try await inner.perform(operation, payload: nil) }
         case .reload:
@@ -87,8 +142,10 @@ package final class CachingSession: MountableSession {
 
         default: break
         }
-        return operation.isChange ? try await forwardChange(operation, object: object) : try await forward(operation)
+        return operation.isChange ? try await forwardChange(operation, object: object, view: view) : try await forward(operation)
     }
+
+    package func persist() async throws(FileFailure) { try await inner.persist() }
 
     package func perform(_ operation: FileOperation, within limit: Duration) async throws(FileFailure) -> FileValue {
         func send() async throws(FileFailure) -> FileValue { try await inner.perform(operation, within: limit) }
@@ -110,33 +167,25 @@ package final class CachingSession: MountableSession {
     var isCaching: Bool {
         let snapshot = inner.snapshot
         return state.withLock { state in
-            if snapshot.epoch > state.epoch {
-                state.epoch = snapshot.epoch
-                state.reset()
-            }
-            if snapshot.losses > state.losses {
-                state.losses = snapshot.losses
-                for (handle, file) in state.files where !file.writes && file.real == nil { state.files[handle]?.isLost = true }
-            }
+            guard snapshot.epoch > state.epoch else { return snapshot.acceptsBatches && state.reloads == 0 }
+            (state.epoch, state.snapshot.view) = (snapshot.epoch, UInt32(truncatingIfNeeded: snapshot.view))
+            state.reset(afterLoss: exchange(&state.losses, with: snapshot.losses) < snapshot.losses)
             return snapshot.acceptsBatches && state.reloads == 0
         }
     }
 
-    /// While this stays the same, files change only through the kernel, whose pages therefore stay valid. It is 0 during a reload.
-    var pageEpoch: UInt32 {
+    /// While this stays the same, files change only through the kernel.
+    var current: Snapshot {
         _ = isCaching
-        return state.withLock { $0.reloads > 0 ? 0 : UInt32(truncatingIfNeeded: $0.resets + 1) }
+        return state.withLock { $0.snapshot }
     }
 
-    /// Changes whenever the kernel's caches have to be checked against the session.
-    var resets: UInt64 {
-        _ = isCaching
-        return state.withLock { $0.resets }
-    }
+    var hasQueuedChanges: Bool { state.withLock { !$0.queue.isEmpty } }
 
     package var snapshot: SessionSnapshot {
         var snapshot = inner.snapshot
-        snapshot.hasStaged = snapshot.hasStaged || state.withLock { !$0.queue.isEmpty }
+        let (isQueued, hasLoss) = state.withLock { (!$0.queue.isEmpty, $0.sender.loss != nil) }
+        (snapshot.hasStaged, snapshot.hasLoss) = (snapshot.hasStaged || isQueued, snapshot.hasLoss || hasLoss)
         return snapshot
     }
 
@@ -169,8 +218,12 @@ package final class CachingSession: MountableSession {
             state.withLock { $0.reloads -= 1 }
         }
         try await drain()
-        for handle in state.withLock({ $0.files.filter { !$0.value.writes && !$0.value.isLost }.keys }) {
-            do throws(FileFailure) { _ = try await realHandle(handle) } catch { guard !error.isUndecided else { throw error } }
+        let snapshot = current
+        for handle in state.withLock({ $0.files.filter { !$0.value.writes && !$0.value.isLost && $0.value.epoch == snapshot.epoch }.keys })
+        {
+            do throws(FileFailure) { _ = try await realHandle(handle, in: snapshot) } catch {
+                guard !error.isUndecided else { throw error }
+            }
         }
         if case .reload(_, discard: true) = operation { state.withLock { $0.sender.loss = nil } }
         return try await reportingLoss(send)
@@ -186,16 +239,18 @@ package final class CachingSession: MountableSession {
 
     func forward(_ operation: FileOperation) async throws(FileFailure) -> FileReply {
         try await drain()
-        return try await inner.perform(operation, payload: nil)
+        guard operation.readsView else { return try await inner.perform(operation, payload: nil) }
+        // The cache must not learn from a view that it does not know of.
+        return try await inner.perform(operation, payload: nil, object: nil, inView: UInt64(current.view))
     }
 
     /// Sends a change, and keeps the objects that it may affect out of the cache meanwhile.
-    private func forwardChange(_ operation: FileOperation, object: InodeID?) async throws(FileFailure) -> FileReply {
-        let change = state.withLock { ForwardedChange(operation, &$0.cache) }
+    private func forwardChange(_ operation: FileOperation, object: InodeID?, view: UInt64) async throws(FileFailure) -> FileReply {
+        let change = state.withLock { ForwardedChange(operation.unwrapped, &$0.cache) }
         do throws(FileFailure) {
             try await drain()
             try requireNoLoss()
-            let reply = try await inner.perform(operation, payload: nil, object: object)
+            let reply = try await inner.perform(operation, payload: nil, object: object, inView: view)
             state.withLock { state in
                 change.end(reply.outcome.value, &state.cache)
                 if case .opened(let handle, let file) = reply.outcome.value { state.addWriter(handle, of: file.inode) }
@@ -210,15 +265,23 @@ package final class CachingSession: MountableSession {
     }
 
     /// The node's handle for one of the mount's. A file that was opened locally is opened on the node now.
-    func realHandle(_ handle: HandleID) async throws(FileFailure) -> HandleID {
+    func realHandle(_ handle: HandleID, in snapshot: Snapshot? = nil) async throws(FileFailure) -> HandleID {
+        try await realHandle(handle) { path async throws(FileFailure) in
+            let view = UInt64((snapshot ?? current).view)
+            return try await inner.perform(.open(path: path, mode: .read), payload: nil, object: nil, inView: view)
+        }
+    }
+
+    private func realHandle(_ handle: HandleID, _ open: (FilePath) async throws(FileFailure) -> FileReply) async throws(FileFailure)
+        -> HandleID
+    {
         guard handle.rawValue >= Self.firstLocalHandle else { return handle }
         if let real = state.withLock({ $0.files[handle]?.real }) { return real }
         try await drain()
         guard let file = state.withLock({ $0.files[handle] }) else { throw .refused(.badHandle, "use", "the file is not open") }
         if let real = file.real { return real }
-        guard !file.isLost else { throw .refused(.ioError, "read", "a failover has lost staged changes; see the mount's log") }
-        guard !file.writes else { throw .refused(.ioError, "write", "the node refused to create the file; see the mount's log") }
-        let opened = try await inner.open(FilePath(base: file.inode, components: []), .read).handle
+        guard !file.isLost, !file.writes else { throw .refused(.ioError, "use", "staged changes were lost; see the mount's log") }
+        let opened = try await open(FilePath(base: file.inode, components: [])).outcome.value.opened().handle
         let kept = state.withLock { state -> HandleID? in
             if state.files[handle]?.real == nil { state.files[handle]?.real = opened }
             return state.files[handle]?.real
@@ -247,15 +310,19 @@ package final class CachingSession: MountableSession {
 }
 
 extension CachingSession.State {
-    mutating func reset() {
+    /// Begins a new snapshot. After a loss, the files that the node has not opened yet may have lost their content.
+    mutating func reset(afterLoss: Bool) {
         cache.removeAll()
         cache.hasMoved = true
-        resets += 1
+        snapshot.epoch += 1
+        guard afterLoss else { return }
+        snapshot.losses += 1
+        for (handle, file) in files where file.real == nil && (!file.writes || queue.isEmpty) { files[handle]?.isLost = true }
     }
 
     mutating func openLocally(_ inode: InodeID, writes: Bool) -> HandleID {
         nextHandle += 1
-        files[HandleID(nextHandle)] = CachingSession.LocalFile(inode: inode, writes: writes)
+        files[HandleID(nextHandle)] = CachingSession.LocalFile(inode: inode, writes: writes, epoch: snapshot.epoch)
         return HandleID(nextHandle)
     }
 

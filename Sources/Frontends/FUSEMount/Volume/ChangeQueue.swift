@@ -34,6 +34,8 @@ struct ChangeQueue {
 
     private var changes = CircularBuffer<ChangeBatch.Change>()
     private var files: [InodeID: NewFile] = [:]
+    /// The queued changes that keep an orphan, by that object. Each is the value of `queued` that includes it.
+    private var orphans: [InodeID: UInt64] = [:]
     private var bytes = 0
     /// Changes ever queued, and those of them that the node has answered.
     private(set) var queued: UInt64 = 0
@@ -57,6 +59,19 @@ struct ChangeQueue {
     mutating func demand() -> UInt64 {
         demanded = queued
         return queued
+    }
+
+    // MARK: Orphans
+
+    /// The last change keeps this object as an orphan.
+    mutating func noteOrphan(_ inode: InodeID) { orphans[inode] = queued }
+
+    /// Makes that change a plain removal or rename. Returns false if it has been sent.
+    mutating func cancelOrphan(_ inode: InodeID) -> Bool {
+        guard let number = orphans.removeValue(forKey: inode), queued - number < changes.count else { return false }
+        let index = changes.index(changes.endIndex, offsetBy: -Int(queued - number) - 1)
+        if case .operation(let operation) = changes[index].action { changes[index].action = .operation(operation.unwrapped) }
+        return true
     }
 
     // MARK: New files
@@ -129,7 +144,7 @@ struct ChangeQueue {
 
     /// Drops everything, including the batch in flight.
     mutating func removeAll() {
-        (changes, files, bytes) = (CircularBuffer(), [:], 0)
+        (changes, files, orphans, bytes) = (CircularBuffer(), [:], [:], 0)
         answered = queued
     }
 }

@@ -92,10 +92,13 @@ struct PodMount: Sendable {
                 try await Task.sleep(for: .seconds(1))
                 failure = await stop()
             }
-            // The new process takes over a session that could not commit, if the node still has it.
-            let session = MountRecord.read(point)?.session
+            // The new process takes over a session that could not commit, or rebuilds it from its journal.
+            let (session, journals) = (MountRecord.read(point)?.session, MountJournals.abandoned(at: point))
             try await start()
-            if let failure, MountRecord.read(point)?.session != session { note(loss: "uncommitted changes may be lost: \(failure)") }
+            let isRebuilt = !journals.isEmpty && journals.allSatisfy(\.isComplete) && MountJournals.abandoned(at: point).isEmpty
+            if let failure, MountRecord.read(point)?.session != session, !isRebuilt {
+                note(loss: "uncommitted changes may be lost: \(failure)")
+            }
         }
         if target.mountCount >= Self.layerLimit { _ = target.unmount(lazily: true) }
         guard target.mounted != nil || mkdir(order.target, 0o750) == 0 || errno == EEXIST,
@@ -149,7 +152,7 @@ struct PodMount: Sendable {
         guard await !child.wait(atMost: .seconds(180)) else { return nil }
         // Its advice is for a user of the command line.
         let reason = child.lastLine.replacing("unmount \(point.path): ", with: "").replacing("unmounted, but ", with: "")
-            .components(separatedBy: "; within 15 minutes")[0]
+            .components(separatedBy: "; " + Unmount.recoveryHint)[0]
         if let record = MountRecord.read(point), order.label.hasPrefix("volume/") && record.isFinal != true || record.process.state != .gone
         {
             return reason

@@ -19,8 +19,6 @@ struct Follower: Sendable {
 
     /// Runs until it is cancelled. `start` is the version that the mount shows.
     func run(from start: VersionID) async {
-        let timer = Task { await files.expireRetries() }
-        defer { timer.cancel() }
         var cursor: UInt64? = tag?.revision ?? start.rawValue
         var (losses, lastCause, pause) = (endpoint.snapshot.losses, "", Duration.milliseconds(50))
         while !Task.isCancelled {
@@ -35,7 +33,7 @@ struct Follower: Sendable {
                     Terminal.error("cannot follow, and will retry: \(Terminal.escaped(cause))")
                 }
                 // Starts a failover if the node is gone.
-                _ = try? await files.sessionStatus(within: .seconds(10))
+                _ = try? await files.commits.sessionStatus(within: .seconds(10))
                 try? await Task.sleep(for: pause)
                 pause = min(pause * 2, .seconds(2))
             }
@@ -48,7 +46,7 @@ struct Follower: Sendable {
         let report = try await client.watch(volume, tag: tag?.name, after: cursor)
         guard let version = report.versions.last?.version else { return report.cursor }
         if let root = try await root(in: version, client) {
-            try await files.move(to: version, root: root, within: APILimits.timeout)
+            try await files.commits.move(to: version, root: root, within: APILimits.timeout)
         } else {
             Terminal.error("warning: skipped \(version), which has no directory \(Terminal.escaped((subPath ?? .root).description))")
         }

@@ -6,54 +6,87 @@ import FileAPI
 import LocalCluster
 import Primitives
 
-// A volume's staged changes outlive the process that staged them for as long as the node keeps the session: a mount at the
-// same place takes them up, whichever node of the region it would have asked. Of a network file system locks are left, which it ends.
+// A new mount takes over what the previous one at its mount point has left: a volume's staged changes, or a network file system's locks.
 
 extension MountRun {
-    /// How long a node that the others count as alive may be silent.
-    private static let silence = Duration.seconds(20)
+    struct Inherited {
+        let session: SessionID
+        let node: RegionNodes.Node
+        let journal: JournalFile?
+    }
 
-    /// Nil where nothing is left. Fails where something may be, and can not be had now: whoever mounts decides, and not a
-    /// node's bad moment.
-    func leftBehind(_ found: FilesystemReport, _ nodes: RegionNodes, _ connection: Connection) async throws -> (
-        session: SessionID, node: RegionNodes.Node
-    )? {
-        let isVolume = found.id.kind == .volume
-        guard !isVolume || settings.at == nil && !settings.readOnly, let left = MountRecord.left(point, of: found.id.description),
-            let number = UInt64(left.session)
-        else { return nil }
-        guard let address = try await address(of: left, connection) else {
-            guard isVolume else { return nil }
-            throw CommandFailure(
-                "mount", point.path, "the previous mount here used plain HTTP at \(left.address), and may have left staged changes",
-                hint: "mount once with --endpoint \(left.address) to recover them, or use another mount point")
-        }
-        let node = nodes.node(address)
-        guard isVolume else {
-            // A node that does not answer ends it by itself, once it is idle for long enough.
-            try? await node.client.closeSession(SessionID(number), isPatient: false, within: .seconds(5))
+    /// Nil if nothing is left. It fails if something may be, and cannot be recovered now.
+    func leftBehind(_ found: FilesystemReport, _ options: SessionOptions, _ nodes: RegionNodes, _ connection: Connection) async throws
+        -> Inherited?
+    {
+        guard found.id.kind == .volume else {
+            if let left = MountRecord.left(point, of: found.id.description), let number = UInt64(left.session),
+                let address = try await address(of: left, connection)
+            {
+                // A node that does not respond ends the session by itself, once it is idle for long enough.
+                await nodes.node(address).close(SessionID(number))
+            }
             return nil
         }
-        guard var status = try await status(of: SessionID(number), node, connection) else { return nil }
-        if status.openFiles > 0 {
-            do throws(FileFailure) { try await node.closeFiles(of: status) } catch { throw silent(node, error) }
-            guard let now = try await self.status(of: status.session, node, connection) else { return nil }
-            status = now
+        guard settings.at == nil, !settings.readOnly else { return nil }
+        let (name, limit) = (found.id.description, settings.cache.spoolLimit)
+        for left in try Leftover.all(at: point, of: name, record: MountRecord.left(point, of: name), spoolLimit: limit) {
+            if let inherited = try await inherit(left, options, nodes, connection) { return inherited }
         }
-        guard status.staged > 0 else {
-            _ = try? await node.client.perform(.resume(.release), session: status.session, within: .seconds(2))
-            try? await node.client.closeSession(status.session, isPatient: false)
+        return nil
+    }
+
+    /// Call once this mount has described its own journal.
+    func warnAboutAbandonedJournals() {
+        for path in MountJournals.unidentified(at: point) {
+            Terminal.error("warning: cannot recover the changes in \(Terminal.escaped(path)): \(MountJournals.recordName) is damaged")
+        }
+        for journal in MountJournals.abandoned(at: point) {
+            Terminal.error(
+                "warning: an earlier mount of \(Terminal.escaped(journal.source)) here has left uncommitted changes; "
+                    + "`atoll unmount` of this mount point publishes them")
+        }
+    }
+
+    private func inherit(_ left: Leftover, _ options: SessionOptions, _ nodes: RegionNodes, _ connection: Connection) async throws
+        -> Inherited?
+    {
+        guard let address = try await address(of: left.record, connection) else {
+            throw CommandFailure(
+                "mount", point.path, "the previous mount here used plain HTTP at \(left.record.address), and may have left staged changes",
+                hint: "mount once with --endpoint \(left.record.address) to recover them, or use another mount point")
+        }
+        let recovered: Leftover.Recovered
+        do throws(FileFailure) {
+            recovered = try await left.recover(from: nodes.node(address), near: nodes.node(connection.client.address), options: options)
+        } catch {
+            guard let journal = left.journal, [.corrupt, .notFound, .ioError].contains(error.code) else {
+                throw CommandFailure(
+                    "mount", point.path,
+                    "the previous mount here may have left staged changes, which cannot be recovered now: \(error.cause)",
+                    hint: "try again, or use another mount point to start without them")
+            }
+            Terminal.error("warning: cannot recover the changes in \(Terminal.escaped(journal.path)): \(Terminal.escaped(error.cause))")
+            return nil
+        }
+        if recovered.hasLoss {
+            Terminal.error(
+                "warning: the node at \(address) no longer has the session of the previous mount here; "
+                    + (left.journal == nil ? "any uncommitted changes are lost" : "the changes after its last sync are lost"))
+        }
+        guard let (node, status) = recovered.session else {
+            left.journal?.remove()
             return nil
         }
         let changes = "\(status.staged) staged \(status.staged == 1 ? "change" : "changes")"
-        guard left.region == nodes.region else {
+        guard left.record.region == nodes.region || node.address == connection.client.address else {
             throw CommandFailure(
                 "mount", point.path,
-                "the previous mount here left \(changes) on a node in \(left.region), but this mount is in \(nodes.region)",
-                hint: "--region \(left.region) recovers them; use another mount point to start without them")
+                "the previous mount here left \(changes) on a node in \(left.record.region), but this mount is in \(nodes.region)",
+                hint: "--region \(left.record.region) recovers them; use another mount point to start without them")
         }
         Terminal.error("recovered \(changes) that the previous mount here had not committed")
-        return (status.session, node)
+        return Inherited(session: status.session, node: node, journal: left.journal)
     }
 
     /// The address of the previous mount's node. Nil if this mount uses HTTPS and that node has no known HTTPS address.
@@ -62,39 +95,5 @@ extension MountRun {
         guard APIAddress.isSecure(own), !APIAddress.isSecure(left.address) else { return left.address }
         let member = try await connection.client.members().first { APIAddress.isAmong($0.endpoints, left.address) }
         return member.flatMap { APIAddress.choose(from: $0.endpoints, like: own) }
-    }
-
-    /// Nil where the session has ended, or its node.
-    private func status(of session: SessionID, _ node: RegionNodes.Node, _ connection: Connection) async throws -> SessionStatus? {
-        let end = ContinuousClock.now + Self.silence
-        while true {
-            let failure: FileFailure
-            do throws(FileFailure) {
-                let value = try await node.probe.perform(.sessionStatus, session: session, within: .seconds(4)).outcome.value
-                guard case .session(let status) = value else { return nil }
-                return status
-            } catch { failure = error }
-            // The volume was deleted, and another one has its name.
-            if failure.isOfSession || failure.code == .stale { return nil }
-            let isThere = try await connection.client.members().contains { member in
-                ["alive", "suspect"].contains(member.status)
-                    && APIAddress.isAmong(member.endpoints, node.address)
-            }
-            guard isThere else {
-                Terminal.error(
-                    "the node at \(node.address) is reported down; any changes that the previous mount here staged on it are lost"
-                )
-                return nil
-            }
-            guard ContinuousClock.now < end else { throw silent(node, failure) }
-            try await Task.sleep(for: .milliseconds(500))
-        }
-    }
-
-    private func silent(_ node: RegionNodes.Node, _ failure: FileFailure) -> CommandFailure {
-        CommandFailure(
-            "mount", point.path,
-            "the node at \(node.address) may hold staged changes of the previous mount here, but is not responding: \(failure.cause)",
-            hint: "try again, or use another mount point to start without them")
     }
 }

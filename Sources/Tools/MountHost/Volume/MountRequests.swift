@@ -109,7 +109,7 @@ struct MountRequestHandler: Sendable {
         }
         guard case .receipt(var receipt) = try await perform(.commit(CommitOptions(message: "tag \(name)"))) else { return .done }
         // An empty commit reports the newest version, which may be another client's.
-        let (version, link) = (try await files.sessionStatus(within: APILimits.timeout).version, endpoint.link)
+        let (version, link) = (try await files.commits.sessionStatus(within: APILimits.timeout).version, endpoint.link)
         let client = nodes.node(link.node.address).client
         if receipt.changes == 0, receipt.version != version {
             let history = try await endpoint.perform(.history(limit: 10_000), within: APILimits.timeout)
@@ -126,7 +126,7 @@ struct MountRequestHandler: Sendable {
         switch operation {
         case .commit(var options):
             options.leavesOutOpenFiles = false
-            guard let receipt = try await files.commit(options, within: .seconds(120)) else {
+            guard let receipt = try await files.commits.commit(options, within: .seconds(120)) else {
                 throw FileFailure(.readOnly, operation: "commit", object: "session", cause: "the mount is read-only")
             }
             return .receipt(receipt)
@@ -135,8 +135,9 @@ struct MountRequestHandler: Sendable {
                 .notPermitted, operation: "reload", object: "mount",
                 cause: "it follows \(settings.followedTag ?? "new versions") by itself",
                 hint: "mount it without --follow to choose when it moves")
-        case .reload(let mode, let discard): return .session(try await files.reload(mode, discard: discard, within: APILimits.timeout))
-        case .sessionStatus: return .session(try await files.sessionStatus(within: APILimits.timeout))
+        case .reload(let mode, let discard):
+            return .session(try await files.commits.reload(mode, discard: discard, within: APILimits.timeout))
+        case .sessionStatus: return .session(try await files.commits.sessionStatus(within: APILimits.timeout))
         default: throw FileFailure(.notSupported, operation: operation.name, object: "mount", cause: "a mount does not accept this request")
         }
     }

@@ -16,7 +16,7 @@ struct CacheOptions: ParsableArguments {
     var cacheDir: String?
     @Option(
         help: ArgumentHelp(
-            "For volumes: staged bytes to spool in TMPDIR or /var/tmp, to survive a node failure (default 64GiB; 0: memory only).",
+            "For volumes: staged bytes to spool in the mount's journal, to survive a node failure (default 64GiB; 0: no spool).",
             valueName: "size"))
     var spoolSize: String?
 

@@ -42,7 +42,6 @@ spec:
             - {name: mounter-socket, mountPath: /run/atoll-csi}
             - {name: pods, mountPath: {{ .Values.kubeletDir }}/pods, mountPropagation: Bidirectional}
             - {name: state, mountPath: /var/lib/atoll-csi}
-            - {name: spool, mountPath: /var/tmp}
             {{- if .Values.cache.enabled }}
             - {name: cache, mountPath: /var/cache/atoll}
             {{- end }}
@@ -52,8 +51,6 @@ spec:
           hostPath: {path: {{ .Values.kubeletDir }}/pods, type: Directory}
         - name: state
           hostPath: {path: {{ .Values.stateDir }}/{{ .Values.driverName }}, type: DirectoryOrCreate}
-        - name: spool
-          emptyDir: {}
         {{- if .Values.cache.enabled }}
         - name: cache
           hostPath: {path: {{ .Values.cache.dir }}/{{ .Values.driverName }}, type: DirectoryOrCreate}

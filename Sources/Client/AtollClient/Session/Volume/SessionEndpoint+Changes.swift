@@ -8,7 +8,10 @@ import Synchronization
 // journaled before its turn ends.
 
 extension SessionEndpoint {
-    func performOnVolume(_ operation: FileOperation, _ payload: ByteBuffer?) async throws(FileFailure) -> FileReply {
+    /// With `view`, it fails as `MountableSession` describes if the session has moved.
+    func performOnVolume(_ operation: FileOperation, _ payload: ByteBuffer?, inView view: UInt64? = nil) async throws(FileFailure)
+        -> FileReply
+    {
         switch operation {
         case .commit(let options): return Self.reply(.receipt(try await commitInsistently(options, reportsLoss: true)))
         case .reload(let mode, let discard): return Self.reply(.session(try await reload(mode, discard: discard, until: timeoutPolicy.end)))
@@ -18,23 +21,26 @@ extension SessionEndpoint {
             (try state.scope(of: operation, length: payload?.readableBytes ?? 0), state.unflushedWriters(before: operation))
         }
         for handle in unflushed { try await flushImplicitly(handle, for: operation) }
-        guard let scope else { return try await insistently(operation, nil, nil) }
-        let reply = try await change(operation, payload, in: scope)
+        guard let scope else {
+            guard let view, operation.readsView, snapshot.acceptsMountSteps else { return try await insistently(operation, nil, nil) }
+            return try await insistently(.mount(.inView(view, operation)), nil, nil)
+        }
+        let reply = try await change(operation, payload, in: scope, view: view)
         if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) { try await flushImplicitly(handle, for: operation) }
         await boundJournal()
         return reply
     }
 
-    /// If it fails, the handle's next flush fails too.
+    /// If it is refused, the handle's further writes and flushes fail too.
     private func flushImplicitly(_ handle: HandleID, for operation: FileOperation) async throws(FileFailure) {
         guard let object = state.withLock({ $0.files[handle]?.object }) else { return }
-        do throws(FileFailure) { _ = try await change(.flush(handle: handle), nil, in: .file(object), isImplicit: true) } catch {
+        do throws(FileFailure) { _ = try await change(.flush(handle: handle), nil, in: .file(object)) } catch {
             // It has been closed meanwhile, which has flushed it.
             guard error.code == .badHandle, operation.handle != handle else { throw error }
         }
     }
 
-    func change(_ operation: FileOperation, _ payload: ByteBuffer?, in scope: TurnQueue.Scope, isImplicit: Bool = false)
+    func change(_ operation: FileOperation, _ payload: ByteBuffer?, in scope: TurnQueue.Scope, view: UInt64? = nil)
         async throws(FileFailure) -> FileReply
     {
         var (batch, closes) = (UInt64?.none, false)
@@ -49,27 +55,22 @@ extension SessionEndpoint {
             if let batch { state.withLock { $0.volume.batch = (batch, work) } }
             work.start(
                 { [self] () async throws(FileFailure) in
-                    try await applyInTurn(operation, payload, in: scope, work, isImplicit: isImplicit)
+                    try await applyInTurn(operation, payload, in: scope, work, view: view)
                 }, whenAbandoned: { [self] reply in await endAbandoned(reply?.outcome.value) })
         }
-        do throws(FileFailure) { return try await outcome(of: work, operation, until: timeoutPolicy.end) } catch {
-            // A refused flush counts as reported only now, when a caller has received it.
-            if !isImplicit, let handle = operation.handle {
-                state.withLock { if $0.files[handle]?.flushFailure == error { $0.files[handle]?.flushFailure = nil } }
-            }
-            throw error
-        }
+        return try await outcome(of: work, operation, until: timeoutPolicy.end)
     }
 
     /// An open that finds the node's handle table full leaves its turn, so that closes can pass it.
     private func applyInTurn(
-        _ operation: FileOperation, _ payload: ByteBuffer?, in scope: TurnQueue.Scope, _ work: Uninterrupted<FileReply>, isImplicit: Bool
+        _ operation: FileOperation, _ payload: ByteBuffer?, in scope: TurnQueue.Scope, _ work: Uninterrupted<FileReply>, view: UInt64?
     ) async throws(FileFailure) -> FileReply {
         while true {
             guard let turn = await turns.enter(scope) else { throw Self.cancelled(operation) }
             do throws(FileFailure) {
                 defer { turns.leave(turn) }
-                return try await apply(operation, payload, work, isImplicit: isImplicit)
+                if let view, snapshot.view != view { throw FileFailure.moved(operation) }
+                return try await apply(operation, payload, work)
             } catch {
                 guard error.code == .overloaded, operation.needsHandle, !work.isUnwanted else { throw error }
                 delegate.willRetry(after: error)
@@ -98,9 +99,14 @@ extension SessionEndpoint {
     }
 
     /// Sends a change until a session that is still in use replies.
-    private func apply(_ operation: FileOperation, _ payload: ByteBuffer?, _ work: Uninterrupted<FileReply>, isImplicit: Bool)
+    private func apply(_ operation: FileOperation, _ payload: ByteBuffer?, _ work: Uninterrupted<FileReply>)
         async throws(FileFailure) -> FileReply
     {
+        let refusal = state.withLock { state in operation.handle.flatMap { state.files[$0]?.refusal } }
+        if let refusal, operation.abandoning != operation {
+            _ = try await apply(operation.abandoning, nil, work)
+            throw refusal
+        }
         let time = WallTime.current
         var sent: (generation: UInt64, number: UInt64)?
         defer { if let sent { state.withLock { _ = $0.volume.outstanding.remove(sent.number) } } }
@@ -109,7 +115,7 @@ extension SessionEndpoint {
             let link = try await present(until: nil, operation)
             if sent?.generation != link.generation {
                 guard work.begin(), sent == nil || !work.isUnwanted else { throw Self.cancelled(operation) }
-                let known = try state.withLock { state throws(FileFailure) in try state.localResult(of: operation, isImplicit: isImplicit) }
+                let known = try state.withLock { state throws(FileFailure) in try state.localResult(of: operation) }
                 if let known { return Self.reply(known) }
                 (sent, isUncertain) = ((link.generation, state.withLock { $0.volume.takeSequence() }), false)
             }
@@ -140,6 +146,7 @@ extension SessionEndpoint {
             switch recorded {
             case nil: continue
             case .success(let reply):
+                if !operation.leavesContent { journalFile?.noteUnsavedChange() }
                 delegate.completed(operation, reply.outcome, node: link.node.address)
                 return reply
             case .failure(let failure):
@@ -198,7 +205,7 @@ extension SessionEndpoint.State {
     }
 
     /// The result of a change that need not or must not be sent; nil for any other.
-    fileprivate mutating func localResult(of operation: FileOperation, isImplicit: Bool) throws(FileFailure) -> FileValue? {
+    fileprivate mutating func localResult(of operation: FileOperation) throws(FileFailure) -> FileValue? {
         guard let handle = operation.handle else {
             if let failure = volume.lostView ?? volume.loss { throw failure }
             return nil
@@ -211,10 +218,7 @@ extension SessionEndpoint.State {
             forget(handle)
             return .done
         }
-        switch operation {
-        case .flush, .sync: if !isImplicit, let failure = file.flushFailure { throw failure }
-        default: break
-        }
+        if let refusal = file.refusal, operation.storesWrites { throw refusal }
         if case .flush = operation, file.unflushed.isEmpty { return .done }
         return nil
     }
@@ -230,20 +234,22 @@ extension SessionEndpoint.State {
         case (.write(let handle, let offset), _?):
             files[handle]?.unflushed.append(KeptWrite(offset: offset, bytes: payload ?? ByteBuffer()))
             files[handle]?.unflushedBytes += payload?.readableBytes ?? 0
-            (volume.hasStaged, volume.plainVersion) = (true, nil)
+            (volume.hasStaged, volume.isPristine, volume.plainVersion) = (true, false, nil)
+            return result
+        case (.write, nil):
+            if case .failure(let failure) = result { wasRefused(operation, failure) }
             return result
         case (.flush(let handle), let reply), (.sync(let handle), let reply):
             // A store that fails drops its writes.
             entry.content = takeUnflushed(handle, .max)
-            if case .failure(let failure) = result { files[handle]?.flushFailure = failure }
+            if case .failure(let failure) = result { wasRefused(operation, failure) }
             guard reply != nil else { return result }
         case (.close(let handle, let abandon), let reply):
-            let (writes, earlier) = (takeUnflushed(handle, .max), files[handle]?.flushFailure)
+            let writes = takeUnflushed(handle, .max)
             forget(handle)
             if reply == nil || abandon { entry.operation = .close(handle: handle, abandon: true) } else { entry.content = writes }
             // Without a sequence number, the first attempt may have closed it.
             if case .failure(let failure) = result, failure.code == .badHandle { result = .success(SessionEndpoint.reply(.done)) }
-            if let earlier, !abandon { result = .failure(earlier) }
         case (.remove, nil):
             guard case .failure(let failure) = result, failure.code == .tooLarge else { return result }
             entry.isPartial = true
@@ -270,12 +276,23 @@ extension SessionEndpoint.State {
             result = .success(reply)
         }
         volume.journal.append(entry, touching: touched)
-        (volume.hasStaged, volume.plainVersion) = (true, nil)
+        volume.isPristine = volume.isPristine && operation.leavesContent
+        (volume.hasStaged, volume.plainVersion) = (!volume.isPristine, nil)
         return result
     }
 }
 
 extension FileOperation {
+    /// Whether it brings no name, attribute or byte of its own.
+    fileprivate var leavesContent: Bool {
+        switch self {
+        case .open, .flush, .sync, .close, .mount(.dropOrphan): true
+        case .batch(let batch):
+            batch.changes.allSatisfy { if case .operation(let change) = $0.action { change.leavesContent } else { false } }
+        default: false
+        }
+    }
+
     fileprivate var needsHandle: Bool {
         switch self {
         case .open, .make: true

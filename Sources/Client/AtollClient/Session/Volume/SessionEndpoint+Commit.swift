@@ -5,7 +5,7 @@ import NIOCore
 import Primitives
 import Synchronization
 
-// Commits, reloads and checkpoints of a volume's session. Each has the session to itself, so the journal knows what it includes.
+// Commits and checkpoints of a volume's session. Each has the session to itself, so the journal knows what it includes.
 
 extension SessionEndpoint {
     /// Bytes of a checkpoint that stay in memory if there is a spool.
@@ -31,7 +31,7 @@ extension SessionEndpoint {
     }
 
     /// Fails if the node does, and repeats the request only in a session that has taken over.
-    private func once(_ operation: FileOperation, until end: ContinuousClock.Instant) async throws(FileFailure) -> FileValue {
+    func once(_ operation: FileOperation, until end: ContinuousClock.Instant) async throws(FileFailure) -> FileValue {
         while true {
             let link = try await present(until: end, operation)
             do throws(FileFailure) {
@@ -44,13 +44,13 @@ extension SessionEndpoint {
         }
     }
 
-    private func isReplaced(_ link: Link, after failure: FileFailure, _ operation: FileOperation) async -> Bool {
+    func isReplaced(_ link: Link, after failure: FileFailure, _ operation: FileOperation) async -> Bool {
         var isUncertain = false
         guard !Task.isCancelled, await mayGoOn(failure, operation, link, &isUncertain) else { return false }
         return !state.withLock { $0.isPresent(link) }
     }
 
-    private func withSession<Value: Sendable>(
+    func withSession<Value: Sendable>(
         _ operation: FileOperation, until end: ContinuousClock.Instant, _ body: () async throws(FileFailure) -> Value
     ) async throws(FileFailure) -> Value {
         let waiting = Task.immediate { [turns] in await turns.enter(.everything) }
@@ -68,20 +68,28 @@ extension SessionEndpoint {
     }
 
     /// Sends one sequenced request. Fails if the session has been replaced meanwhile; otherwise passes the reply to `note`.
+    /// `willSend` changes the journal, and the journal's file has that change before the node does.
     @discardableResult
-    private func send(
+    func send(
         _ operation: FileOperation, _ link: Link, until end: ContinuousClock.Instant?,
-        willSend: (inout State, UInt64, WallTime) -> Void = { _, _, _ in }, note: (inout State, FileValue) -> Void = { _, _ in }
+        willSend: ((inout State, UInt64, WallTime) -> Void)? = nil, note: (inout State, FileValue) -> Void = { _, _ in }
     ) async throws(FileFailure) -> FileValue {
         let time = WallTime.current
         let marked = state.withLock { state -> (number: UInt64, request: FileOperation)? in
             guard state.isPresent(link) else { return nil }
             let number = state.volume.takeSequence()
-            willSend(&state, number, time)
+            willSend?(&state, number, time)
             return (number, state.volume.marked(operation, number, at: time))
         }
         guard let marked else { throw Self.cancelled(operation) }
         defer { state.withLock { _ = $0.volume.outstanding.remove(marked.number) } }
+        if willSend != nil {
+            do throws(FileFailure) { try await saveJournal() } catch {
+                // A full local disk must not keep changes from being published. But a confirmation lets the volume forget the outcome of
+                // the commit that the file names, and a recovery would then publish those changes again.
+                if case .resume(.confirm) = operation, journalFile?.namesCommit == true { throw error }
+            }
+        }
         let outcome = try await call(marked.request, nil, link, end).outcome
         delegate.completed(operation, outcome, node: link.node.address)
         try state.withLock { state throws(FileFailure) in
@@ -161,9 +169,9 @@ extension SessionEndpoint {
     }
 
     private func syncOpenFiles() async throws(FileFailure) {
-        let open = state.withLock { state in state.files.filter { $0.value.writes && $0.value.failure == nil }.mapValues(\.object) }
+        let open = state.withLock { state in state.files.filter { $0.value.isWriting }.mapValues(\.object) }
         for (handle, object) in open {
-            do throws(FileFailure) { _ = try await change(.sync(handle: handle), nil, in: .file(object), isImplicit: true) } catch {
+            do throws(FileFailure) { _ = try await change(.sync(handle: handle), nil, in: .file(object)) } catch {
                 // It has been closed meanwhile, or lost: the commit reports that.
                 guard state.withLock({ $0.files[handle].map { $0.failure != nil } ?? true }) else { throw error }
             }
@@ -179,6 +187,7 @@ extension SessionEndpoint {
             if state.volume.isResumable { state.volume.journal.beginAttempt(number, at: time) }
         } note: { state, value in
             state.volume.hasStaged = state.files.values.contains { !$0.unflushed.isEmpty }
+            state.volume.hasSynced = false
             if case .receipt(let receipt) = value, receipt.changes == 0 { state.volume.journal.dropAttempt() }
         }
         guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }
@@ -190,7 +199,7 @@ extension SessionEndpoint {
     }
 
     /// Decides the commit whose outcome the journal does not have. Returns its receipt if it was published.
-    private func settleAttempt(_ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> CommitReceipt? {
+    func settleAttempt(_ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> CommitReceipt? {
         guard let attempt = state.withLock({ $0.volume.journal.attempt }) else { return nil }
         let value = try await send(
             .resume(.settle(commit: attempt)), link, until: end, note: { if $1 == .done { $0.volume.journal.dropAttempt() } })
@@ -201,14 +210,15 @@ extension SessionEndpoint {
     // MARK: Checkpoints
 
     /// `stale` are writers that the node has closed. They fail from this checkpoint on.
-    private func takeCheckpoint(_ link: Link, _ end: ContinuousClock.Instant?, stale: [HandleID] = []) async throws(FileFailure) {
-        var (parts, received) = ([KeptWrite](), UInt32(0))
+    func takeCheckpoint(_ link: Link, _ end: ContinuousClock.Instant?, stale: [HandleID] = []) async throws(FileFailure) {
+        var (parts, received, isNewChain) = ([KeptWrite](), UInt32(0), false)
         while true {
             let operation = FileOperation.resume(.checkpoint(part: received))
             guard case .bytes(let bytes) = try await send(operation, link, until: end), let page = try? CheckpointPage(xdr: bytes),
                 !page.parts.isEmpty
             else { throw Self.unexpectedReply(operation) }
             if received == 0 { parts = Array(state.withLock { $0.volume.checkpoint ?? [] }.prefix(Int(page.kept))) }
+            isNewChain = page.kept == 0
             guard parts.count == page.kept + received else { throw Self.unexpectedReply(operation) }
             let new = page.parts.map { KeptWrite(offset: 0, bytes: ByteBuffer(bytes: $0)) }
             parts += new
@@ -216,6 +226,10 @@ extension SessionEndpoint {
             // What the spool does not take stays in memory.
             if parts.reduce(0, { $0 + $1.length }) > Self.checkpointMemory { _ = await spool?.take(new) }
             if received >= page.total { break }
+        }
+        // A commit can move the session, which begins a new chain. No change may follow until the new view is known.
+        if isNewChain, case .session(let status) = try await call(.sessionStatus, nil, link, end).outcome.value {
+            state.withLock { if $0.isPresent(link), !$0.volume.isMoving { $0.volume.follow(status) } }
         }
         try await send(.resume(.confirm), link, until: end) { state, _, time in
             let failure = FileFailure(.stale, operation: "write", object: "open file", cause: "a reload has replaced it")
@@ -265,132 +279,13 @@ extension SessionEndpoint {
             if start.attempt > 0 { state.volume.journal.beginAttempt(start.attempt, at: .current) }
         }
     }
-
-    // MARK: Reloads
-
-    func reload(_ asked: ReloadMode, discard: Bool, until limit: ContinuousClock.Instant?, reportsLoss: Bool = true)
-        async throws(FileFailure) -> SessionStatus
-    {
-        let operation = FileOperation.reload(asked, discard: discard)
-        let end = limit ?? .now + Self.longest
-        var mode = asked
-        // The wait for the leader comes first, while reads and changes go on.
-        if state.withLock({ $0.volume.isResumable }) {
-            if state.withLock({ $0.volume.journal.attempt != nil }) {
-                try await withSession(operation, until: end) { () async throws(FileFailure) in
-                    _ = try await settling(operation, until: end) { _ in }
-                }
-            }
-            guard case .session(let status) = try await once(.resume(.prepareReload(asked, discard: discard)), until: end) else {
-                throw Self.unexpectedReply(operation)
-            }
-            switch asked {
-            case .local, .exact: break
-            default: mode = .minimum(status.latest)
-            }
-        }
-        let work = Uninterrupted<SessionStatus>(mayBeDropped: true)
-        work.start(
-            { [self, mode] () async throws(FileFailure) in
-                try await withSession(operation, until: end) { () async throws(FileFailure) in
-                    guard work.begin() else { throw Self.cancelled(operation) }
-                    return try await settling(operation, until: end) { link async throws(FileFailure) in
-                        if !discard, reportsLoss { try reportLoss() }
-                        if !discard, let loss { throw loss }
-                        return try await move(mode, discard: discard, link, end)
-                    }
-                }
-            }, whenAbandoned: { [self] _ in await endAbandoned(nil) })
-        let status = try await outcome(of: work, operation, until: limit.map { $0 + .seconds(2) })
-        // The successor of a session that lost its snapshot has no checkpoint yet.
-        if !state.withLock({ $0.volume.isResumable }) { await maintainCheckpoint() }
-        return status
-    }
-
-    /// Runs `body` once the last commit is decided, and again if another session takes over meanwhile.
-    private func settling<Value>(
-        _ operation: FileOperation, until end: ContinuousClock.Instant, _ body: (Link) async throws(FileFailure) -> Value
-    ) async throws(FileFailure) -> Value {
-        var mayRetry = true
-        while true {
-            let link = try await present(until: end, operation)
-            do throws(FileFailure) {
-                _ = try await settleAttempt(link, end)
-                return try await body(link)
-            } catch {
-                let isReplaced = await isReplaced(link, after: error, operation)
-                guard .now < end, isReplaced || error.code == .unavailable && exchange(&mayRetry, with: false) else { throw error }
-            }
-        }
-    }
-
-    /// Replies wait until the client has a checkpoint of the new version. If the node fails first, no caller has seen that version.
-    private func move(_ mode: ReloadMode, discard: Bool, _ link: Link, _ end: ContinuousClock.Instant) async throws(FileFailure)
-        -> SessionStatus
-    {
-        let operation = FileOperation.reload(mode, discard: discard)
-        let isResumable = state.withLock { state in
-            state.volume.isMoving = state.volume.isResumable
-            return state.volume.isResumable
-        }
-        defer { state.withLock { ($0.volume.isMoving, $0.volume.snapshot.epoch) = (false, $0.volume.snapshot.epoch + 1) } }
-        let value = try await persistently(link, retries: isResumable) { () async throws(FileFailure) in
-            try await send(operation, link, until: isResumable ? nil : end)
-        }
-        guard case .session(let status) = value else { throw Self.unexpectedReply(operation) }
-        if isResumable {
-            let stale = try await closeStaleWriters(link)
-            try await persistently(link, retries: true) { () async throws(FileFailure) in try await takeCheckpoint(link, nil, stale: stale)
-            }
-        }
-        state.withLock { state in
-            for handle in state.files.keys { _ = state.takeUnflushed(handle, .max) }
-
-            state.volume.follow(status)
-            state.volume.plainVersion = state.files.isEmpty ? status.version : nil
-            (state.volume.hasStaged, state.volume.loss, state.volume.lostView) = (false, nil, nil)
-        }
-        return status
-    }
-
-    /// Closes the writers of files that the new version lacks, or whose readers keep the old content. Their writes would not be read back.
-    private func closeStaleWriters(_ link: Link) async throws(FileFailure) -> [HandleID] {
-        var stale: [HandleID] = []
-        for (handle, file) in state.withLock({ $0.files.filter { $0.value.writes && $0.value.failure == nil } }) {
-            try await persistently(link, retries: true) { () async throws(FileFailure) in
-                let probe = FileOperation.listXattrs(path: FilePath(base: file.object, components: []))
-                do throws(FileFailure) { _ = try await call(probe, nil, link, nil) } catch {
-                    guard error.code == .stale else { throw error }
-                    do throws(FileFailure) { try await send(.close(handle: file.real, abandon: true), link, until: nil) } catch {
-                        guard error.code == .badHandle, !error.isOfSession else { throw error }
-                    }
-                    stale.append(handle)
-                }
-            }
-        }
-        return stale
-    }
-
-    /// Repeats `body` after lost replies, for as long as the session of `link` is in use.
-    private func persistently<Value>(_ link: Link, retries: Bool, _ body: () async throws(FileFailure) -> Value) async throws(FileFailure)
-        -> Value
-    {
-        while true {
-            do throws(FileFailure) { return try await body() } catch {
-                var isUncertain = false
-                guard retries, await mayGoOn(error, .sessionStatus, link, &isUncertain),
-                    state.withLock({ $0.isPresent(link) && $0.end == nil })
-                else { throw error }
-                try? await Task.sleep(for: .milliseconds(20))
-            }
-        }
-    }
 }
 
 extension SessionEndpoint.State {
     /// A checkpoint has no handles, so the journal begins by opening the files that are open for writing.
     fileprivate mutating func beginJournal(on checkpoint: [KeptWrite], at time: WallTime) {
         (volume.checkpoint, volume.journal, volume.wantsCheckpoint) = (checkpoint, SessionJournal(), true)
+        volume.journalNumber += 1
         for (handle, file) in files where file.writes && file.failure == nil {
             // The reload has dropped them on the node.
             if volume.isMoving { _ = takeUnflushed(handle, .max) }

@@ -85,6 +85,7 @@ extension SessionEndpoint {
                 delegate.log(failure.description)
             }
             (state.volume.journal, state.volume.wantsCheckpoint) = (SessionJournal(), true)
+            (state.volume.journalNumber, state.volume.hasSynced) = (state.volume.journalNumber + 1, false)
             for entry in replay.additions { state.volume.journal.append(entry) }
             state.volume.snapshot.epoch += 1
             state.volume.snapshot.losses += 1

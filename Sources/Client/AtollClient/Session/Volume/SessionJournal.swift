@@ -3,7 +3,7 @@ import NIOCore
 import Primitives
 
 /// What a volume's session has acknowledged since its last checkpoint, in an order that gives the same state again.
-/// It lasts as long as the process.
+/// `JournalFile` keeps a copy that outlives the process.
 struct SessionJournal: Sendable {
     /// Bytes of content that are kept in memory; the rest goes to the spool.
     static let memoryLimit = 128 << 20
@@ -22,6 +22,8 @@ struct SessionJournal: Sendable {
         var object: InodeID?
         /// A recursive removal that stopped at the node's limit, and failed with `tooLarge`.
         var isPartial = false
+        /// Its position among all entries that the journal has had, from 1.
+        var serial: UInt64 = 0
     }
 
     private(set) var entries: [Entry] = []
@@ -32,6 +34,7 @@ struct SessionJournal: Sendable {
     /// The files whose content differs from the checkpoint's, or may; nil if there are too many to list.
     private(set) var touched: Set<InodeID>? = []
     private var (bytes, writeCount, changeCount) = (0, 0, 0)
+    private var lastSerial: UInt64 = 0
     /// Writes beyond `memoryLimit` that are not in the spool yet.
     private var surplus: [KeptWrite] = []
 
@@ -54,7 +57,13 @@ struct SessionJournal: Sendable {
         guard max(changeCount, entries.count) < Self.entryLimit, writeCount <= Self.writeLimit else {
             return tear("they exceeded the journal's \(Self.entryLimit) changes or \(Self.writeLimit) writes")
         }
+        lastSerial += 1
         entries.append(entry)
+        entries[entries.count - 1].serial = lastSerial
+    }
+
+    func entries(after serial: UInt64) -> [Entry] {
+        Array(entries[(entries.lastIndex { $0.serial <= serial }.map { $0 + 1 } ?? 0)...])
     }
 
     mutating func beginAttempt(_ number: UInt64, at time: WallTime) {

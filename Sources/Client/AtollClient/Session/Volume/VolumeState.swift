@@ -9,6 +9,8 @@ struct VolumeState: Sendable {
     var isResumable = false
     /// The parts of the last checkpoint. With `journal` they give the session's present state.
     var checkpoint: [KeptWrite]?
+    /// Counts the checkpoints, and the journals that a loss has replaced.
+    var journalNumber: UInt64 = 0
     var journal = SessionJournal()
     /// The node needs another checkpoint before the next commit, or has asked for one.
     var wantsCheckpoint = false
@@ -25,6 +27,10 @@ struct VolumeState: Sendable {
 
     /// Something has changed since the last commit.
     var hasStaged = false
+    /// Nothing has changed since the session began. Opening and closing files then stages nothing.
+    var isPristine = true
+    /// A caller was promised that staged changes survive, so `JournalFile` must follow the journal until they are published.
+    var hasSynced = false
     var isAdopted = false
     /// Changes in flight whose callers have given up.
     var abandoned = 0
@@ -59,6 +65,7 @@ struct VolumeState: Sendable {
             if count != reloads { snapshot.epoch += 1 }
             if count != reloads ?? count { plainVersion = nil }
             (reloads, snapshot.acceptsBatches) = (count, status.acceptsBatches)
+            (snapshot.view, snapshot.acceptsMountSteps) = (count, status.acceptsMountSteps)
         }
         isCutOff = status.lag.count { $0.isInTouch } * 2 <= status.lag.count
     }

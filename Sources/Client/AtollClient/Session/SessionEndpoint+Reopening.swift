@@ -1,0 +1,145 @@
+import FileAPI
+import FileService
+import NIOCore
+import Primitives
+import Synchronization
+
+// The successor of a network file system's session: its open files, locks and unflushed writes.
+//
+// Locks are part of the replicated state, and outlive their node for their lease. The successor reclaims each in one log entry, so no
+// other client can get it in between, and a lock that has lapsed cannot be reclaimed.
+
+extension SessionEndpoint {
+    /// Below feature level 11 locks are released and taken again. That is done only within this time, which is less than their lease.
+    private static let lockGrace = Duration.seconds(20)
+
+    func networkSuccessor(on node: any SessionNode, _ nodeID: NodeID, of lost: Link, wasEnded: Bool) async throws(FileFailure) -> Link {
+        let (files, contact) = state.withLock { state in
+            state.addPredecessor(SessionPredecessor(node: lost.nodeID, session: lost.session))
+            return (state.files, state.contact)
+        }
+        let locking = files.filter { !$0.value.locks.isEmpty }.map(\.key)
+        let session = try await node.open(filesystem, options: options, within: .seconds(10))
+        let link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
+        do throws(FileFailure) {
+            // Locks come first: whether a write may be sent again depends on them.
+            var unclaimed: [HandleID] = []
+            for handle in locking where try await reopenOrFail(handle, link) {
+                if try await !reclaimLocks(handle, link) { unclaimed.append(handle) }
+            }
+            try await endPredecessors(through: node)
+            for handle in unclaimed { try await lockAgain(handle, link, isAllowed: !wasEnded && .now - contact < Self.lockGrace) }
+            for handle in files.keys where !locking.contains(handle) { _ = try await reopenOrFail(handle, link) }
+        } catch {
+            // Closing the session would release the locks that it has reclaimed. The next successor ends it.
+            if locking.isEmpty {
+                await node.close(session)
+            } else {
+                state.withLock { $0.addPredecessor(SessionPredecessor(node: nodeID, session: session)) }
+            }
+            throw error
+        }
+        let lostLocks = state.withLock { state in locking.count { state.files[$0]?.hasLostLocks == true } }
+        if !files.isEmpty { delegate.log("reopened \(files.count) \(files.count == 1 ? "file" : "files")") }
+        if lostLocks > 0 {
+            delegate.log("locks on \(lostLocks) \(lostLocks == 1 ? "file" : "files") were lost: other clients may have acquired them")
+        }
+        return link
+    }
+
+    /// Releases the locks that earlier sessions still hold, such as one whose grant never arrived. Opening a session does that.
+    private func endPredecessors(through node: any SessionNode) async throws(FileFailure) {
+        while let predecessor = state.withLock({ $0.predecessors.last }) {
+            var options = options
+            options.succeeds = predecessor
+            await node.close(try await node.open(filesystem, options: options, within: .seconds(10)))
+            state.withLock { $0.predecessors.removeAll { $0 == predecessor } }
+        }
+    }
+
+    /// Returns false if the file cannot be opened any more.
+    private func reopenOrFail(_ handle: HandleID, _ link: Link) async throws(FileFailure) -> Bool {
+        do throws(FileFailure) { try await reopen(handle, link) } catch {
+            guard !error.isTransient else { throw error }
+            let failure = FileFailure(
+                error.code == .notFound || error.code == .stale ? .stale : .ioError, operation: "use", object: "open file",
+                cause: "cannot reopen it: \(error.cause)")
+            state.withLock { state in
+                state.files[handle]?.failure = failure
+                if state.files[handle]?.locks.isEmpty == false { state.loseLocks(of: handle) }
+            }
+            delegate.log(failure.description)
+            return false
+        }
+        return true
+    }
+
+    /// Opens the file by its inode, and resends its unflushed writes unless a lock on it was lost.
+    func reopen(_ handle: HandleID, _ link: Link) async throws(FileFailure) {
+        state.withLock { $0.dropWritesUnderLostLocks(handle) }
+        guard let file = state.withLock({ $0.files[handle] }), file.failure == nil else { return }
+        let operation = FileOperation.open(path: FilePath(base: file.object, components: []), mode: file.writes ? .write : .read)
+        let reply = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(20))
+        guard case .opened(let real, _) = reply.outcome.value else { return }
+        for write in file.unflushed {
+            let operation = FileOperation.write(handle: real, offset: write.offset)
+            _ = try await link.node.perform(operation, session: link.session, payload: write.bytes(), within: .seconds(60))
+        }
+        state.withLock { state in
+            state.files[handle]?.real = real
+            state.files[handle]?.generation = link.generation
+        }
+    }
+
+    /// Returns false if the cluster cannot reclaim locks. A lock that has lapsed is noted as lost.
+    private func reclaimLocks(_ handle: HandleID, _ link: Link) async throws(FileFailure) -> Bool {
+        guard let file = state.withLock({ $0.files[handle] }) else { return true }
+        let owner = LockOwner(node: link.nodeID, session: link.session, owner: file.real.rawValue)
+        state.withLock { $0.files[handle]?.lockOwners = file.lockOwners.keepingFirstAndLatest(MountStep.ownerLimit - 1) + [owner] }
+        do throws(FileFailure) {
+            for lock in file.locks {
+                let step = MountStep.reclaimLock(file.real, lock.range, exclusive: lock.exclusive, former: file.lockOwners)
+                _ = try await link.node.perform(.mount(step), session: link.session, payload: nil, within: .seconds(10))
+            }
+            state.withLock { $0.files[handle]?.lockOwners = [owner] }
+        } catch {
+            guard !error.isTransient else { throw error }
+            if error.code == .invalid || error.code == .notSupported { return false }
+            state.withLock { $0.loseLocks(of: handle) }
+        }
+        return true
+    }
+
+    private func lockAgain(_ handle: HandleID, _ link: Link, isAllowed: Bool) async throws(FileFailure) {
+        guard let file = state.withLock({ $0.files[handle] }), isAllowed else { return state.withLock { $0.loseLocks(of: handle) } }
+        do throws(FileFailure) {
+            for lock in file.locks {
+                let operation = FileOperation.lock(handle: file.real, range: lock.range, exclusive: lock.exclusive, wait: false)
+                _ = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(10))
+            }
+        } catch {
+            guard !error.isTransient else { throw error }
+            state.withLock { $0.loseLocks(of: handle) }
+        }
+    }
+}
+
+extension SessionEndpoint.State {
+    fileprivate mutating func loseLocks(of handle: HandleID) {
+        files[handle]?.hasLostLocks = true
+        files[handle]?.locks = []
+    }
+
+    fileprivate mutating func addPredecessor(_ session: SessionPredecessor) {
+        if !predecessors.contains(session) { predecessors = predecessors.keepingFirstAndLatest(MountStep.ownerLimit - 1) + [session] }
+    }
+}
+
+extension Array {
+    fileprivate func keepingFirstAndLatest(_ limit: Int) -> [Element] { Array(prefix(1) + dropFirst().suffix(limit - 1)) }
+}
+
+extension FileFailure {
+    /// Another attempt, perhaps on another node, may succeed.
+    var isTransient: Bool { [.unavailable, .timedOut, .overloaded].contains(code) || isOfSession }
+}

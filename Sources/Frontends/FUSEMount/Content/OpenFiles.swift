@@ -1,0 +1,154 @@
+import FileAPI
+import FileService
+import Glibc
+import Primitives
+
+/// Opens, syncs and closes files.
+struct OpenFiles: Sendable {
+    struct Opened {
+        var handle: UInt64
+        /// The kernel's pages are still those of the file.
+        var keepsCache = false
+    }
+
+    let calls: SessionCalls
+    let inodes: Inodes
+    let kernel: KernelCache
+    let policy: any MountPolicy
+    let names: Names
+    let reader: FileReader
+    let writer: FileWriter
+    let pages: PageGuard
+    let closes: Closes
+
+    /// When it returns, the kernel has the size of the file that it opens, and none of its older pages.
+    func open(_ number: UInt64, flags: Int32, thread: Int32 = 0) async throws(FileFailure) -> Opened {
+        let access = Access(flags: flags)
+        if access.writes { writer.budget.prepare() }
+        try await policy.willOpen(number)
+        try inodes.with { table throws(FileFailure) in try table.beginUse(number, access) }
+        let name = inodes[number]?.place
+        await policy.hiddenNames.awaitRemoval(of: number)
+        await closes.awaitWritten(number)
+        // What an earlier open has closed must not count as a part of what this one writes.
+        if access.writes, closes.of(number).contains(where: \.writes) { await closes.awaitWriters() }
+        reader.disk.willOpen(number, writes: access.writes)
+        let early = access.writes ? nil : reader.early.begin(number)
+        let opened = try await register(number, access) { () async throws(FileFailure) in
+            try await policy.open(number, at: inodes[number]?.place ?? name, writes: access.writes, thread: thread)
+        }
+        if let early { reader.early.keep(early, for: opened.handle) }
+        do throws(FileFailure) { try await kernel.reconcile(number) } catch {
+            await release(opened.handle)
+            throw error
+        }
+        return opened
+    }
+
+    func create(_ parent: UInt64, _ name: [UInt8], mode: UInt32, flags: Int32, by caller: Caller) async throws(FileFailure)
+        -> (entry: Entry, handle: UInt64)
+    {
+        writer.budget.prepare()
+        let made: (entry: Entry, handle: HandleID?)
+        do throws(FileFailure) { made = try await names.make(Place(parent: parent, name: name), .file, mode: mode, by: caller) } catch {
+            // The kernel checks no permissions of a file that it has asked to create. After ESTALE it opens the file by its own rules.
+            guard error.code == .exists, flags & O_EXCL == 0 else { throw error }
+            throw .refused(.stale, "create", "another client created it concurrently")
+        }
+        guard let handle = made.handle else { throw FileValue.unexpected }
+        let (entry, access) = (made.entry, Access(flags: flags))
+        do throws(FileFailure) {
+            do throws(FileFailure) {
+                try inodes.with { table throws(FileFailure) in try table.beginUse(entry.number, access) }
+            } catch {
+                _ = try? await calls.ask(.close(handle: handle, abandon: true))
+                throw error
+            }
+            let opened = try await register(entry.number, access, isNew: true) { () async throws(FileFailure) in
+                try await policy.didCreate(entry.number, handle: handle)
+                return OpenedHandle(id: handle, attributes: entry.attributes, asked: inodes.tick())
+            }
+            return (entry, opened.handle)
+        } catch {
+            inodes.with { $0.forget(entry.number, 1) }
+            throw error
+        }
+    }
+
+    /// Ends the node's use if it fails. A new file has a writer's handle even if it is open only for reading.
+    private func register(_ number: UInt64, _ access: Access, isNew: Bool = false, _ open: () async throws(FileFailure) -> OpenedHandle)
+        async throws(FileFailure) -> Opened
+    {
+        let access = isNew ? access.writing : access
+        do throws(FileFailure) {
+            let handle = try await open()
+            let shares = policy.sharesPages(number)
+            let (id, keepsCache) = try inodes.with { table throws(FileFailure) in
+                try table.didOpen(number, access, handle.id, handle.attributes, asked: handle.asked, now: .now, sharesPages: shares)
+            }
+            if access.writes { pages.didOpenForWriting(number) }
+            return Opened(handle: id, keepsCache: keepsCache)
+        } catch {
+            await endUse(number, access)
+            throw error
+        }
+    }
+
+    /// fsync(2). On a volume, what it has synced also outlives this process and its node.
+    func synchronize(_ number: UInt64) async throws(FileFailure) {
+        try await calls.volume?.sendQueuedChanges()
+        await closes.awaitWriters()
+        try await calls.resolved(number)
+        try await writer.flush(number, syncs: true)
+        try inodes.with { table throws(FileFailure) in try table.requireIntact(number, isSync: true) }
+        try await calls.session.persist()
+    }
+
+    /// fsync(2) of a directory.
+    func synchronizeNames() async throws(FileFailure) {
+        try await calls.volume?.sendQueuedChanges()
+        await closes.awaitWriters()
+        try await calls.session.persist()
+    }
+
+    /// close(2) of one descriptor. It ends the locks of the process, whatever has become of the bytes.
+    func close(_ open: UInt64, owner: UInt64) async throws(FileFailure) {
+        guard let file = inodes.with({ $0.opens.files[open] }) else { return }
+        var failure: FileFailure?
+        if file.access.writes {
+            do throws(FileFailure) {
+                try await writer.flush(file.node)
+                try inodes.with { table throws(FileFailure) in try table.requireIntact(file.node) }
+            } catch { failure = error }
+        }
+        await policy.locks.release(LockKey(node: file.node, kind: .process, owner: owner))
+        if let failure { throw failure }
+    }
+
+    /// The last descriptor of an open file is gone. Call before the kernel's next request is read; `release` must follow.
+    func willRelease(_ open: UInt64) {
+        policy.locks.willRelease(open)
+        closes.begin(open)
+    }
+
+    func release(_ open: UInt64) async {
+        await closes.run(open) {
+            guard let file = inodes.with({ $0.opens.files[open] }) else { return }
+            await policy.locks.release(through: open)
+            guard inodes.with({ $0.removeOpenFile(open) }) != nil else { return }
+            reader.didClose(open)
+            if let handle = file.reader { _ = try? await calls.ask(.close(handle: handle, abandon: false)) }
+            if file.access.writes {
+                await writer.endWriting(file)
+                pages.didCloseForWriting(file.node)
+            }
+            await endUse(file.node, file.access)
+        }
+    }
+
+    private func endUse(_ number: UInt64, _ access: Access) async {
+        inodes.with { $0.endUse(number, access) }
+        await policy.didClose(number)
+        await policy.hiddenNames.didClose(number)
+    }
+}

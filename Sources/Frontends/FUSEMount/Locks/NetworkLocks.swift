@@ -1,0 +1,163 @@
+import FileAPI
+import Primitives
+import Synchronization
+
+/// Locks that hold between hosts. The session's lock owners are handles, so each owner here has a handle of its own.
+final class NetworkLocks: FileLocks {
+    private struct Owner {
+        let handle: HandleID
+        /// The open file of its last request.
+        var open: UInt64
+    }
+
+    let memory: SharedMemory
+    private let handles: LockHandles
+    private let inodes: Inodes
+    private let kernel: KernelCache
+    private let owners = Mutex<[LockKey: Owner]>([:])
+
+    init(_ calls: SessionCalls, _ inodes: Inodes, _ kernel: KernelCache, _ writer: FileWriter) {
+        (self.inodes, self.kernel, handles) = (inodes, kernel, LockHandles(calls: calls, writer: writer))
+        memory = SharedMemory(handles, inodes)
+    }
+
+    private var calls: SessionCalls { handles.calls }
+
+    /// When it returns, the kernel has the size that the lock's last holder left, and none of the older pages.
+    func lock(_ request: LockRequest, waitsUntil interruption: Flight?) async throws(FileFailure) {
+        let (number, handle) = (request.key.node, try await handle(for: request))
+        var pause = LockHandles.firstPause
+        while true {
+            let (asked, began) = (inodes.tick(), ContinuousClock.now)
+            let granted: FileValue
+            do throws(FileFailure) {
+                granted = try await calls.ask(.lock(handle: handle, range: request.range, exclusive: request.exclusive, wait: false))
+            } catch {
+                guard error.code == .wouldBlock, let interruption else { throw error }
+                await interruption.wait(atMost: pause)
+                guard !interruption.isOver, !Task.isCancelled else { throw error }
+                pause = min(pause * 2, LockHandles.longestPause)
+                continue
+            }
+            guard !memory.isHeld(number) else { return }
+            // A task of its own: an interrupted caller still has the lock, and may share it with other processes.
+            guard let failure = await Task(operation: { await refresh(number, granted, asked: asked, at: began) }).value else { return }
+            try? await unlock(request.key, request.range)
+            throw failure
+        }
+    }
+
+    private func refresh(_ number: UInt64, _ granted: FileValue, asked: UInt64, at time: ContinuousClock.Instant) async -> FileFailure? {
+        do throws(FileFailure) {
+            try await handles.writer.flush(number)
+            var (attributes, asked) = (try? granted.attributes(), asked)
+            // An older node sends no attributes, and a flush outdates them.
+            if attributes == nil || inodes[number]?.changedHere ?? 0 > asked {
+                asked = inodes.tick()
+                attributes = try await calls.stat(number)
+            }
+            if let attributes { inodes.with { $0.didLock(number, attributes, asked: asked, now: time) } }
+        } catch {
+            // No host can change a file that has been removed.
+            guard error.code == .stale else { return error }
+        }
+        do throws(FileFailure) { try await kernel.reconcile(number) } catch { return error }
+        return nil
+    }
+
+    /// It goes on if the caller is interrupted: other processes may have the same open file, and would keep its lock.
+    func unlock(_ key: LockKey, _ range: LockRange) async throws(FileFailure) {
+        guard let handle = owners.withLock({ $0[key]?.handle }) else { return }
+        let flight = Flight()
+        let work = Task { () async -> FileFailure? in
+            defer { flight.end() }
+            var failure: FileFailure?
+            if !memory.isHeld(key.node) {
+                // The kernel writes dirty mapped pages before it drops them, as Linux's NFS client does at an unlock.
+                if inodes[key.node]?.writer != nil { await kernel.invalidate(key.node, .content) }
+                do throws(FileFailure) { try await handles.writer.flush(key.node) } catch { failure = error }
+            }
+            do throws(FileFailure) { try await calls.ask(.unlock(handle: handle, range: range)) } catch { return error }
+            return failure
+        }
+        try await flight.wait(to: "unlock")
+        if let failure = await work.value { throw failure }
+    }
+
+    func test(_ request: LockRequest) async throws(FileFailure) -> (lock: RangeLock, process: Int32)? {
+        // The holder may be a process of another machine, so it has no id here.
+        try await handles.test(try await handle(for: request), request.range, exclusive: request.exclusive).map { ($0, 0) }
+    }
+
+    func release(_ key: LockKey) async {
+        if let owner = owners.withLock({ $0.removeValue(forKey: key) }) { await handles.release(owner.handle, of: key.node) }
+    }
+
+    func willRelease(_ open: UInt64) {}
+
+    func release(through open: UInt64) async {
+        while let key = owners.withLock({ $0.first { $0.value.open == open }?.key }) { await release(key) }
+    }
+
+    func confirmsWrites(to number: UInt64) -> Bool { owners.withLock { $0.keys.contains { $0.node == number } } }
+
+    private func handle(for request: LockRequest) async throws(FileFailure) -> HandleID {
+        try await memory.share(request.key.node, writes: false)
+        func known(_ owners: inout [LockKey: Owner]) -> HandleID? {
+            owners[request.key]?.open = request.open
+            return owners[request.key]?.handle
+        }
+        if let known = owners.withLock({ known(&$0) }) { return known }
+        let handle = try await handles.open(request.key.node)
+        let first = owners.withLock { owners -> HandleID in
+            if let known = known(&owners) { return known }
+            owners[request.key] = Owner(handle: handle, open: request.open)
+            return handle
+        }
+        if first != handle { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }
+        return first
+    }
+}
+
+/// The handles that own locks at the leader.
+struct LockHandles: Sendable {
+    /// The pauses between the attempts of a lock that waits.
+    static let (firstPause, longestPause) = (Duration.milliseconds(20), Duration.milliseconds(500))
+
+    let calls: SessionCalls
+    let writer: FileWriter
+
+    func open(_ number: UInt64) async throws(FileFailure) -> HandleID {
+        try await calls.perform(on: number) { .open(path: $0, mode: .read) }.opened().handle
+    }
+
+    func test(_ handle: HandleID, _ range: LockRange, exclusive: Bool) async throws(FileFailure) -> RangeLock? {
+        guard case .lock(let found) = try await calls.ask(.testLock(handle: handle, range: range, exclusive: exclusive)) else {
+            throw FileValue.unexpected
+        }
+        return found
+    }
+
+    /// It goes on if the caller is interrupted or times out: nothing else would release these locks, and other hosts would wait.
+    func release(_ handle: HandleID, of number: UInt64) async {
+        let flight = Flight()
+        Task {
+            try? await writer.flush(number)
+            var pause = Self.firstPause
+            while true {
+                do throws(FileFailure) {
+                    try await calls.ask(.unlock(handle: handle, range: LockRange(start: 0, length: .max)))
+                    break
+                } catch {
+                    // After any other error the session or the file system is gone, and the lock with it.
+                    guard [.timedOut, .unavailable, .overloaded].contains(error.code) else { break }
+                }
+                try? await Task.sleep(for: pause)
+                pause = min(pause * 2, Self.longestPause)
+            }
+            _ = try? await calls.ask(.close(handle: handle, abandon: true))
+            flight.end()
+        }
+        await flight.wait()
+    }
+}

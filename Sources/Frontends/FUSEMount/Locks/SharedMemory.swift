@@ -1,0 +1,87 @@
+import FileAPI
+import Primitives
+import Synchronization
+
+/// Gives a file named `*-shm` to one mount at a time.
+///
+/// SQLite in WAL mode shares its index through a mapping of such a file (https://sqlite.org/walformat.html). Two hosts would each have an
+/// index of their own, and overwrite each other's commits. So the first mount that opens it for writing keeps it until its last close.
+/// Other mounts get EBUSY, even for reading, because SQLite uses a file that it can only read in the same way.
+final class SharedMemory: Sendable {
+    private enum Claim {
+        /// By the lock of this handle.
+        case held(HandleID)
+        /// It is being taken or released.
+        case changing(Flight)
+    }
+
+    /// A byte that no program locks.
+    private static let range = LockRange(start: 1 << 62, length: 1)
+    private static let isElsewhere = FileFailure.refused(
+        .busy, "open", "another host shares memory through this file, as SQLite does in WAL mode, which works only within one host")
+
+    private let handles: LockHandles
+    private let inodes: Inodes
+    /// By node. This lock is taken before that of `inodes`.
+    private let claims = Mutex<[UInt64: Claim]>([:])
+
+    init(_ handles: LockHandles, _ inodes: Inodes) { (self.handles, self.inodes) = (handles, inodes) }
+
+    /// Whether no other host can write the file.
+    func isHeld(_ number: UInt64) -> Bool { if case .held = claims.withLock({ $0[number] }) { true } else { false } }
+
+    /// Call for a file that is open or being opened.
+    func share(_ number: UInt64, writes: Bool) async throws(FileFailure) {
+        while inodes[number]?.place?.name.suffix(4).elementsEqual("-shm".utf8) == true {
+            let own = Flight()
+            let found = claims.withLock { claims -> Claim? in
+                defer { if writes, claims[number] == nil { claims[number] = .changing(own) } }
+                return claims[number]
+            }
+            switch found {
+            case .held: return
+            case .changing(let flight): try await flight.wait(to: "open")
+            case nil: return writes ? try await claim(number, own) : try await requireUnclaimed(number)
+            }
+        }
+    }
+
+    func didClose(_ number: UInt64) async {
+        let held = claims.withLock { claims -> (HandleID, Flight)? in
+            guard case .held(let handle) = claims[number], inodes[number]?.opens ?? 0 == 0 else { return nil }
+            let flight = Flight()
+            claims[number] = .changing(flight)
+            return (handle, flight)
+        }
+        guard let (handle, flight) = held else { return }
+        await handles.release(handle, of: number)
+        claims.withLock { $0[number] = nil }
+        flight.end()
+    }
+
+    private func claim(_ number: UInt64, _ flight: Flight) async throws(FileFailure) {
+        var claim: Claim?
+        defer {
+            claims.withLock { [claim] in $0[number] = claim }
+            flight.end()
+        }
+        let handle = try await handles.open(number)
+        do throws(FileFailure) { try await handles.calls.ask(.lock(handle: handle, range: Self.range, exclusive: true, wait: false)) } catch
+        {
+            // Only its reply may have been lost.
+            await handles.release(handle, of: number)
+            throw error.code == .wouldBlock ? Self.isElsewhere : error
+        }
+        claim = .held(handle)
+    }
+
+    private func requireUnclaimed(_ number: UInt64) async throws(FileFailure) {
+        let handle = try await handles.open(number)
+        var failure: FileFailure?
+        do throws(FileFailure) {
+            if try await handles.test(handle, Self.range, exclusive: true) != nil { failure = Self.isElsewhere }
+        } catch { failure = error }
+        _ = try? await handles.calls.ask(.close(handle: handle, abandon: true))
+        if let failure { throw failure }
+    }
+}

@@ -1,0 +1,105 @@
+import APIClient
+import APISchema
+import AtollClient
+import Console
+import FileAPI
+import LocalCluster
+import Primitives
+
+/// What a volume's mount has left when it ended without its last commit: a session on a node, a journal, or both.
+///
+/// The session is preferred, because it also has the changes that were not synced. The journal rebuilds it if the node has lost it.
+struct Leftover {
+    /// How long a node that the others count as alive may be silent.
+    private static let silence = Duration.seconds(20)
+
+    struct Recovered {
+        /// Nil if nothing is staged.
+        var session: (node: RegionNodes.Node, status: SessionStatus)?
+        /// The mount had changes that neither its node nor its journal has any more.
+        var hasLoss = false
+    }
+
+    let record: MountRecord
+    /// Nil if an earlier version made the mount, or if it could not create a journal.
+    let journal: JournalFile?
+
+    /// Those of one mount point, oldest first. `record` is that of its last mount.
+    static func all(at point: MountPoint, of filesystem: String? = nil, record: MountRecord?, spoolLimit: UInt64) throws -> [Leftover] {
+        let journaled = try MountJournals.claim(at: point, of: filesystem, spoolLimit: spoolLimit)
+        guard let record, record.journal == nil, record.readOnly != true, record.source.hasPrefix("volume/") else { return journaled }
+        return journaled + [Leftover(record: record, journal: nil)]
+    }
+
+    /// Finds or rebuilds the session, and closes its files. `former` is the mount's last node, and `near` one that responds.
+    /// It throws if changes may exist and cannot be recovered now.
+    func recover(from former: RegionNodes.Node, near: RegionNodes.Node, options: SessionOptions) async throws(FileFailure) -> Recovered {
+        let live = try await liveStatus(on: former, near: near)
+        if let live {
+            let status = try await former.closeFiles(of: live)
+            if status.staged > 0 { return Recovered(session: (former, status)) }
+            // The hold has the outcome of the commit that the journal may name.
+            if journal?.hasSavedChanges != true {
+                _ = try? await former.client.perform(.resume(.release), session: status.session, within: .seconds(2))
+            }
+            await former.close(status.session)
+        }
+        var recovered = Recovered(hasLoss: live == nil && journal?.hasUnsavedChanges ?? true)
+        if let filesystem = FilesystemID(record.filesystem),
+            let session = try await journal?.rebuildSession(on: near, of: filesystem, options: options)
+        {
+            recovered.session = (near, try await near.closeFiles(of: try await near.status(of: session)))
+        }
+        return recovered
+    }
+
+    /// Nil if the session has ended, or if it is out of reach and the journal has all that it has.
+    private func liveStatus(on node: RegionNodes.Node, near: RegionNodes.Node) async throws(FileFailure) -> SessionStatus? {
+        guard let session = UInt64(record.session).map({ SessionID($0) }) else { return nil }
+        let end = ContinuousClock.now + Self.silence
+        while true {
+            let failure: FileFailure
+            do throws(FileFailure) { return try await node.status(of: session) } catch { failure = error }
+            if journal?.hasUnsavedChanges == false || failure.code == .stale { return nil }
+            if failure.isOfSession {
+                // Another node behind the same load balancer would report the session as ended.
+                guard let expected = record.node, case let found = try await node.identity().rawValue, found != expected,
+                    try await near.isAlive(where: { $0.id.rawValue == expected })
+                else { return nil }
+                throw FileFailure(.unavailable, operation: "recover", object: "session", cause: "another node answers at that address")
+            }
+            guard try await near.isAlive(where: { APIAddress.isAmong($0.endpoints, node.address) }) else { return nil }
+            guard .now < end, failure.code != .permissionDenied, (try? await Task.sleep(for: .milliseconds(500))) != nil else {
+                throw failure
+            }
+        }
+    }
+}
+
+extension RegionNodes.Node {
+    fileprivate func status(of session: SessionID) async throws(FileFailure) -> SessionStatus {
+        guard case .session(let status) = try await status(of: session, within: .seconds(4)) else {
+            throw FileFailure(.ioError, operation: "recover", object: "session", cause: "the node did not report its status")
+        }
+        return status
+    }
+
+    fileprivate func isAlive(where isMeant: (MemberReport) -> Bool) async throws(FileFailure) -> Bool {
+        try await probe.members().contains { ["alive", "suspect"].contains($0.status) && isMeant($0) }
+    }
+
+    /// Flushes and closes the files that a dead mount had open, and returns the status after that.
+    fileprivate func closeFiles(of status: SessionStatus) async throws(FileFailure) -> SessionStatus {
+        for _ in 0..<status.openFiles {
+            do throws(FileFailure) {
+                _ = try await client.perform(.close(handle: .longestOpen, abandon: false), session: status.session, within: .seconds(20))
+            } catch {
+                // None is left, or the node is of an older version and knows no such handle.
+                if error.code == .badHandle { break }
+                if error.code == .unavailable || error.code == .timedOut { throw error }
+                Terminal.error("the latest writes to a file were lost: \(Terminal.escaped(error.description))")
+            }
+        }
+        return status.openFiles == 0 ? status : try await self.status(of: status.session)
+    }
+}
