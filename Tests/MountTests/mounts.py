@@ -126,10 +126,10 @@ class Filesystem:
         self.cluster.cli("mount", f"{self.kind}/{self.name}", point, "--region", region, *options)
         return point
 
-    def mount_in_foreground(self, *options):
+    def mount_in_foreground(self, *options, region=LOCAL):
         """Returns the mount point and the mount's process."""
         point = self._new_point()
-        arguments = ["mount", f"{self.kind}/{self.name}", point, "--region", LOCAL, "--foreground", *options]
+        arguments = ["mount", f"{self.kind}/{self.name}", point, "--region", region, "--foreground", *options]
         process = subprocess.Popen([self.cluster.program, *map(str, arguments)], env=self.cluster.variables)
         self.processes.append(process)
         wait_for(lambda: is_mounted(point) or process.poll() is not None)
