@@ -22,6 +22,13 @@ struct CheckMount: AsyncParsableCommand {
             read must return bytes that the file held during the call. Without a directory, the cluster has two regions, and every \
             version of the volume is read from the other region: it must be a state that a crash could have left. --faults then kills \
             only the mount's node, and no call may fail. The seed fixes each thread's random numbers, but not the thread schedule.
+
+            With --hosts, it runs scenarios with several mounts on a cluster of two regions, and reads by read, pread, mmap, sendfile, \
+            splice, copy_file_range and O_DIRECT. On a volume, they check mounts that move to new versions (follow, reload), two writers \
+            (turns, stale, volume-locks, unlinked), and the recovery of synced writes (sigterm, sigkill). On a network file system, they \
+            check opens and locks (rewrite, append, replace), and node restarts under a lock (nfs-locks). On both, they check writes at a \
+            constant quota (volume-full, nfs-full) and at a changing one (volume-quota, nfs-quota). The scenarios share --operations, and \
+            each runs a few rounds at least. --faults restarts nodes during all of them except sigterm and sigkill.
             """)
 
     private static let defaultProcesses = 2
@@ -39,6 +46,14 @@ struct CheckMount: AsyncParsableCommand {
     var parallel = Self.defaultParallel
     @Option(help: "Run concurrent operations on shared files in this many threads, 1 to 64, instead of histories.")
     var threads: Int?
+    @Flag(help: "Run scenarios with several hosts, quotas, signals and node restarts, instead of histories.")
+    var hosts = false
+    @Option(help: "With --hosts: run only this scenario.")
+    var scenario: [HostScenario] = []
+    @Option(help: "With --hosts: nodes per region, 1 (default) or 3.")
+    var nodes: Int?
+    @Option(help: ArgumentHelp("With --hosts: the atoll program that runs the nodes and mounts (default: this one).", valueName: "path"))
+    var program: String?
     @Option(help: "Test only one file system kind: nfs or volume.")
     var kind: MountTrial.Kind?
     @Option(
@@ -62,6 +77,7 @@ struct CheckMount: AsyncParsableCommand {
                 "--kind, --faults and --scratch apply only to the temporary cluster that starts when no directory is given")
         }
         if let faults, !(0.5...3_600).contains(faults) { throw ValidationError("--faults takes 0.5 to 3600 seconds") }
+        try validateHosts()
         guard let threads else { return }
         guard (1...64).contains(threads) else { throw ValidationError("--threads must be 1 to 64") }
         guard secondDirectory == nil else { throw ValidationError("--threads tests one directory; remove the second one") }
@@ -70,7 +86,23 @@ struct CheckMount: AsyncParsableCommand {
         }
     }
 
+    private func validateHosts() throws {
+        guard hosts else {
+            if scenario.isEmpty, nodes == nil, program == nil { return }
+            throw ValidationError("--scenario, --nodes and --program need --hosts")
+        }
+        guard [1, 3].contains(nodes ?? 1) else { throw ValidationError("--nodes must be 1 or 3") }
+        guard directory == nil, threads == nil, kind == nil, processes == Self.defaultProcesses, parallel == Self.defaultParallel else {
+            throw ValidationError("--hosts takes no directory, --threads, --kind, --processes or --parallel; select with --scenario")
+        }
+    }
+
     func run() async throws {
+        if hosts {
+            let trial = HostsTrial(
+                program: program, seed: seed, operations: operations, nodesPerRegion: nodes ?? 1, faults: faults, scenarios: scenario)
+            return try await trial.run(scratch: scratch)
+        }
         let kinds = kind.map { [$0] } ?? MountTrial.Kind.allCases
         if let threads {
             let trial = ThreadedTrial(seed: seed, operations: operations, threads: threads, faults: faults)
@@ -84,6 +116,7 @@ struct CheckMount: AsyncParsableCommand {
 }
 
 extension MountTrial.Kind: ExpressibleByArgument {}
+extension HostScenario: ExpressibleByArgument {}
 
 /// `atoll check mount-process`: one of the worker processes of `check mount`.
 struct HistoryProcessVerb: ParsableCommand {

@@ -1,0 +1,44 @@
+/// The scenarios of `atoll check mount --hosts`.
+package enum HostScenario: String, CaseIterable, Sendable {
+    case follow, reload, turns, stale
+    case volumeLocks = "volume-locks"
+    case unlinked
+    case rewrite, append, replace
+    case nfsLocks = "nfs-locks"
+    case volumeFull = "volume-full"
+    case nfsFull = "nfs-full"
+    case volumeQuota = "volume-quota"
+    case nfsQuota = "nfs-quota"
+    case sigterm, sigkill
+
+    /// The scenario's share of `--operations`. Those that wait for commands, commits or restarts get fewer.
+    var weight: Int {
+        switch self {
+        case .follow, .reload: 400
+        case .turns, .stale, .volumeLocks, .unlinked: 1
+        case .rewrite, .replace: 15
+        case .append: 6
+        case .nfsLocks: 6
+        case .volumeFull, .nfsFull, .volumeQuota, .nfsQuota: 28
+        case .sigterm, .sigkill: 20
+        }
+    }
+
+    func execute(_ run: ScenarioRun) throws {
+        switch self {
+        case .follow, .reload: try MovingMounts(run, follows: self == .follow).check()
+        case .turns: try VolumeWriters(run).checkTurns()
+        case .stale: try VolumeWriters(run).checkStaleDescriptors()
+        case .volumeLocks: try VolumeWriters(run).checkLocks()
+        case .unlinked: try VolumeWriters(run).checkUnlinkedFiles()
+        case .rewrite: try SharingHosts(run).checkRewrites()
+        case .append: try SharingHosts(run).checkAppends()
+        case .replace: try SharingHosts(run, homeOptions: ["--attribute-cache", "0"]).checkReplacements()
+        case .nfsLocks: try LockedCounter(run).check()
+        case .volumeFull, .nfsFull: try QuotaRounds(run, onVolume: self == .volumeFull, isConstant: true).check()
+        case .volumeQuota, .nfsQuota: try QuotaRounds(run, onVolume: self == .volumeQuota, isConstant: false).check()
+        case .sigterm: try MountEndings(run).checkTermination()
+        case .sigkill: try MountEndings(run).checkKills()
+        }
+    }
+}

@@ -1,0 +1,25 @@
+"""`atoll check mount --hosts`, which starts its own cluster."""
+
+import os
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from mounts import scaled
+from tiers import count
+
+
+@pytest.mark.timeout(count(quick=300, long=1200))
+@pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
+def test_every_scenario_passes_and_leaves_nothing_behind(tmp_path, nodes):
+    operations = scaled(quick=2_000, long=50_000)
+    options = ["--operations", operations, "--nodes", nodes, "--scratch", tmp_path, *(["--faults", 5] if nodes == 3 else [])]
+    command = [os.environ["ATOLL_BINARY"], "check", "mount", "--hosts", *map(str, options)]
+    result = subprocess.run(command, capture_output=True, text=True)
+    assert result.returncode == 0, result.stdout + result.stderr
+    counts = [int(number) for number in re.findall(r"^[a-z-]+: (\d+) operations", result.stdout, re.MULTILINE)]
+    assert len(counts) == 16 and min(counts) > 0 and sum(counts) >= operations, result.stdout
+    assert str(tmp_path) not in Path("/proc/self/mountinfo").read_text()
+    assert list(tmp_path.iterdir()) == []
