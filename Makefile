@@ -35,7 +35,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-weights
+    bench-weights test-old-kernel
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -118,11 +118,22 @@ test-mounts: python-environment test-packages
 	$(PYTEST) Tests/MountTests $(PYTEST_ARGS)
 
 # Concurrent operations on a volume's mount, checked against a model: OPERATIONS without faults, and as many with node kills.
+# Then the scenarios with several hosts: OPERATIONS each with one and with three nodes a region, and a fifth as many with node kills.
 OPERATIONS ?= 500000
 CHECK_MOUNT = $$(./deploy/binary-path.sh $(SCRATCH)/release release) check mount --threads 8 --kind volume --operations $(OPERATIONS)
+CHECK_HOSTS = $$(./deploy/binary-path.sh $(SCRATCH)/release release) check mount --hosts --seed $(SEED)
 soak-mount: release
 	$(CHECK_MOUNT) --seed $(SEED)
 	$(CHECK_MOUNT) --seed $(SEED) --faults 2
+	for nodes in 1 3; do \
+	    $(CHECK_HOSTS) --nodes $$nodes --operations $(OPERATIONS) && \
+	    $(CHECK_HOSTS) --nodes $$nodes --operations $$(($(OPERATIONS) / 5 + 1)) --faults 3 || exit 1; \
+	done
+
+# Short rounds of `atoll check mount` on Debian's Linux 6.1, under User-Mode Linux. MODES chooses among histories, threads and hosts.
+MODES ?=
+test-old-kernel: release test-packages
+	./Tests/MountTests/old-kernel.sh $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(MODES)
 
 # A package outside the checkout that depends on AtollClient by git URL.
 test-client:

@@ -87,7 +87,7 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     computing = [swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items()]
     computing.append(swift(bundle, "cores", ".", [PROCESSES, SOCKETS, THREADS, TIDY, *COMPUTING_JOBS.values()]))
 
-    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount"] if IS_LONG else []
+    long_only = ["test-client", "test-upgrade", "hashes", "soak-mount", "test-old-kernel"] if IS_LONG else []
     if IS_LONG:
         # With its 200 rounds it is the longest job.
         waiting.sort(key=lambda job: job.name != "kills")
