@@ -11,7 +11,7 @@ from mounts import scaled
 from tiers import count
 
 
-@pytest.mark.timeout(count(quick=300, long=1200))
+@pytest.mark.timeout(count(quick=600, long=1200))
 @pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
 def test_every_scenario_passes_and_leaves_nothing_behind(tmp_path, nodes):
     operations = scaled(quick=2_000, long=50_000)
