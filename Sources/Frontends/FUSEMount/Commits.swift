@@ -28,11 +28,16 @@ package struct Commits: Sendable {
     /// Flushes, and publishes a volume's staged changes. With `limit` it makes one attempt, whatever the timeout policy.
     @discardableResult
     package func commit(_ asked: CommitOptions, within limit: Duration? = nil) async throws(FileFailure) -> CommitReceipt? {
-        try await flushAll()
-        if let loss = inodes.with({ $0.takeLoss() }) { throw loss.failure }
-        let receipt = try await publish(asked, within: limit)
+        let receipt = try await flushAndPublish(asked, within: limit)
         await renewal?.renew()
         return receipt
+    }
+
+    /// For fsync(2) of the root. The kernel holds that directory's lock meanwhile, so the caller must not wait for its names to be renewed.
+    func flushAndPublish(_ asked: CommitOptions, within limit: Duration? = nil) async throws(FileFailure) -> CommitReceipt? {
+        try await flushAll()
+        if let loss = inodes.with({ $0.takeLoss() }) { throw loss.failure }
+        return try await publish(asked, within: limit)
     }
 
     private func publish(_ asked: CommitOptions, within limit: Duration?) async throws(FileFailure) -> CommitReceipt? {

@@ -264,7 +264,7 @@ enum FUSEOperations {
             FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
                 let files = asked.session.files
                 if number == NodeTable.root {
-                    try await files.commits.commit(CommitOptions(message: "sync"))
+                    _ = try await files.commits.flushAndPublish(CommitOptions(message: "sync"))
                 } else {
                     try await files.opens.synchronizeNames()
                 }
