@@ -54,7 +54,7 @@ import Testing
         #expect(content == "kept, on")
     }
 
-    /// Whoever meets the refusal first, every descriptor fails until it is reopened. No later write can leave a gap.
+    /// Whichever call gets the error first, every descriptor fails until it is reopened. No later write can leave a gap.
     @Test(arguments: ["sync", "read", "close", "allocate", "commit"]) func droppedBytesFailTheFile(first: String) async throws {
         let (number, writer) = try await open()
         let reader = try await mount.open(number, flags: O_RDONLY).handle

@@ -80,9 +80,9 @@ package enum NodeMutant: Hashable, Sendable {
     case restoredOnNewest
     /// A successor session takes a commit of unknown outcome for unpublished.
     case attemptForgotten
-    /// A mount is told that a reload has changed none of its files.
+    /// The node reports every file of a mount as unchanged after a reload.
     case changesUnnoticed
-    /// A successor session is told that it has its predecessor's lock, which is then released.
+    /// Reclaiming a lock reports success without transferring the lock.
     case lockNotReclaimed
     /// Replanning gives every region replicas of a restricted volume.
     case plansIgnoreRegions

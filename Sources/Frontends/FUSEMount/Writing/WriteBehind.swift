@@ -1,8 +1,7 @@
 import NIOCore
 
-/// What programs have written to a file and its node was not told yet, as a kernel's dirty pages: writes that follow each
-/// other are gathered into one request, and several requests are under way. Those do not overlap, so that it does not matter
-/// which one comes first. Whoever needs the file as it was written waits until nothing is left (`FileWriter.drain`).
+/// Acknowledged writes that the node does not have yet. Adjacent writes are merged into one request. Requests in flight never overlap, so
+/// their order does not matter. `FileWriter.drain` waits until none is left.
 struct WriteBehind: Sendable {
     /// Bytes of one request, and requests under way.
     static let (gathered, underWayLimit) = (1 << 20, 4)

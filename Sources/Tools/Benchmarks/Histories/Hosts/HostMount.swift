@@ -12,7 +12,7 @@ struct HostMount: Sendable {
         let node: UInt64?
     }
 
-    /// Options for a volume's mount that commits only when it is told to.
+    /// Options for a volume's mount without background commits.
     static let manualCommits = ["--commit-every", "0"]
 
     let cluster: HostCluster
