@@ -10,6 +10,8 @@ import Primitives
 /// clients it measures first requests that touch no log (the state of a session), then changes that
 /// are replicated: what the second takes more than the first is the cost of consensus and the disk.
 struct RaftBench: Sendable {
+    private static let attempts = 3
+
     let cluster: BenchCluster
     let bound: Duration
     let clientCounts: [Int]
@@ -82,7 +84,7 @@ struct RaftBench: Sendable {
         try await ClosedLoop.forEach(most) { number in
             let session = try await client.openSession(share, options: options)
             _ = try await client.perform(
-                .makeDirectory(path: Self.place(number), mode: 0o755, parents: false), session: session)
+                .makeDirectory(path: Self.place(number), mode: 0o755, parents: true), session: session)
             sessions.set(number, session)
         }
         let opened = sessions.all
@@ -128,25 +130,24 @@ struct RaftBench: Sendable {
         return whole
     }
 
-    /// A client of the node that leads the file system's group; it must still lead it afterwards.
+    /// Runs `body` with a client of the node that leads the file system's group. If another leads it afterwards, the figures include
+    /// forwarding, so the measurement is repeated.
     private func withClient(of filesystem: FilesystemReport, connections: Int, _ body: (APIClient) async throws -> [Row]) async throws
         -> [Row]
     {
-        let leader = try await cluster.leader(of: filesystem.group)
-        let client = try cluster.client(leader, connections: connections + 4)
-        do {
-            let rows = try await body(client)
+        for _ in 0..<Self.attempts {
+            let leader = try await cluster.leader(of: filesystem.group)
+            let client = try cluster.client(leader, connections: connections + 4)
+            let rows: Result<[Row], any Error>
+            do { rows = .success(try await body(client)) } catch { rows = .failure(error) }
             await client.shutdown()
+            if Task.isCancelled { return try rows.get() }
             let now = try await cluster.leader(of: filesystem.group)
-            guard now == leader else {
-                throw CommandFailure(
-                    "bench raft", filesystem.label, "its leader moved from \(leader.name) to \(now.name) during the measurement",
-                    hint: "run it again on a less busy machine")
-            }
-            return rows
-        } catch {
-            await client.shutdown()
-            throw error
+            if now == leader { return try rows.get() }
+            Terminal.error("the leader of \(filesystem.label) moved from \(leader.name) to \(now.name); its figures are discarded")
         }
+        throw CommandFailure(
+            "bench raft", filesystem.label, "its leader moved during each of \(Self.attempts) measurements",
+            hint: "run it again on a less busy machine")
     }
 }
