@@ -165,11 +165,12 @@ def test_the_user_mounts_at_a_missing_directory_below_the_root(single, as_nobody
     output = as_nobody(f"""
         atoll volume create job >&2
         atoll volume put job a.csv >&2
-        mounts=$(cat /proc/self/mountinfo)
+        cut -d ' ' -f 1,3 /proc/self/mountinfo > mounts
         atoll run --mount volume/job:{point} -- sh -ec 'id -u; cat b.csv >> {point}/a.csv; cat {point}/a.csv > result; test ! -w /'
         cat result
         test ! -e {point}
-        test "$mounts" = "$(cat /proc/self/mountinfo)"
+        # Prints the new mounts. The namespace has copies of other tests' mounts, which can disappear at any time.
+        cut -d ' ' -f 1,3 /proc/self/mountinfo | grep -vxFf mounts || true
         find tmp run -mindepth 1 ! -path run/atoll ! -path run/atoll/mounts
     """)
     assert output == f"{NOBODY}\nAB"
