@@ -1,4 +1,5 @@
 import FileAPI
+import Foundation
 import Glibc
 import NIOCore
 import Synchronization
@@ -108,16 +109,49 @@ import Testing
         #expect(file.state.withLock { Array($0.bytes[9...10]) } == [3, 2])
     }
 
-    /// An invalidation that does not end looks the same as one that waits for the writer's page lock.
-    @Test(.timeLimit(.minutes(1)), arguments: [false, true]) func aLateInvalidationStillProtectsTheWrite(isReadAgain: Bool) async throws {
+    /// `isOver`: before Linux 6.16, an invalidation ends although a writeback of the stale page is still queued.
+    @Test(.timeLimit(.minutes(1)), arguments: [false, true], [false, true])
+    func aLateWritebackDoesNotUndoTheWriteUntilThePageIsReadAgain(isOver: Bool, isReadAgain: Bool) async throws {
         let unlocked = Flight()
         defer { unlocked.end() }
-        mount.kernel.notify.set { _, _ in await unlocked.wait() }
+        mount.kernel.notify.set { _, _ in
+            InvalidatingThread.current?.isBlocked.set { true }
+            if !isOver { await unlocked.wait() }
+        }
         read(page: 0, by: reader)
         #expect(try await mount.pages.perform(admit(2, 10..<20)) == 10)
+        // Another page says nothing about this one.
+        read(page: 1, by: reader)
+        _ = try await mount.pages.perform(admit(2, Self.page..<Self.page + 1))
         if isReadAgain { read(page: 0, by: reader) }
         _ = try await mount.pages.perform(admit(3, 0..<Self.page, .writeback))
         try await mount.flush(number)
         #expect(file.state.withLock { $0.bytes[10] } == (isReadAgain ? 3 : 2))
+    }
+
+    @Test(.timeLimit(.minutes(1))) func aWriteWaitsForAnInvalidationThatIsOnlyLate() async throws {
+        let (checks, checked) = AsyncStream.makeStream(of: Void.self)
+        mount.kernel.notify.set { [invalidations] _, _ in
+            InvalidatingThread.current?.isBlocked.set {
+                checked.yield()
+                return false
+            }
+            for await _ in checks.prefix(2) {}
+            invalidations.ranges.withLock { $0.append(0..<Self.page) }
+        }
+        read(page: 0, by: reader)
+        #expect(try await invalidated(byWriting: 10..<20) == [0..<Self.page])
+    }
+
+    @Test(.timeLimit(.minutes(1))) func aThreadIsBlockedOnlyWhileItSleeps() async throws {
+        let (running, sleeping, wake) = (InvalidatingThread(), InvalidatingThread(), DispatchSemaphore(value: 0))
+        running.begin()
+        #expect(running.isBlocked.function?() == false)
+        defer { wake.signal() }
+        Thread.detachNewThread {
+            sleeping.begin()
+            wake.wait()
+        }
+        while sleeping.isBlocked.function?() != true { try await Task.sleep(for: .milliseconds(1)) }
     }
 }

@@ -102,7 +102,8 @@ package final class FUSESession: @unchecked Sendable {
     private func invalidate(_ number: UInt64, _ what: KernelCache.Staleness) async {
         guard !isOver.withLock({ $0 }) else { return }
         await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
-            notices.async { [self] in
+            notices.async { [self, thread = InvalidatingThread.current] in
+                thread?.begin()
                 if let session { send(what, of: number, to: session) }
                 done.resume()
             }

@@ -24,9 +24,9 @@ struct KernelWrite {
     var range: Range<UInt64> { offset..<offset + UInt64(bytes.readableBytes) }
     var pages: Range<UInt64> { PageTraffic.pages(offset, bytes.readableBytes) }
 
-    /// Takes the bytes of `other` where the two overlap.
-    mutating func apply(_ other: KernelWrite) {
-        let shared = range.clamped(to: other.range)
+    /// Takes the bytes of `other` where the two overlap within `limits`.
+    mutating func apply(_ other: KernelWrite, within limits: Range<UInt64>) {
+        let shared = range.clamped(to: other.range).clamped(to: limits)
         guard !shared.isEmpty,
             let part = other.bytes.getSlice(at: other.bytes.readerIndex + Int(shared.lowerBound - other.offset), length: shared.count)
         else { return }

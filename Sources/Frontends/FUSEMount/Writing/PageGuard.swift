@@ -7,10 +7,10 @@ import Synchronization
 /// Invariant: when a write through the page cache returns, every page that the kernel has of that range contains it, and no writeback has
 /// undone it. `PageTraffic` explains how a page can miss a write.
 final class PageGuard: Sendable {
-    /// How long a write waits for the invalidation of a page that its own thread may have locked.
-    private static let lockedPageTimeout = Duration.milliseconds(100)
-    /// How long it waits for other pages. Its thread has locked none of them, unless the kernel caches the file in larger folios.
-    private static let unlockedPageTimeout = Duration.seconds(5)
+    /// How often a write checks whether the invalidation of its last page is blocked, which may be by its own thread.
+    private static let lockCheckInterval = Duration.milliseconds(100)
+    /// The limit of each wait. The writer has locked no other page, unless the kernel caches the file in larger folios.
+    private static let timeout = Duration.seconds(5)
 
     private let writer: FileWriter
     private let inodes: Inodes
@@ -101,26 +101,30 @@ final class PageGuard: Sendable {
     }
 
     /// The writer holds the lock of its last page until the reply if it wrote only part of that page and the page was not cached. Such
-    /// a page is not stale, but its invalidation blocks. FUSE does not report which case applies, so that wait has a short limit.
+    /// a page is not stale, but its invalidation blocks. So that wait ends once the invalidating thread is seen asleep in the kernel.
     private func invalidate(_ suspects: Range<UInt64>, after write: KernelWrite, isApplied: Bool = true) async {
         let lastPage = write.pages.upperBound - PageTraffic.pageSize
         let fillsLastPage = write.offset <= lastPage && write.range.upperBound == write.pages.upperBound
         let split = fillsLastPage ? suspects.upperBound : min(suspects.upperBound, lastPage)
-        let parts = [(suspects.lowerBound..<split, Self.unlockedPageTimeout), (split..<suspects.upperBound, Self.lockedPageTimeout)]
-        for (range, timeout) in parts where !range.isEmpty {
+        for (range, mayBeLocked) in [(suspects.lowerBound..<split, false), (split..<suspects.upperBound, true)] where !range.isEmpty {
             await awaitTransfers(write.number, in: range)
             // The invalidation continues after this task has stopped waiting.
-            let done = Flight()
+            let (done, thread) = (Flight(), InvalidatingThread())
+            if isApplied { traffic(write.number) { $0.protectWrite(in: range, invalidation: done) } }
             Task.immediate { [kernel] in
-                await kernel.invalidate(write.number, .pages(range))
+                await InvalidatingThread.$current.withValue(thread) { await kernel.invalidate(write.number, .pages(range)) }
                 done.end()
             }
-            // A page that is being read or written back is locked for that, not by the writer.
-            while !done.isOver, !Task.isCancelled {
-                await done.wait(atMost: timeout)
-                guard !done.isOver, await awaitTransfers(write.number, in: range) else { break }
+            var deadline = ContinuousClock.now + Self.timeout
+            while !done.isOver, !Task.isCancelled, .now < deadline {
+                await done.wait(atMost: Self.lockCheckInterval)
+                // A page that is being read or written back is locked for that, not by the writer.
+                if !done.isOver, await awaitTransfers(write.number, in: range) {
+                    deadline = .now + Self.timeout
+                } else if mayBeLocked, thread.isBlocked.function?() == true {
+                    break
+                }
             }
-            if !done.isOver, isApplied { traffic(write.number) { $0.protectWrite(until: done) } }
         }
     }
 }

@@ -12,6 +12,8 @@ struct PageTraffic {
     static let pageSize = UInt64(getpagesize())
     /// More reads than this are merged into one range.
     static let readsMax = 32
+    /// The latest writes that are protected from stale writebacks. Each keeps its bytes in memory.
+    static let protectedMax = 16
 
     /// A READ or a writeback that has not been answered.
     struct Transfer {
@@ -27,6 +29,13 @@ struct PageTraffic {
         let order: UInt64
     }
 
+    /// A write whose stale pages the kernel may still write back.
+    private struct Protected {
+        let write: KernelWrite
+        var pages: RangeSet<UInt64>
+        let invalidation: Flight
+    }
+
     private var reads: [Read] = []
     private var transfers: [Transfer] = []
     /// Counts the requests that can fill a page.
@@ -34,8 +43,7 @@ struct PageTraffic {
     /// A thread that was not yet writing when `fills` had this value.
     private var nextWriter: (thread: Int32, order: UInt64)?
     private var current: KernelWrite?
-    /// A write that was answered before the invalidation of its last page had ended.
-    private var answered: (write: KernelWrite, invalidation: Flight)?
+    private var protected: [Protected] = []
 
     /// The whole pages that hold these bytes.
     static func pages(_ offset: UInt64, _ length: Int) -> Range<UInt64> {
@@ -46,8 +54,7 @@ struct PageTraffic {
 
     mutating func beginRead(_ range: Range<UInt64>, by thread: Int32) -> Transfer {
         didFillPages()
-        // The kernel reads a page only after it has dropped the old one.
-        if let write = answered?.write, range.contains(write.pages.upperBound - 1) { answered = nil }
+        unprotect(range) { _ in true }
         if let last = reads.last, last.thread == thread, last.range.upperBound == range.lowerBound {
             reads[reads.count - 1] = Read(range: last.range.covering(range), thread: thread, order: fills)
         } else if reads.count < Self.readsMax {
@@ -61,8 +68,8 @@ struct PageTraffic {
 
     /// Applies to `writeback` the writes that its pages may lack.
     mutating func beginWriteback(_ writeback: inout KernelWrite) -> Transfer {
-        if let answered, !answered.invalidation.isOver { writeback.apply(answered.write) }
-        if let current, suspectPages != nil { writeback.apply(current) }
+        for entry in protected { for pages in entry.pages.ranges { writeback.apply(entry.write, within: pages) } }
+        if let current, suspectPages != nil { writeback.apply(current, within: current.pages) }
         return begin(writeback.range)
     }
 
@@ -81,7 +88,7 @@ struct PageTraffic {
     mutating func mayWriteNext(_ thread: Int32) { if thread != 0 { nextWriter = (thread, fills) } }
 
     mutating func beginWrite(_ write: KernelWrite) {
-        if let answered, answered.invalidation.isOver || answered.write.range.overlaps(write.range) { self.answered = nil }
+        unprotect(write.pages) { $0.invalidation.isOver || $0.write.range.overlaps(write.range) }
         current = write
     }
 
@@ -97,8 +104,21 @@ struct PageTraffic {
         }
     }
 
-    /// Keeps applying the write in progress to writebacks after its reply, until `invalidation` ends.
-    mutating func protectWrite(until invalidation: Flight) { if let current { answered = (current, invalidation) } }
+    /// Keeps applying the write in progress to writebacks of `pages`, also after its reply. Call before `invalidation` begins.
+    ///
+    /// The end of the invalidation proves nothing: before Linux 6.16 it does not wait for a writeback that is queued in the kernel.
+    mutating func protectWrite(in pages: Range<UInt64>, invalidation: Flight) {
+        guard let current else { return }
+        if protected.count == Self.protectedMax { protected.removeFirst() }
+        protected.append(Protected(write: current, pages: RangeSet(pages), invalidation: invalidation))
+    }
+
+    /// The kernel reads or writes a page only when its earlier writebacks are answered (`fuse_wait_on_page_writeback`). A mapping needs
+    /// one of the two to get a dropped page back, so its later stores are never overwritten.
+    private mutating func unprotect(_ pages: Range<UInt64>, where isReplaced: (Protected) -> Bool) {
+        for index in protected.indices where isReplaced(protected[index]) { protected[index].pages.remove(contentsOf: pages) }
+        protected.removeAll { $0.pages.isEmpty }
+    }
 
     /// Call before the write is answered.
     mutating func endWrite() {
