@@ -62,13 +62,15 @@ enum MessageSamples {
             .clientChange(1 << 63, NamespaceCommand(put, context: context)),
             .lock(InodeID(2), LockRange(start: 1, length: .max), exclusive: true, owner),
             .unlock(InodeID(2), LockRange(start: 1, length: 2), owner),
-            .endSession(NodeID(1), SessionID(2)),
+            .endSession(NodeID(1), SessionID(2)), .replaceSession(LoggedSession(node: NodeID(1), session: SessionID(2))),
             .rebuilt(isClone: true), .reclaimLock(InodeID(2), LockRange(start: 1, length: 2), exclusive: false, owner, former: [owner]),
         ]
         return bodies.flatMap {
             [
                 FilesCommand(stamp: nil, at: WallTime(nanoseconds: -1), body: $0),
                 FilesCommand(stamp: stamp, at: WallTime(nanoseconds: 7), body: $0),
+                FilesCommand(
+                    stamp: nil, at: WallTime(nanoseconds: 8), body: $0, origin: LoggedSession(node: owner.node, session: owner.session)),
             ]
         }
     }

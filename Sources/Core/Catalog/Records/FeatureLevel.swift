@@ -49,7 +49,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// A volume's content on all nodes of a region, with the calls that relay, list and confirm it.
     package static let spreadContent = FeatureLevel(10)
 
-    /// `MountStep`: earlier views and orphans of volume sessions, and the command that hands a lock to a successor session.
+    /// `MountStep`: earlier views and orphans of volume sessions, and the commands that hand a lock to a successor session and fence
+    /// its predecessor.
     package static let mountSteps = FeatureLevel(11)
 
     /// The level of a node that declares none: that of the first release.

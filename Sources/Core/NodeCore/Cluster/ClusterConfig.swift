@@ -84,6 +84,8 @@ package enum NodeMutant: Hashable, Sendable {
     case changesUnnoticed
     /// Reclaiming a lock reports success without transferring the lock.
     case lockNotReclaimed
+    /// A session's late requests are applied after its successor's.
+    case predecessorNotFenced
     /// Replanning gives every region replicas of a restricted volume.
     case plansIgnoreRegions
     /// A node deletes the chunks of volumes without a replica on it.

@@ -9,6 +9,10 @@ extension FilesCommand: XDRCodable {
         writer.write(Self.wireVersion)
         writer.write(stamp)
         writer.write(at)
+        if let origin {
+            writer.write(UInt32(18))
+            writer.write(origin)
+        }
         if let fence {
             writer.write(UInt32(14))
             writer.write(fence)
@@ -55,6 +59,9 @@ extension FilesCommand: XDRCodable {
             writer.write(UInt32(4))
             writer.write(node)
             writer.write(session)
+        case .replaceSession(let former):
+            writer.write(UInt32(17))
+            writer.write(former)
         case .stagePart(let id, let part, let bytes):
             writer.write(UInt32(5))
             writer.write(id)
@@ -99,9 +106,11 @@ extension FilesCommand: XDRCodable {
         let stamp: ClientStamp? = try reader.optional()
         let at: WallTime = try reader.value()
         var tag = try reader.uint32()
+        let origin: LoggedSession? = tag == 18 ? try reader.value(LoggedSession.self) : nil
+        if origin != nil { tag = try reader.uint32() }
         let fence: LockFence? = tag == 14 ? try reader.value(LockFence.self) : nil
         if fence != nil { tag = try reader.uint32() }
-        self.init(stamp: stamp, at: at, body: try Self.body(tagged: tag, from: &reader), fence: fence)
+        self.init(stamp: stamp, at: at, body: try Self.body(tagged: tag, from: &reader), fence: fence, origin: origin)
     }
 
     private static func body(tagged tag: UInt32, from reader: inout XDRReader) throws(XDRError) -> Body {
@@ -139,6 +148,7 @@ extension FilesCommand: XDRCodable {
             body = .reclaimLock(
                 try reader.value(), try reader.value(), exclusive: try reader.bool(), try reader.value(),
                 former: try reader.array(limit: MountStep.ownerLimit))
+        case 17: body = .replaceSession(try reader.value())
         case 15: body = .rebuilt(isClone: try reader.bool())
         case let other: throw .badValue(what: "file system's command", value: UInt64(other))
         }

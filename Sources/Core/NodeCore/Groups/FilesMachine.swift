@@ -16,6 +16,8 @@ package struct FilesCommand: Hashable, Sendable {
         case reclaimLock(InodeID, LockRange, exclusive: Bool, LockOwner, former: [LockOwner])
         /// The locks of a session of a client node; the registration of a client of an NFS server, with its locks.
         case endSession(NodeID, SessionID)
+        /// As `endSession`, and refuses the session's later commands. Requires `FeatureLevel.mountSteps`.
+        case replaceSession(LoggedSession)
         /// Of clients of the NFS server of that node.
         case client(NodeID, NFSClientRequest)
         /// A part of a change that is too large for one entry (see `CommitUploads`).
@@ -47,8 +49,11 @@ package struct FilesCommand: Hashable, Sendable {
     package let body: Body
     /// The command fails unless this lock is still held. Requires feature level 7.
     package let fence: LockFence?
-    package init(stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil) {
+    /// The command fails if this session has been replaced. Requires feature level 11.
+    package let origin: LoggedSession?
+    package init(stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil, origin: LoggedSession? = nil) {
         self.fence = fence
+        self.origin = origin
         self.stamp = stamp
         self.at = at
         self.body = body
@@ -76,6 +81,7 @@ package struct FilesMachine: Sendable {
     var clients = ClientTable()
     package internal(set) var uploads = CommitUploads()
     var holds = HoldTable()
+    var replaced = ReplacedSessions()
     /// What the last entry has done to directories. No part of the state: who proposed it is told.
     private(set) var lastChanges: [ChangeInfo] = []
 
@@ -134,6 +140,7 @@ package struct FilesMachine: Sendable {
     }
 
     mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
+        if let origin = command.origin, replaced.contains(origin) { return .failed(.replaced(origin.session)) }
         if let fence = command.fence, !fence.holds(in: locks) { return .failed(fence.failure) }
         if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
         switch command.body {
@@ -159,6 +166,10 @@ package struct FilesMachine: Sendable {
                 shares.releaseAll(of: session.rawValue)
             }
             locks.releaseAll(node: node, session: session)
+            return .done
+        case .replaceSession(let former):
+            replaced.insert(former)
+            locks.releaseAll(node: former.node, session: former.session)
             return .done
         case .stagePart(let id, let part, let bytes):
             return uploads.stage(id, part: part, bytes).map { .failed($0) } ?? .done

@@ -19,12 +19,21 @@ extension GroupMachine {
     private static let sharingFormat: UInt32 = 5
     /// With holds, and only if there are some. Its share table may be empty.
     private static let holdingFormat: UInt32 = 6
+    /// With replaced sessions, and only if there are some. Its share and hold tables may be empty.
+    private static let replacingFormat: UInt32 = 7
     private static let pieceLimit = 64 << 20
+
+    /// The oldest format that holds this machine.
+    private var snapshotFormat: UInt32 {
+        guard let files else { return Self.format }
+        if !files.replaced.isEmpty { return Self.replacingFormat }
+        return !files.holds.isEmpty ? Self.holdingFormat : !files.shares.isEmpty ? Self.sharingFormat : Self.format
+    }
 
     /// Hands out the bytes, one piece after the other.
     package func encodeSnapshot<Failure: Error>(_ write: ([UInt8]) throws(Failure) -> Void) throws(Failure) {
         var head = XDRWriter()
-        let format = files?.holds.isEmpty == false ? Self.holdingFormat : files?.shares.isEmpty == false ? Self.sharingFormat : Self.format
+        let format = snapshotFormat
         head.write(format)
         head.write(files != nil)
         if let files {
@@ -34,7 +43,8 @@ extension GroupMachine {
             head.write(files.clients)
             head.write(files.uploads)
             if format != Self.format { head.write(files.shares) }
-            if format == Self.holdingFormat { head.write(files.holds) }
+            if format >= Self.holdingFormat { head.write(files.holds) }
+            if format == Self.replacingFormat { head.write(files.replaced) }
             // At the end, and only where there are some: who does not know them reads what is without.
             if !files.delegations.isEmpty { head.write(files.delegations) }
         } else {
@@ -76,7 +86,7 @@ extension GroupMachine {
         var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
         let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
-        guard [Self.format, Self.sharingFormat, Self.holdingFormat].contains(format) else { throw unknown }
+        guard (Self.format...Self.replacingFormat).contains(format) else { throw unknown }
         self.init()
         guard try head.bool() else {
             guard format == Self.format else { throw unknown }
@@ -91,8 +101,8 @@ extension GroupMachine {
         let clients: ClientTable = try head.value()
         var uploads: CommitUploads = try head.value()
         let shares: ShareTable = format != Self.format ? try head.value() : ShareTable()
-        var holds: HoldTable = format == Self.holdingFormat ? try head.value() : HoldTable()
-        guard format == Self.holdingFormat ? !holds.isEmpty : shares.isEmpty == (format == Self.format) else { throw unknown }
+        var holds: HoldTable = format >= Self.holdingFormat ? try head.value() : HoldTable()
+        let replaced: ReplacedSessions = format == Self.replacingFormat ? try head.value() : ReplacedSessions()
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
         try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }
@@ -103,6 +113,8 @@ extension GroupMachine {
             filesystem: filesystem, namespace: try decoder.finish(), locks: locks, nfsClients: nfsClients, delegations: delegations,
             shares: shares, clients: clients, uploads: uploads)
         files?.holds = holds
+        files?.replaced = replaced
+        guard format == snapshotFormat else { throw unknown }
         files?.namespace.hold(holds.versions, pruningAt: nil)
     }
 }

@@ -313,7 +313,8 @@ extension NodeState {
         let value: StepValue
         do throws(Interrupt) {
             value = try step(place, &progress) { node, token in
-                let envelope = FilesCommand(stamp: session.stamp, at: node.civil, body: body, fence: session.fence).xdrBytes
+                let origin = node.supports(.mountSteps) ? LoggedSession(node: session.node, session: session.id) : nil
+                let envelope = FilesCommand(stamp: session.stamp, at: node.civil, body: body, fence: session.fence, origin: origin).xdrBytes
                 node.call(session.group, .propose(envelope: envelope), fixed: node.settings.id, token: token)
             }
         } catch {

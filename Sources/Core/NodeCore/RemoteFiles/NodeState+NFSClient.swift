@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import FileServer
 import Primitives
@@ -64,7 +65,16 @@ extension NodeState {
             results = own
             progress.remote.endCheck(attributes)
         }
-        if change, case .failed(let failure)? = results.last { renewIfForgotten(session.group, failure) }
+        if change, case .failed(let failure)? = results.last {
+            renewIfForgotten(session.group, failure)
+            if failure.isReplacement {
+                // A client that still uses the session must learn that it has ended.
+                var effects: [Effect] = []
+                closeSession(session.id, into: &effects)
+                for effect in effects { deferred.append(effect) }
+                throw .failure(failure)
+            }
+        }
         return (results, data)
     }
 
@@ -238,7 +248,7 @@ extension NodeState {
             var status = SessionStatus(
                 session: session.id, filesystem: session.filesystem, version: VersionID(0), latest: VersionID(0), staged: 0,
                 openFiles: UInt32(sessions[session.id]?.nfs?.handles.count ?? 0), readOnly: session.options.readOnly)
-            status.acceptsBatches = acceptsBatches(session)
+            (status.acceptsBatches, status.acceptsMountSteps) = (acceptsBatches(session), supports(.mountSteps))
             return .session(status)
         case .batch(let batch): return try nfsBatch(batch, payload, session, operation, &progress)
         case .readFiles(let paths): return try nfsReadFiles(paths, session, operation, &progress)

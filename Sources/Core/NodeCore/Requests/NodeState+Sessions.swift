@@ -88,13 +88,17 @@ extension NodeState {
         }
     }
 
-    /// The locks of a session that this one takes the place of are given back, in the log: its own node may be gone.
+    /// Releases the locks of the session that this one replaces, and fences its requests. The log does both, because its node may be gone.
     private mutating func endPredecessor(
         _ before: SessionPredecessor, _ filesystem: FilesystemID, _ progress: inout RequestProgress
     ) throws(Interrupt) {
         guard let group = group(of: filesystem) else { return }
         _ = try step(Step(.propose), &progress) { state, token in
-            let envelope = FilesCommand(stamp: nil, at: state.civil, body: .endSession(before.node, before.session)).xdrBytes
+            let fences = state.supports(.mountSteps) && !before.session.isNFSClient && state.settings.mutant != .predecessorNotFenced
+            let body: FilesCommand.Body =
+                fences
+                ? .replaceSession(LoggedSession(node: before.node, session: before.session)) : .endSession(before.node, before.session)
+            let envelope = FilesCommand(stamp: nil, at: state.civil, body: body).xdrBytes
             state.call(group, .propose(envelope: envelope), token: token)
         }
     }
