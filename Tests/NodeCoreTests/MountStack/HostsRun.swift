@@ -9,7 +9,7 @@ import Primitives
 /// One seeded run of several hosts, with deaths of their nodes and mounts. The seed fixes the operations and their order.
 ///
 /// On the volume, one host rewrites files that a reloading mount and a follower hold open, and that mount appends to a log. On the network
-/// file system, two hosts append under a lock until the quota is reached.
+/// file system, two hosts append under a lock until the quota is reached, and a request arrives after its repetition.
 final class HostsRun {
     private struct Violation: Error { let text: String }
 
@@ -61,7 +61,7 @@ final class HostsRun {
         do {
             try await run.readers[0].mount.put([], as: "log")
             try await run.readers[0].mount.commit()
-            try await run.sharers[0].put([], as: "shared")
+            for name in ["shared", "rewritten"] { try await run.sharers[0].put([], as: name) }
             while step < steps {
                 try await run.step()
                 step += 1
@@ -84,6 +84,7 @@ final class HostsRun {
         case 8..<13: try await read(chance.below(2))
         case 13..<15: try await appendToLog()
         case 15: cluster.killRegion()
+        case 16: try await rewriteAfterLateRequest()
         default: try await appendUnderLock()
         }
     }
@@ -171,6 +172,23 @@ final class HostsRun {
     }
 
     // MARK: The network file system
+
+    /// The truncation reaches the node only after the mount has repeated it and gone on.
+    private func rewriteAfterLateRequest() async throws {
+        guard shared.count + 100 <= Self.quota else { return }
+        let (mount, content) = (sharers[0], bytes(upTo: 100))
+        let file = try await mount.open("rewritten", writes: true)
+        cluster.injectOnce(.lateRequest) { if case .setAttributes = $0 { true } else { false } }
+        try await mount.truncate(file, to: 0)
+        try await mount.write(content, at: 0, to: file)
+        try await mount.sync(file)
+        let arrival = cluster.now + .seconds(1)
+        while cluster.now < arrival { try await Task.sleep(for: .milliseconds(5)) }
+        try require(try await sharers[1].get("rewritten") == content, "a late request has undone a synced write")
+        try await mount.truncate(file, to: 0)
+        try await mount.close(file)
+        count("late requests")
+    }
 
     private func appendUnderLock() async throws {
         let index = chance.below(2)

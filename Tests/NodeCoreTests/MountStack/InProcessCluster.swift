@@ -28,7 +28,7 @@ final class InProcessCluster: @unchecked Sendable {
         var caller: CheckedContinuation<Result<(Reply, [UInt8]?), FileFailure>, Never>?
     }
 
-    static let unreachable = FileFailure(.unavailable, operation: "call", object: "node", cause: "the connection broke")
+    static let unreachable = FileFailure(.unavailable, operation: "POST", object: "node", cause: "the connection broke")
 
     let volume: FilesystemID
     let nearNodes: Int

@@ -1,7 +1,13 @@
+import AtollClient
+import FileAPI
 import Foundation
+import NIOCore
 import NodeCore
+import Primitives
 import TestSupport
 import Testing
+
+@testable import FUSEMount
 
 /// Threads on one mount of a volume, with lost replies, node deaths, failed commits, pruning and reloads. See `MountStackRun`.
 @Suite struct MountStackTests {
@@ -31,11 +37,43 @@ import Testing
             #expect(run.violation == nil)
             counts.merge(run.counts, uniquingKeysWith: +)
         }
-        #expect(counts.keys.sorted() == ["mount deaths", "moves", "reads", "refused writes", "reloads", "restarts under a lock"])
+        #expect(
+            counts.keys.sorted() == [
+                "late requests", "mount deaths", "moves", "reads", "refused writes", "reloads", "restarts under a lock",
+            ])
     }
 
-    @Test(arguments: [NodeMutant.changesUnnoticed, .lockNotReclaimed]) func theCheckerOfHostsCatches(_ mutant: NodeMutant) async throws {
+    @Test(arguments: [NodeMutant.changesUnnoticed, .lockNotReclaimed, .predecessorNotFenced]) func theCheckerOfHostsCatches(
+        _ mutant: NodeMutant
+    ) async throws {
         for seed in 1...UInt64(20) where try await HostsRun.run(seed: seed, steps: 60, nodes: 1, mutant: mutant).violation != nil { return }
         Issue.record("20 seeds did not catch it")
+    }
+
+    /// The leader's restart loses the uncommitted writes, and the first attempt to send them again fails too.
+    @Test(arguments: 1...seeds) func concurrentWritesOutlastTheLossOfTheLeader(seed: UInt64) async throws {
+        let cluster = try InProcessCluster(seed: seed)
+        defer { cluster.stop() }
+        let endpoint = try await cluster.endpoint(of: try cluster.createNetworkFileSystem(quota: 1 << 20))
+        let mount = TestMount(endpoint, kind: .nfs)
+        try await mount.put([], as: "file")
+        let (handle, _) = try await endpoint.perform(.open(path: FilePath("file")!, mode: .write), payload: nil).outcome.value.opened()
+        @Sendable func write(_ number: Int) async throws {
+            let record = ByteBuffer(repeating: UInt8(number + 1), count: 100)
+            _ = try await endpoint.perform(.write(handle: handle, offset: UInt64(100 * number)), payload: record)
+        }
+        for number in 0..<4 { try await write(number) }
+        cluster.paused { nodes in
+            nodes.run(for: .seconds(1))
+            nodes.fail(cluster.nearNodes)
+            nodes.restart(cluster.nearNodes)
+        }
+        cluster.injectOnce(.lostReply) { if case .open = $0 { true } else { false } }
+        async let flushed = endpoint.perform(.flush(handle: handle), payload: nil)
+        for number in 4..<40 { try await write(number) }
+        _ = try await flushed
+        _ = try await endpoint.perform(.flush(handle: handle), payload: nil)
+        #expect(try await mount.get("file") == (1...40).flatMap { [UInt8](repeating: $0, count: 100) })
+        await endpoint.end(closes: false)
     }
 }

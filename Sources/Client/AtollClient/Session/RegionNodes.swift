@@ -94,7 +94,11 @@ extension RegionNodes.Node: SessionNode {
     package func identity() async throws(FileFailure) -> NodeID { try await probe.status().node }
 
     package func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
-        try await client.openSession(filesystem, options: options, within: within)
+        do throws(FileFailure) { return try await client.openSession(filesystem, options: options, within: within) } catch {
+            // The API refuses a deleted or excluded file system before the node's core does, and under its route's name.
+            guard [.notFound, .notPermitted].contains(error.code) else { throw error }
+            throw FileFailure(error.code, operation: "open session", object: error.object, cause: error.cause, hint: error.hint)
+        }
     }
 
     package func close(_ session: SessionID) async { try? await client.closeSession(session, isPatient: false, within: .seconds(5)) }
@@ -112,7 +116,18 @@ extension RegionNodes.Node: SessionNode {
     }
 
     package func status(of session: SessionID, within: Duration) async throws(FileFailure) -> FileValue {
-        try await probe.perform(.sessionStatus, session: session, within: within).outcome.value
+        let request = Task { try await probe.perform(.sessionStatus, session: session, within: within).outcome.value }
+        // The client's own allowance for the way back is 5 s, which is too long for a short probe.
+        let timer = Task {
+            try await Task.sleep(for: within * 2)
+            request.cancel()
+        }
+        defer { timer.cancel() }
+        do { return try await withTaskCancellationHandler(operation: { try await request.value }, onCancel: { request.cancel() }) } catch {
+            if let failure = error as? FileFailure, !request.isCancelled { throw failure }
+            throw FileFailure(
+                .timedOut, operation: "probe", object: address, cause: "it did not answer in time", hint: "see `atoll status`")
+        }
     }
 
     package func breakOff() { client.breakOff() }

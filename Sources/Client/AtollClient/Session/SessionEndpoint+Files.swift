@@ -6,8 +6,8 @@ import Synchronization
 // Open files: the client's handles, those of the present session, and what a successor needs to open them again.
 
 extension SessionEndpoint {
-    /// An operation with the present session's handle, and how many unflushed writes its file has.
-    func translated(_ operation: FileOperation, _ link: Link) async throws(FileFailure) -> (operation: FileOperation, unflushed: Int) {
+    /// An operation with the present session's handle, and how many writes its file has had.
+    func translated(_ operation: FileOperation, _ link: Link) async throws(FileFailure) -> (operation: FileOperation, writes: Int) {
         guard let handle = operation.handle else {
             // The node fences these by its session's locks, but a successor does not have the lost ones.
             if state.withLock({ state in operation.contentPaths.contains { $0.components.isEmpty && state.hasLostLocks(on: $0.base) } }) {
@@ -20,11 +20,13 @@ extension SessionEndpoint {
         }
         if let failure = try failure(of: file, operation) { throw failure }
         let operation = file.refusal == nil ? operation : operation.abandoning
-        guard file.generation < link.generation, file.failure == nil else {
-            return (operation.with(handle: file.real), file.unflushed.count)
+        let isRewritten = file.needsRewrite && file.isWriting && operation != .close(handle: handle, abandon: true)
+        guard file.generation < link.generation || isRewritten, file.failure == nil else {
+            return (operation.with(handle: file.real), file.writeCount)
         }
-        try await reopen(handle, link)
-        return state.withLock { (operation.with(handle: $0.files[handle]?.real ?? file.real), $0.files[handle]?.unflushed.count ?? 0) }
+        try await renewHandle(handle, of: file.object, link, operation)
+        let renewed = state.withLock { $0.files[handle] } ?? file
+        return (operation.with(handle: renewed.real), renewed.writeCount)
     }
 
     /// A file whose session was lost, and could not be put in place again; or under a lock that was.
@@ -48,11 +50,18 @@ extension SessionEndpoint {
 
     // MARK: What was done
 
-    /// `unflushed` writes were there when it was sent. Nil where another session, which knows nothing of it, has taken the
-    /// place of the one that did it.
-    func note(_ operation: FileOperation, _ payload: ByteBuffer?, _ value: FileValue, _ unflushed: Int, _ link: Link) -> FileValue? {
+    /// `sent` has the session's handle that it used, and its file's `writeCount` then. Nil if that session or handle has been replaced:
+    /// the new one knows nothing of it.
+    func note(
+        _ operation: FileOperation, _ payload: ByteBuffer?, _ value: FileValue, _ sent: (handle: HandleID?, writes: Int), _ link: Link
+    )
+        -> FileValue?
+    {
         state.withLock { state in
             guard state.isPresent(link) || !isVolume && !operation.isOfSession(value) else { return nil }
+            if operation.storesWrites, let file = operation.handle.flatMap({ state.files[$0] }), file.isSuperseded(sent.handle) {
+                return nil
+            }
             switch (operation, value) {
             case (.open(let path, let mode), .opened(let real, let attributes)):
                 // A file of an earlier view has a number of its own, which a successor learns from the next checkpoint.
@@ -64,7 +73,8 @@ extension SessionEndpoint {
                 guard let payload else { break }
                 state.files[handle]?.unflushed.append(KeptWrite(offset: offset, bytes: payload))
                 state.files[handle]?.unflushedBytes += payload.readableBytes
-            case (.flush(let handle), _), (.sync(let handle), _): _ = state.takeUnflushed(handle, unflushed)
+            case (.flush(let handle), _), (.sync(let handle), _):
+                _ = state.takeUnflushed(handle, sent.writes - (state.files[handle]?.flushedCount ?? 0))
             case (.close(let handle, _), _): state.forget(handle)
             case (.lock(let handle, let range, let exclusive, _), _):
                 state.files[handle]?.unlocked(range)
@@ -93,17 +103,6 @@ extension SessionEndpoint {
     static func isTooMuch(_ bytes: Int, among all: some Sequence<Int>) -> Bool {
         let (sum, count) = all.reduce((0, 0)) { ($0.0 + $1, $0.1 + ($1 > 0 ? 1 : 0)) }
         return bytes > min(unflushedLimit, unflushedLimitOfAll / max(1, count)) || sum > unflushedLimitOfAll
-    }
-
-    /// A server that lost writes which were not committed, or a commit whose answer was lost: all is written again through
-    /// another handle (RFC 8881 §18.3.4).
-    func canWriteAgain(_ handle: HandleID, _ link: Link) async -> Bool {
-        guard let file = state.withLock({ $0.files[handle] }), file.writes, !file.unflushed.isEmpty, file.failure == nil else {
-            return false
-        }
-        // That failure is the mount's own, and would be the same each time.
-        guard !state.withLock({ $0.hasLostLocks(on: file.object) }) else { return false }
-        return (try? await reopen(handle, link)) != nil
     }
 }
 
@@ -145,8 +144,23 @@ extension SessionEndpoint.State {
         guard let file = files[handle], count > 0 else { return [] }
         let done = Array(file.unflushed.prefix(count))
         files[handle]?.unflushed.removeFirst(done.count)
+        files[handle]?.flushedCount += done.count
         files[handle]?.unflushedBytes -= done.reduce(0) { $0 + $1.length }
         return done
+    }
+
+    /// Network file systems: whether a failed operation is to be repeated through a new handle. A new leader lacks the writes that were not
+    /// committed, and the node's handle keeps failing after that (RFC 8881 §18.3.4). `used` is nil if renewing the handle has failed.
+    mutating func rewrites(after failure: FileFailure, of operation: FileOperation, through used: HandleID?, waits: Bool) -> Bool {
+        guard let handle = operation.handle, let file = files[handle], file.isWriting, !file.hasLostWrites, !hasLostLocks(on: file.object),
+            !failure.isLockLoss
+        else { return false }
+        if let used, file.isSuperseded(used), !failure.isTransient { return true }
+        guard operation.storesWrites || !file.unflushed.isEmpty else { return false }
+        // A write that timed out behind the node's reply also fails its handle for good. The caller checks the node before it repeats that.
+        let isUndecided = [.unavailable, .timedOut].contains(failure.code) && waits && file.locks.isEmpty
+        if used == file.real, failure.code == .ioError || isUndecided { files[handle]?.needsRewrite = true }
+        return failure.code == .ioError
     }
 
     /// Another session is told nothing of what was refused; and a close that was has closed the file all the same.
@@ -170,6 +184,11 @@ extension SessionEndpoint.State {
 
 extension SessionEndpoint.OpenFile {
     private func end(_ range: LockRange) -> UInt64 { range.length > .max - range.start ? .max : range.start + range.length }
+
+    var writeCount: Int { flushedCount + unflushed.count }
+
+    /// Whether the session's handle `used` is no longer the one that stores its writes.
+    func isSuperseded(_ used: HandleID?) -> Bool { needsRewrite || used != real }
 
     /// Whether it can still store writes.
     var isWriting: Bool { writes && failure == nil && refusal == nil }

@@ -13,18 +13,17 @@ extension SessionEndpoint {
     enum Liveness { case serves, hasEnded, isSilent }
 
     static let heartbeat = Duration.seconds(5)
-    /// Unanswered, one after the other, until a node counts as gone; a connection that breaks tells it at once.
-    private static let beatsMissed = 2
 
     /// The session is asked about itself: that costs no way to another node.
-    func isAlive(_ link: Link) async -> Liveness {
-
+    func isAlive(_ link: Link, within limit: Duration = .seconds(4)) async -> Liveness {
         do throws(FileFailure) {
-            let value = try await link.node.status(of: link.session, within: .seconds(4))
+            let value = try await link.node.status(of: link.session, within: limit)
             state.withLock { state in
                 guard state.link.generation == link.generation else { return }
                 state.contact = .now
-                guard isVolume, case .session(let status) = value, !state.volume.isMoving else { return }
+                guard case .session(let status) = value else { return }
+                state.fencesPredecessors = !isVolume && status.acceptsMountSteps
+                guard isVolume, !state.volume.isMoving else { return }
                 state.volume.follow(status)
                 if status.wantsCheckpoint { state.volume.wantsCheckpoint = true }
             }
@@ -39,23 +38,21 @@ extension SessionEndpoint {
     /// The node ends sessions that nobody uses; and whoever waits for it shall not wait for one that is gone.
     package func keepAlive() async {
         async let _ = keepCheckpoint()
-        var missed = 0
+        var silentSince: ContinuousClock.Instant?
         var beats = 0
         while !Task.isCancelled {
-            let link = link
+            let (link, asked) = (link, ContinuousClock.now)
             switch await isAlive(link) {
             case .serves:
-                missed = 0
+                silentSince = nil
                 closeWhatWasLeft()
                 if beats % 3 == 0 { await nodes.learn(from: link.node.address) }
                 beats += 1
             case .hasEnded: lose(link)
             case .isSilent:
-                missed += 1
-                if missed >= Self.beatsMissed {
-                    lose(link)
-                    missed = 0
-                }
+                // One request that timed out is enough, so that a successor reclaims the locks well within their lease.
+                let since = silentSince.take() ?? asked
+                if .now - since >= Self.heartbeat { lose(link) } else { silentSince = since }
             }
             try? await Task.sleep(for: Self.heartbeat)
         }
@@ -89,12 +86,14 @@ extension SessionEndpoint {
         delegate.log("the node at \(lost.node.address) no longer serves this mount")
         var pause = Duration.milliseconds(50)
         while state.withLock({ $0.end == nil }) {
-            let present = await isAlive(lost)
-            if present == .serves {
+            let others = nodes.candidates.filter { $0.address != lost.node.address }
+            let present = await isAlive(lost, within: others.isEmpty ? .seconds(4) : .seconds(1))
+            // A node that is back may yet apply the requests that were broken off, so it gets a new session too if that fences them.
+            if present == .serves, !state.withLock({ $0.fencesPredecessors }) {
                 state.withLock { $0.isRecovering = false }
                 return delegate.log("the node at \(lost.node.address) is back; the session is intact")
             }
-            for node in nodes.candidates {
+            for node in present == .isSilent ? others + [lost.node] : nodes.candidates {
                 do throws(FileFailure) {
                     try await takeOver(by: node, from: lost, wasEnded: present == .hasEnded)
                     return
@@ -116,6 +115,16 @@ extension SessionEndpoint {
             try? await Task.sleep(for: pause)
             pause = min(pause * 2, .seconds(2))
         }
+    }
+
+    /// Whether a node confirms that the file system no longer exists.
+    package func isDeleted() async -> Bool {
+        if state.withLock({ $0.end?.code == .stale }) { return true }
+        let node = link.node
+        do throws(FileFailure) { await node.close(try await node.open(filesystem, options: options, within: .seconds(5))) } catch {
+            return [.notFound, .stale].contains(error.code) && error.operation == "open session"
+        }
+        return false
     }
 
     private func takeOver(by node: any SessionNode, from lost: Link, wasEnded: Bool) async throws(FileFailure) {

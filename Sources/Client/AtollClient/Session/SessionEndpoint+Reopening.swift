@@ -86,9 +86,28 @@ extension SessionEndpoint {
             _ = try await link.node.perform(operation, session: link.session, payload: write.bytes(), within: .seconds(60))
         }
         state.withLock { state in
+            // A successor may have reopened it meanwhile.
+            guard state.files[handle]?.generation ?? .max <= link.generation else { return }
             state.files[handle]?.real = real
             state.files[handle]?.generation = link.generation
+            state.files[handle]?.needsRewrite = false
         }
+    }
+
+    /// Gives the file a handle of the present session that has all its unflushed writes. Concurrent callers share one.
+    func renewHandle(_ handle: HandleID, of object: InodeID, _ link: Link, _ operation: FileOperation) async throws(FileFailure) {
+        guard let turn = await renewals.enter(.file(object)) else { throw Self.cancelled(operation) }
+        defer { renewals.leave(turn) }
+        let (file, isPresent) = state.withLock { ($0.files[handle], $0.isPresent(link)) }
+        guard isPresent else { throw Self.cancelled(operation) }
+        guard let file, file.generation < link.generation || file.needsRewrite else { return }
+        if file.generation == link.generation, file.locks.isEmpty {
+            // The node first ends the old handle's requests, so none of them is applied after the new handle's.
+            do throws(FileFailure) { _ = try await call(.close(handle: file.real, abandon: true), nil, link, nil) } catch {
+                guard !error.isTransient else { throw error }
+            }
+        }
+        try await reopen(handle, link)
     }
 
     /// Returns false if the cluster cannot reclaim locks. A lock that has lapsed is noted as lost.
@@ -142,4 +161,10 @@ extension Array {
 extension FileFailure {
     /// Another attempt, perhaps on another node, may succeed.
     var isTransient: Bool { [.unavailable, .timedOut, .overloaded].contains(code) || isOfSession }
+
+    /// The node has no such session: it was idle too long, or the node has restarted.
+    package var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }
+
+    /// The connection has failed. Such a failure names the HTTP method, whereas a node's names its operation.
+    var isUnanswered: Bool { operation == "POST" }
 }

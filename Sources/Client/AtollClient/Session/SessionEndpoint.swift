@@ -50,6 +50,10 @@ package final class SessionEndpoint: MountableSession {
         /// Written and not flushed: what another session has to be told again.
         var unflushed: [KeptWrite] = []
         var unflushedBytes = 0
+        /// How many writes have left `unflushed`.
+        var flushedCount = 0
+        /// The node may have lost writes of `real`, so another handle must send them again.
+        var needsRewrite = false
         var locks: [(range: LockRange, exclusive: Bool)] = []
         /// The owners under which the leader may have these locks: that of the last session, and of successors that failed midway.
         var lockOwners: [LockOwner] = []
@@ -80,6 +84,8 @@ package final class SessionEndpoint: MountableSession {
         var leftOpen: [HandleID] = []
         /// Sessions of a failover in progress whose locks have yet to be ended.
         var predecessors: [SessionPredecessor] = []
+        /// Network file systems: the cluster refuses a session's late requests once it has a successor.
+        var fencesPredecessors = false
         var volume = VolumeState()
     }
 
@@ -100,6 +106,7 @@ package final class SessionEndpoint: MountableSession {
     let journalFile: JournalFile?
     let state: Mutex<State>
     let turns = TurnQueue()
+    let renewals = TurnQueue()
     let delegate: any SessionDelegate
     private let lastTold = Mutex<String?>(nil)
     private let lastFullDiskCause = Mutex<String?>(nil)
@@ -117,6 +124,7 @@ package final class SessionEndpoint: MountableSession {
         self.journalFile = journalFile
         self.delegate = delegate
         var initial = State(link: link)
+        initial.fencesPredecessors = filesystem.kind == .nfs && status.acceptsMountSteps
         if filesystem.kind == .volume {
             initial.volume.follow(status)
             (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
@@ -209,18 +217,20 @@ package final class SessionEndpoint: MountableSession {
             if let lost = state.withLock({ $0.volume.lostView }), !operation.unwrapped.survivesLostView { throw lost }
             if case .close(let handle, _) = operation, isVolume, state.withLock({ $0.forgetIfFailed(handle) }) { return Self.reply(.done) }
             let failure: FileFailure
+            var used: HandleID?
             do throws(FileFailure) {
                 if isUncertain, !operation.mayBeRepeated, let settled = try await settled(operation, object, link, end),
-                    let value = note(operation, nil, settled, 0, link)
+                    let value = note(operation, nil, settled, (nil, 0), link)
                 {
                     return Self.reply(value)
                 }
                 let asked = try await translated(operation, link)
+                used = asked.operation.handle
                 let answer = try await call(asked.operation, payload, link, end)
                 delegate.completed(operation, answer.outcome, node: link.node.address)
                 await awaitMove()
                 try state.withLock { state throws(FileFailure) in try state.requireUnaffected(operation.unwrapped, answer.outcome.value) }
-                if let value = note(operation.unwrapped, payload, answer.outcome.value, asked.unflushed, link) {
+                if let value = note(operation.unwrapped, payload, answer.outcome.value, (used, asked.writes), link) {
                     return (FileOutcome(value: value, cost: answer.outcome.cost, waits: answer.outcome.waits), answer.data)
                 }
                 // The session that did it is no more.
@@ -244,7 +254,9 @@ package final class SessionEndpoint: MountableSession {
                 tell(failure)
                 throw Self.late(operation, failure)
             }
-            guard await mayGoOn(failure, operation, link, &isUncertain) else {
+            var isRepeated = !isVolume && state.withLock { $0.rewrites(after: failure, of: operation, through: used, waits: end == nil) }
+            if !isRepeated { isRepeated = await mayGoOn(failure, operation, link, &isUncertain) }
+            guard isRepeated else {
                 state.withLock { $0.wasRefused(operation, failure) }
                 delegate.refused(operation, failure, node: link.node.address)
                 reportFullDisk(failure)
@@ -271,18 +283,15 @@ package final class SessionEndpoint: MountableSession {
         }
         // Content is had without it.
         if case .extents = operation.unwrapped { return false }
-        if failure.code == .ioError, !failure.isLockLoss, case .nfs = filesystem.kind, let handle = operation.handle,
-            await canWriteAgain(handle, link)
-        {
-            return true
-        }
         switch failure.code {
         case .overloaded: return true
         case .unavailable, .timedOut:
             // Whether it was carried out is not known.
             isUncertain = true
             if state.withLock({ $0.link.generation != link.generation || $0.isRecovering }) { return true }
-            if await isAlive(link) == .serves { return true }
+            // Without the node's own answer, the request may still be applied after its repetition, unless a successor fences it.
+            let needsFence = failure.isUnanswered && !operation.changesNothing && state.withLock { $0.fencesPredecessors }
+            if !needsFence, await isAlive(link) == .serves { return true }
             lose(link)
             return true
         default: return false
@@ -396,11 +405,6 @@ package final class SessionEndpoint: MountableSession {
         }
         if isNew { delegate.log("waits: \(failure)") }
     }
-}
-
-extension FileFailure {
-    /// The node has no such session: it was idle too long, or the node began anew.
-    package var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }
 }
 
 extension FileOperation {
