@@ -233,6 +233,39 @@ def test_an_unmount_that_failed_in_an_outage_can_be_repeated(cluster, volume, fa
     assert volume.published() == expected
 
 
+@pytest.mark.parametrize("role", ["replicated", pytest.param("on_demand", marks=pytest.mark.long)])
+def test_the_changes_of_a_mount_in_an_excluded_region_are_recovered_through_another(cluster, create, role):
+    volume = create("volume", *(["--replicate-to", HOME, "--on-demand", LOCAL] if role == "on_demand" else []))
+    point = volume.mount(*MANUAL)
+    expected = CHANGES["small"](point) | CHANGES["large"](point)
+    cluster.cli("volume", "regions", volume.name, "--replicate-to", HOME, "--on-demand", "none", "--wait")
+    wait_for(lambda: cluster.cli("volume", "ls", volume.name, "--region", LOCAL, check=False).returncode)
+    assert cluster.cli("unmount", point, check=False).returncode == 1
+    assert "through one of its regions" in cluster.cli("unmount", point, check=False).stderr
+    cluster.cli("unmount", volume.mount(*MANUAL, point=point, region=HOME))
+    assert_files(volume.published(), expected)
+
+
+def test_the_journal_of_a_deleted_volume_is_reported_once(cluster, volume, records):
+    point, process = volume.mount_in_foreground(*MANUAL)
+    CHANGES["small"](point)
+    kill(process)
+    cluster.cli("volume", "delete", volume.name, "--yes")
+    wait_for(lambda: cluster.cli("volume", "ls", volume.name, "--region", LOCAL, check=False).returncode)
+    result = cluster.cli("unmount", point, check=False)
+    assert result.returncode == 1 and "has been deleted" in message(result, point)
+    assert list((records / "journals").iterdir()) == []
+
+
+def test_a_mount_says_why_it_has_no_journal(cluster, volume, tmp_path, monkeypatch):
+    for name in ("point", "shared"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "shared").chmod(0o777)
+    monkeypatch.setenv("ATOLL_MOUNT_JOURNALS", str(tmp_path / "shared"))
+    result = cluster.cli("run", "--mount", f"volume/{volume.name}:{tmp_path / 'point'}", "--", "true")
+    assert "may write to it" in result.stderr
+
+
 @pytest.mark.parametrize(("name", "size"), [("log", 0), ("log", 24), ("mount.json", 5)])
 @pytest.mark.long(size=24)
 def test_a_damaged_journal_is_reported_and_kept(cluster, volume, faults, records, name, size):
@@ -242,7 +275,8 @@ def test_a_damaged_journal_is_reported_and_kept(cluster, volume, faults, records
     faults.restart_node()
     (journal,) = (records / "journals").iterdir()
     os.truncate(journal / name, size)
-    assert cluster.cli("unmount", point, check=False).returncode == 1
+    result = cluster.cli("unmount", point, check=False)
+    assert result.returncode == 1 and "repeat this command" not in result.stderr
     assert journal.name in "".join(cluster.cli("doctor", check=False).stdout.split())
     assert (journal / "spool").exists()
     shutil.rmtree(records)

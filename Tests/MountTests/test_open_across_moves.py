@@ -7,12 +7,13 @@ import os
 import random
 import shutil
 import sqlite3
+import subprocess
 
 import pytest
 
 from clusters import wait_for
 from descriptors import READ_CALLS, Locker, assert_all, drop_pages, flags_for, identify, opened_files, outcome, read_all, read_mapping
-from mounts import HOME, MANUAL, files_in, sync
+from mounts import HOME, MANUAL, files_in, prepared, run, sync
 
 OLD = random.randbytes(150_000)
 NEW = {"larger": random.randbytes(300_001), "smaller": random.randbytes(5_000), "same-size": random.randbytes(len(OLD))}
@@ -107,6 +108,42 @@ def test_a_read_write_descriptor_of_a_changed_file_cannot_write(volume):
         os.write(unchanged, b"mine")
     sync(hosts.point)
     assert volume.published() == {**NEW, "unchanged": b"mine" + OLD[4:]}
+
+
+def test_a_commit_names_the_file_whose_mapped_stores_were_dropped(cluster, volume):
+    hosts = Hosts(volume, {"mapped": OLD})
+    with (
+        prepared(cluster, f"volume reload {hosts.point}") as reload,
+        opened_files() as open_file,
+        mmap.mmap(open_file(hosts.point / "mapped", os.O_RDWR), 0) as mapping,
+    ):
+        (hosts.other / "mapped").write_bytes(NEW["larger"])
+        sync(hosts.other)
+        reload()
+        mapping[:4] = b"mine"
+    result = cluster.cli("volume", "commit", hosts.point, check=False)
+    assert result.returncode == 1 and "/mapped" in result.stderr, result
+    assert volume.published() == {"mapped": NEW["larger"]}
+
+
+def test_a_sync_that_moves_the_mount_returns(volume):
+    """The kernel holds the root's lock during its fsync, and needs that lock to invalidate the name `old`."""
+    hosts = Hosts(volume, {"old/file": OLD})
+    point, process = volume.mount_in_foreground(*MANUAL, region=HOME)
+    assert files_in(point) == {"old/file": OLD}
+    (hosts.other / "old").rename(hosts.other / "new")
+    sync(hosts.other)
+    (point / "new").mkdir()
+    (point / "new/mine").write_bytes(b"mine")
+    with subprocess.Popen(["sync", point]) as syncing:
+        try:
+            assert syncing.wait(30) == 0
+        except subprocess.TimeoutExpired:
+            # This aborts the connection, which ends the call.
+            run("umount", "--force", "--lazy", point)
+            process.kill()
+            raise
+    wait_for(lambda: outcome(files_in, point) == {"new/file": OLD, "new/mine": b"mine"})
 
 
 def test_a_write_only_descriptor_continues_on_the_new_version(volume):

@@ -123,6 +123,9 @@ package struct Commits: Sendable {
     /// Whether changes were acknowledged that the session does not have.
     package var hasUnsentChanges: Bool { files.writer.hasUnsent || files.calls.volume?.hasQueuedChanges == true }
 
+    /// Why acknowledged bytes were dropped, if no commit has reported that. For a mount whose last commit has failed.
+    package func takeWriteError() -> FileFailure? { inodes.with { $0.takeLoss() }?.failure }
+
     private var hasStaged: Bool { stages && (session.snapshot.hasStaged || session.snapshot.hasLoss) }
 
     /// The closes in progress that still have something to write or to remove. The others need nothing from an unreachable region.
@@ -147,14 +150,13 @@ package struct Commits: Sendable {
         await gate.close()
         for flight in closesWithWork { await flight.wait() }
         if hasWork { try await flushAll() }
-        let loss = inodes.with { $0.takeLoss() }
         // The kernel reports no more closes once the mount is gone (`fuse_abort_conn`).
         let hidden = inodes.with { table in table.opens.files.filter { table[$0.value.node]?.hidden != nil }.map(\.key) }
         await hidden.forEach(atOnce: Self.closedAtOnce) { await files.release($0) }
         // A commit that left out open files has not published what they have flushed since.
         let isOpen = inodes.with { $0.opens.files.values.contains(where: \.hasWritten) }
         let receipt = hasStaged || isOpen ? try await publish(CommitOptions(message: "unmount"), within: nil) : nil
-        if let loss { if loss.wasReturned { warn(loss.failure) } else { throw loss.failure } }
+        if let loss = inodes.with({ $0.takeLoss() }) { if loss.wasReturned { warn(loss.failure) } else { throw loss.failure } }
         return receipt
     }
 }

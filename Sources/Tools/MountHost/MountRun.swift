@@ -308,18 +308,31 @@ package struct MountRun: Sendable {
                 Terminal.error("\(conflicts.count) conflicts: see `atoll volume conflicts`")
             }
         } catch {
-            let failure = (error as? FileFailure).map { CommandFailure($0, "commit at the end of the mount") }
+            let failure = (error as? FileFailure).map(finalFailure)
+            // ESTALE also reports a file's lost writes after a commit, and a commit that can be repeated.
+            var isFinal = failure?.code == .stale
+            if isFinal, endpoint.snapshot.hasStaged { isFinal = await endpoint.isDeleted() }
             // The next mount would know nothing of it.
-            let loss = endpoint.loss.map { "; before that, \($0.cause)" } ?? ""
-            record.failed((failure?.description ?? "\(error)") + loss, isFinal: failure?.code == .stale)
+            let writeError = served.mount.files.commits.takeWriteError().map { "a write to \($0.object) failed: \($0.cause)" }
+            let loss = (endpoint.loss?.cause ?? writeError).map { "; before that, \($0)" } ?? ""
+            record.failed((failure?.description ?? "\(error)") + loss, isFinal: isFinal)
             await endpoint.leaveJournal(hasUnsent: served.mount.files.commits.hasUnsentChanges)
-            if failure?.code == .stale { served.journal?.remove() }
+            if isFinal { served.journal?.remove() }
             await endpoint.end(closes: false)
+            if let writeError { Terminal.error("warning: \(Terminal.escaped(writeError))") }
             throw failure ?? CommandFailure("mount", point.path, "\(error)")
         }
         served.journal?.remove()
         record.remove()
         await endpoint.end()
+    }
+
+    /// The Python SDK recognises the first words.
+    private func finalFailure(_ error: FileFailure) -> CommandFailure {
+        var failure = CommandFailure(error, "commit at the end of the mount")
+        failure.object = "of \(settings.source)"
+        if error.operation != "commit" { failure.cause = "\(error.operation) \(error.object): \(error.cause)" }
+        return failure
     }
 
     private static func within<Result: Sendable>(_ limit: Duration, _ body: @escaping @Sendable () async throws -> Result) async throws

@@ -39,8 +39,7 @@ final class Inodes: Sendable {
 
     /// What a request is about, for people: a path within the mount, or the node id if it has none.
     func words(_ subject: RequestSubject) -> String {
-        let names = table.withLock { $0.names(subject.number) }
-        guard let names else { return "#\(subject.number)" + (subject.name.map { "/" + String(decoding: $0, as: UTF8.self) } ?? "") }
-        return "/" + (names + (subject.name.map { [$0] } ?? [])).map { String(decoding: $0, as: UTF8.self) }.joined(separator: "/")
+        let path = table.withLock { $0.path(subject.number) } ?? "#\(subject.number)"
+        return subject.name.map { (path == "/" ? "/" : path + "/") + String(decoding: $0, as: UTF8.self) } ?? path
     }
 }

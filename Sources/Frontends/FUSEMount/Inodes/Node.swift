@@ -72,6 +72,8 @@ struct Node {
         var hidden: FilePath?
         /// The file's number in the volume, if the session shows it under another. Locks belong to it.
         var identity: InodeID?
+        /// Its path when it was retired, for error messages.
+        var formerPath: String?
     }
 
     // The fields of one byte come last, where they need no padding.

@@ -230,7 +230,11 @@ extension NodeTable {
     /// with SIGBUS, and a second node would split memory that they share.
     mutating func fail(_ number: UInt64, _ failure: FileFailure, isReported: Bool = false) {
         guard let node = nodes[number], node.opens > 0, node.failure == nil else { return }
-        if !isReported, opens.losses.count < OpenFileTable.lossLimit { opens.losses[number] = OpenFileTable.Loss(failure: failure) }
+        if !isReported, opens.losses.count < OpenFileTable.lossLimit {
+            let object = path(number) ?? failure.object
+            let named = FileFailure(failure.code, operation: "write", object: object, cause: failure.cause, hint: failure.hint)
+            opens.losses[number] = OpenFileTable.Loss(failure: named)
+        }
         if let writer = node.writer { effects.append(.abandon(writer)) }
         update(number) { node in
             (node.use.failure, node.use.writer, node.use.pending) = (failure, nil, nil)

@@ -116,6 +116,11 @@ struct NodeTable {
         return names.reversed()
     }
 
+    /// The path within the mount, for people.
+    func path(_ number: UInt64) -> String? {
+        names(number).map { "/" + $0.map { String(decoding: $0, as: UTF8.self) }.joined(separator: "/") } ?? nodes[number]?.use.formerPath
+    }
+
     /// For the table's own extensions.
     @discardableResult
     mutating func update<Result>(_ number: UInt64, _ body: (inout Node) -> Result) -> Result? {
@@ -293,6 +298,7 @@ struct NodeTable {
     mutating func retire(_ number: UInt64) {
         guard number != Self.root, let node = nodes[number] else { return }
         update(number) { $0.isRetired = true }
+        if node.writer != nil, let path = path(number) { update(number) { $0.use.formerPath = path } }
         if numbers[node.inode] == number { numbers[node.inode] = nil }
     }
 

@@ -23,14 +23,20 @@ struct DeadMount {
         let record = left.record
         if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
         let tokenFile = record.tokenFile.flatMap { MountedVolume.isReadableFile($0) ? $0 : nil }
-        var (outcome, cause) = (Outcome?.none, String?.none)
+        var (outcome, cause, hint) = (Outcome?.none, String?.none, Unmount.recoveryHint)
         for address in [record.address] + (record.neighbours ?? []).filter({ $0 != record.address }) where outcome == nil {
             do {
                 let node = MountedVolume.Node(endpoint: address, tokenFile: tokenFile)
                 outcome = try await Connection.run(node, .region(nil), "unmount") { try await commit(through: $0.client) }
             } catch {
                 cause = cause ?? (error as? FileFailure)?.cause ?? (error as? CommandFailure)?.cause ?? "\(error)"
+                switch (error as? FileFailure)?.code ?? (error as? CommandFailure)?.code {
+                case .corrupt? where left.journal != nil: hint = "to discard them, remove that directory"
+                case .notPermitted?: hint = "to recover them, mount the volume at the same mount point through one of its regions"
+                default: break
+                }
                 if let journal = left.journal, !journal.hasSavedChanges, !journal.hasUnsavedChanges { outcome = Outcome() }
+                if left.journal?.isUsed == true { break }
             }
         }
         guard let outcome else {
@@ -38,7 +44,7 @@ struct DeadMount {
             throw CommandFailure(
                 "unmount", point.path,
                 "unmounted, but the mount process had exited, and its staged changes are still uncommitted \(place): \(cause ?? "")",
-                hint: Unmount.recoveryHint)
+                hint: hint)
         }
         left.journal?.remove()
         if let receipt = outcome.receipt, receipt.changes > 0 {

@@ -42,18 +42,35 @@ package enum MountJournals {
     /// Returns nil, with a warning, if no folder can hold it.
     static func create(for point: MountPoint, spoolLimit: UInt64) -> JournalFile? {
         removeEmpty()
-        for folder in folders where !(folder + "/").hasPrefix(point.path + "/") {
-            try? FileManager.default.createDirectory(
-                atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-            let path = "\(folder)/\(MountRecord.name(point))-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
-            guard isUsable(folder), mkdir(path, 0o700) == 0 else { continue }
-            if let journal = try? JournalFile(at: path, spoolLimit: spoolLimit, checksum: CRC64.checksum) { return journal }
-            try? FileManager.default.removeItem(atPath: path)
+        var refusals: [String] = []
+        for folder in folders {
+            do throws(FileFailure) { return try create(in: folder, for: point, spoolLimit: spoolLimit) } catch {
+                refusals.append("\(folder) (\(error.cause))")
+            }
         }
         Terminal.error(
-            "warning: cannot create a journal in \(Terminal.escaped(folders.joined(separator: " or "))): synced changes are lost if both "
+            "warning: cannot create a journal in \(Terminal.escaped(refusals.joined(separator: " or "))): synced changes are lost if both "
                 + "this mount and its node fail; set ATOLL_MOUNT_JOURNALS to a private directory on a local disk")
         return nil
+    }
+
+    private static func create(in folder: String, for point: MountPoint, spoolLimit: UInt64) throws(FileFailure) -> JournalFile {
+        func refusal(_ cause: String) -> FileFailure { FileFailure(.ioError, operation: "create", object: folder, cause: cause) }
+        guard !(folder + "/").hasPrefix(point.path + "/") else { throw refusal("it is inside the mount") }
+        try? FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        guard LocalFiles.exists(folder) else { throw refusal("it cannot be created") }
+        guard isUsable(folder) else { throw refusal("another user owns it or may write to it, or it is on a FUSE mount") }
+        let path = "\(folder)/\(MountRecord.name(point))-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
+        guard mkdir(path, 0o700) == 0 else { throw refusal(String(cString: strerror(errno))) }
+        do throws(FileFailure) {
+            guard let journal = try JournalFile(at: path, spoolLimit: spoolLimit, checksum: CRC64.checksum) else {
+                throw refusal("its file system has no locks")
+            }
+            return journal
+        } catch {
+            try? FileManager.default.removeItem(atPath: path)
+            throw error
+        }
     }
 
     /// The journals at `point` whose mounts have ended, oldest first. The caller owns them until it releases them.

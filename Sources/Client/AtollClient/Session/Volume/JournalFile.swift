@@ -34,6 +34,8 @@ package final class JournalFile: Sendable {
         var isLinked = false
         var isClosed = false
         var namesCommit = false
+        /// This process has saved to it, so `left` no longer describes the file.
+        var isUsed = false
     }
 
     /// Larger writes go to the spool. That frees their memory, and they are written only once.
@@ -84,6 +86,9 @@ package final class JournalFile: Sendable {
         return (max(bytes.count, header.length) > JournalLog.headerBytes, header.hasUnsavedChanges)
     }
 
+    /// Whether a session of this process has taken it over. Only another process can then rebuild a session from it.
+    package var isUsed: Bool { state.withLock { $0.isUsed } }
+
     /// Whether a recovery would look up the outcome of a commit.
     var namesCommit: Bool { state.withLock { $0.namesCommit } }
 
@@ -118,7 +123,9 @@ package final class JournalFile: Sendable {
     package func rebuildSession(on node: any SessionNode, of filesystem: FilesystemID, options: SessionOptions)
         async throws(FileFailure) -> SessionID?
     {
-        let log = try state.withLock { $0.left }.get()
+        let (left, isUsed) = state.withLock { ($0.left, $0.isUsed) }
+        guard !isUsed else { throw FileFailure(.busy, operation: "recover", object: path, cause: "a session of this process has used it") }
+        let log = try left.get()
         guard !log.checkpoint.isEmpty else { return nil }
         let session = try await node.open(filesystem, options: options, within: .seconds(10))
         // Above every number that the lost session or an earlier recovery has used.
@@ -154,6 +161,7 @@ package final class JournalFile: Sendable {
 
     private func save(_ update: (Position?) -> Update, _ state: inout State) throws(FileFailure) -> Bool {
         guard !state.isClosed else { throw FileFailure(.ioError, operation: "write", object: path, cause: "the mount has ended") }
+        state.isUsed = true
         let wasUnsaved = hasUnsaved.exchange(false, ordering: .relaxed)
         var isUnsaved = true
         defer {
