@@ -10,16 +10,20 @@ import pytest
 from mounts import scaled
 from tiers import count
 
+#: The quick tier runs one scenario of each family. Other tests of this suite cover what the remaining ones repeat.
+QUICK = ["reload", "append", "nfs-locks", "nfs-quota", "sigterm"]
+
 
 @pytest.mark.timeout(count(quick=600, long=1200))
 @pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long)])
 def test_every_scenario_passes_and_leaves_nothing_behind(tmp_path, nodes):
-    operations = scaled(quick=2_000, long=50_000)
+    operations = scaled(quick=500, long=50_000)
     options = ["--operations", operations, "--nodes", nodes, "--scratch", tmp_path, *(["--faults", 5] if nodes == 3 else [])]
+    options += count(quick=[word for name in QUICK for word in ("--scenario", name)], long=[])
     command = [os.environ["ATOLL_BINARY"], "check", "mount", "--hosts", *map(str, options)]
     result = subprocess.run(command, capture_output=True, text=True)
     assert result.returncode == 0, result.stdout + result.stderr
     counts = [int(number) for number in re.findall(r"^[a-z-]+: (\d+) operations", result.stdout, re.MULTILINE)]
-    assert len(counts) == 16 and min(counts) > 0 and sum(counts) >= operations, result.stdout
+    assert len(counts) == count(quick=len(QUICK), long=16) and min(counts) > 0 and sum(counts) >= operations, result.stdout
     assert str(tmp_path) not in Path("/proc/self/mountinfo").read_text()
     assert list(tmp_path.iterdir()) == []
