@@ -29,25 +29,24 @@ extension FileOperation {
     }
 }
 
-// Network file systems: what became of an operation whose answer was lost, and which may not be carried out twice. The answer was lost because
-// the node was, or a region is cut off; by now somebody answers. A name that is found as the operation would have left it
-// was left so by it: the objects are told apart by their numbers.
+// Network file systems: the outcome of a name change whose reply was lost, which must not be applied twice. It is decided by the inodes
+// that the names now have. If another client has changed them too, the outcome is unknown and the operation fails.
 
 extension SessionEndpoint {
-    /// What the operation gave, where it has been carried out; nil where it has not.
+    /// The operation's result if it has been applied, and nil if it has not.
     func settled(_ operation: FileOperation, _ object: InodeID?, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure)
         -> FileValue?
     {
         switch operation {
         case .remove(let path, _):
             guard let now = try await look(path, link, end) else { return .done }
-            return object == nil || now.inode == object ? nil : .done
+            guard object == nil || now.inode == object else { throw unknownOutcome(operation) }
+            return nil
         case .rename(let from, let to, _), .exchange(let from, let to):
-            guard let object, let now = try await look(to, link, end) else { return nil }
-            if now.inode == object { return .done }
-            // Somebody has replaced it since, if it is not where it was any more.
-            if case .exchange = operation { return nil }
-            return try await look(from, link, end)?.inode == object ? nil : .done
+            guard let object else { return nil }
+            if try await look(to, link, end)?.inode == object { return .done }
+            guard try await look(from, link, end)?.inode == object else { throw unknownOutcome(operation) }
+            return nil
         case .link(let existing, let new):
             guard existing.components.isEmpty, let now = try await look(new, link, end), now.inode == existing.base else { return nil }
             return .attributes(now)
@@ -58,6 +57,14 @@ extension SessionEndpoint {
             return .attributes(now)
         default: return nil
         }
+    }
+
+    private func unknownOutcome(_ operation: FileOperation) -> FileFailure {
+        let failure = FileFailure(
+            .ioError, operation: operation.name, object: operation.object,
+            cause: "its reply was lost, and another client has changed the same name", hint: "check whether it was applied")
+        delegate.log("warning: \(failure)")
+        return failure
     }
 
     /// Nil where there is nothing.
