@@ -257,6 +257,18 @@ def test_the_journal_of_a_deleted_volume_is_reported_once(cluster, volume, recor
     assert list((records / "journals").iterdir()) == []
 
 
+def test_a_mount_names_the_journal_of_a_mount_point_that_has_moved(cluster, volume, tmp_path):
+    volume.directory = tmp_path / "old"
+    volume.directory.mkdir()
+    point, process = volume.mount_in_foreground(*MANUAL)
+    expected = CHANGES["small"](point)
+    volume.points[-1] = point.parent.rename(tmp_path / "new") / point.name
+    kill(process)
+    assert f"atoll unmount {point}" in cluster.cli("mount", f"volume/{volume.name}", volume.points[-1]).stderr
+    cluster.cli("unmount", point)
+    assert volume.published() == expected
+
+
 def test_a_mount_says_why_it_has_no_journal(cluster, volume, tmp_path, monkeypatch):
     for name in ("point", "shared"):
         (tmp_path / name).mkdir()

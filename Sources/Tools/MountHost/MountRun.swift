@@ -143,7 +143,7 @@ package struct MountRun: Sendable {
         let over = reader(mount)
         do {
             try record.describeJournal()
-            warnAboutAbandonedJournals()
+            warnAboutAbandonedJournals(of: found.id)
             try record.write()
         } catch {
             _ = point.unmount(lazily: true)

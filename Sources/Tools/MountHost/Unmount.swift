@@ -39,7 +39,7 @@ package enum Unmount {
             guard isStale, there.source.hasPrefix("volume/"), !there.isReadOnly else { return }
             throw CommandFailure(
                 "unmount", point.path, "unmounted, but this user has no record of the mount here, so its staged changes are uncommitted",
-                hint: "run `atoll unmount` as its user and in its mount namespace to commit them")
+                hint: "run `atoll unmount` as its user, in its mount namespace and at its original path, which `atoll doctor` shows")
         }
         try await finish(point, record, lazy: lazy)
     }

@@ -23,35 +23,41 @@ struct DeadMount {
         let record = left.record
         if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
         let tokenFile = record.tokenFile.flatMap { MountedVolume.isReadableFile($0) ? $0 : nil }
-        var (outcome, cause, hint) = (Outcome?.none, String?.none, Unmount.recoveryHint)
+        var (outcome, failure) = (Outcome?.none, CommandFailure?.none)
         for address in [record.address] + (record.neighbours ?? []).filter({ $0 != record.address }) where outcome == nil {
             do {
                 let node = MountedVolume.Node(endpoint: address, tokenFile: tokenFile)
                 outcome = try await Connection.run(node, .region(nil), "unmount") { try await commit(through: $0.client) }
             } catch {
-                cause = cause ?? (error as? FileFailure)?.cause ?? (error as? CommandFailure)?.cause ?? "\(error)"
-                switch (error as? FileFailure)?.code ?? (error as? CommandFailure)?.code {
-                case .corrupt? where left.journal != nil: hint = "to discard them, remove that directory"
-                case .notPermitted?: hint = "to recover them, mount the volume at the same mount point through one of its regions"
-                default: break
-                }
+                let hasReachedCommit = left.journal?.isUsed == true
+                if failure == nil || hasReachedCommit { failure = self.failure(error, hasReachedCommit: hasReachedCommit) }
                 if let journal = left.journal, !journal.hasSavedChanges, !journal.hasUnsavedChanges { outcome = Outcome() }
-                if left.journal?.isUsed == true { break }
+                if hasReachedCommit { break }
             }
         }
-        guard let outcome else {
-            let place = left.journal.map { "in \($0.path)" } ?? "on the node at \(record.address)"
-            throw CommandFailure(
-                "unmount", point.path,
-                "unmounted, but the mount process had exited, and its staged changes are still uncommitted \(place): \(cause ?? "")",
-                hint: hint)
-        }
+        guard let outcome else { throw failure ?? CommandFailure("unmount", point.path, "its record names no node") }
         left.journal?.remove()
         if let receipt = outcome.receipt, receipt.changes > 0 {
             Terminal.error("committed what the mount process had staged before it exited, as \(receipt.version)")
             if !receipt.conflicts.isEmpty { Terminal.error("\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`") }
         }
         return outcome.loss
+    }
+
+    private func failure(_ error: any Error, hasReachedCommit: Bool) -> CommandFailure {
+        let failure = (error as? FileFailure).map { CommandFailure($0) } ?? (error as? CommandFailure) ?? CommandFailure("", "", "\(error)")
+        var (state, hint) = ("are still uncommitted", Unmount.recoveryHint)
+        switch failure.code {
+        case .timedOut?, .unavailable?: if hasReachedCommit { state = "may or may not be committed, and stay" }
+        case .corrupt?, .ioError?: if left.journal != nil, !hasReachedCommit { hint = "to discard them, remove that directory" }
+        case .notPermitted?: hint = "to recover them, mount the volume at the same mount point through one of its regions"
+        default: break
+        }
+        let place = left.journal.map { "in \($0.path)" } ?? "on the node at \(left.record.address)"
+        return CommandFailure(
+            "unmount", point.path,
+            "unmounted, but the mount process had exited, and its staged changes \(state) \(place): \(failure.cause)",
+            hint: hint)
     }
 
     private func commit(through client: APIClient) async throws(FileFailure) -> Outcome {

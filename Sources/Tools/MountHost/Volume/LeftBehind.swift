@@ -37,7 +37,7 @@ extension MountRun {
     }
 
     /// Call once this mount has described its own journal.
-    func warnAboutAbandonedJournals() {
+    func warnAboutAbandonedJournals(of filesystem: FilesystemID) {
         for path in MountJournals.unidentified(at: point) {
             Terminal.error("warning: cannot recover the changes in \(Terminal.escaped(path)): \(MountJournals.recordName) is damaged")
         }
@@ -45,6 +45,13 @@ extension MountRun {
             Terminal.error(
                 "warning: an earlier mount of \(Terminal.escaped(journal.source)) here has left uncommitted changes; "
                     + "`atoll unmount` of this mount point publishes them")
+        }
+        // A parent of that mount point may have been renamed, so that it is this one.
+        for journal in MountJournals.abandoned()
+        where journal.filesystem == filesystem.description && journal.mountPoint != point.path && !LocalFiles.exists(journal.mountPoint) {
+            Terminal.error(
+                "warning: an earlier mount of \(Terminal.escaped(journal.source)) has left uncommitted changes; "
+                    + "`atoll unmount \(Terminal.escaped(journal.mountPoint))` publishes them")
         }
     }
 
