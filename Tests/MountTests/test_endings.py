@@ -265,7 +265,7 @@ def test_a_mount_names_the_journal_of_a_mount_point_that_has_moved(cluster, volu
     volume.points[-1] = point.parent.rename(tmp_path / "new") / point.name
     kill(process)
     assert f"atoll unmount {point}" in cluster.cli("mount", f"volume/{volume.name}", volume.points[-1]).stderr
-    cluster.cli("unmount", point)
+    cluster.cli("unmount", f"{point.parent}/./{point.name}/")
     assert volume.published() == expected
 
 

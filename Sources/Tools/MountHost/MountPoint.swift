@@ -12,22 +12,20 @@ package struct MountPoint: Sendable {
     /// The type that the kernel shows of mounts of this program.
     static let type = "fuse.atoll"
 
-    /// A place that can not be looked at, for it is stale, keeps its name.
+    /// The components that cannot be resolved, because they are stale or missing, keep their names.
     package init(_ text: String) {
-        let absolute = LocalFiles.absolute(text)
-        let folder = (absolute as NSString).deletingLastPathComponent
-        guard let resolved = realpath(absolute, nil) else {
-            guard let parent = realpath(folder, nil) else {
-                path = absolute
-                return
+        var components = LocalFiles.absolute(text).components(separatedBy: "/").filter { !["", "."].contains($0) }
+        var rest: [String] = []
+        var base = ""
+        while !components.isEmpty {
+            if let resolved = realpath("/" + components.joined(separator: "/"), nil) {
+                base = String(cString: resolved)
+                free(resolved)
+                break
             }
-            defer { free(parent) }
-            let base = String(cString: parent)
-            path = (base == "/" ? "" : base) + "/" + (absolute as NSString).lastPathComponent
-            return
+            rest.insert(components.removeLast(), at: 0)
         }
-        defer { free(resolved) }
-        path = String(cString: resolved)
+        path = rest.isEmpty && base.isEmpty ? "/" : ([base == "/" && !rest.isEmpty ? "" : base] + rest).joined(separator: "/")
     }
 
     /// For a path that is canonical already. It is not accessed, so a mount that hangs cannot block the caller.
