@@ -9,6 +9,7 @@ import random
 
 import pytest
 
+from clusters import wait_for
 from descriptors import PAGE, READ_CALLS, Locker, assert_all, drop_pages, flags_for, identify, opened_files, outcome, read_all
 from mounts import HOME, HOME_NODE, LOCAL, LOCAL_NODE, THIRD
 
@@ -161,3 +162,17 @@ def test_a_lock_gets_the_true_size_after_the_mount_has_moved(share, other, tmp_p
     finally:
         moved.rename(parent)
         share.cluster.cli("unmount", point)
+
+
+def test_the_end_of_an_idle_open_file_catches_up(share, tmp_path):
+    """Neither call makes the kernel request the size."""
+    point, other = share.mount("--attribute-cache", 1), share.mount(region=HOME)
+    (other / "log").write_bytes(b"first ")
+    with opened_files() as open_file:
+        reader, appender = open_file(point / "log", os.O_RDONLY), open_file(point / "log", os.O_WRONLY | os.O_APPEND)
+        copy = open_file(tmp_path / "copy", os.O_WRONLY | os.O_CREAT)
+        with open(other / "log", "ab") as log:
+            log.write(b"other ")
+        wait_for(lambda: os.sendfile(copy, reader, 6, 100) == 6)
+        os.write(appender, b"last")
+    assert share.published() == {"log": b"first other last"}

@@ -64,9 +64,11 @@ package final class MountedFiles: Sendable {
     /// The mount's background work. Runs until it is cancelled.
     package func maintain() async {
         if !options.readOnly { opens.writer.budget.prepare() }
+        let sizes = OpenSizes(calls: calls, inodes: inodes, kernel: kernel, lifetime: .seconds(options.attributeSeconds))
         async let sending: Void = opens.writer.sendInBackground()
         async let flushing: Void = opens.writer.flushInBackground()
-        _ = await (policy.maintain(), sending, flushing)
+        async let sizing: Void? = options.kind == .nfs ? sizes.run() : nil
+        _ = await (policy.maintain(), sending, flushing, sizing)
     }
 
     private func perform(_ effect: NodeTable.Effect) {
