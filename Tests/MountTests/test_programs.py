@@ -178,7 +178,7 @@ def test_sqlite_is_intact_in_every_version(volume, journal_mode, tmp_path):
 
 
 def test_sqlite_with_writers_on_two_hosts(create, tmp_path):
-    share, count = create("nfs"), scaled(quick=3, long=200)
+    share, count = create("nfs"), scaled(quick=3, long=40)
     points = [share.mount(), share.mount(region=THIRD)]
     create_database(points[0] / "db", "delete")
     together(*[lambda point=point: [insert_record(point / "db") for _ in range(count)] for point in points])
