@@ -61,6 +61,7 @@ import Testing
         .mount(.compare([InodeID(2), InodeID(.max)], view: 3)), .mount(.identify(InodeID(.max), view: 3)),
         .sequenced(.mount(.keepingOrphan(.remove(path: odd, recursive: false))), mark), .sequenced(.mount(.dropOrphan(InodeID(7))), mark),
         .mount(.reclaimLock(HandleID(6), range, exclusive: true, former: [LockOwner(node: NodeID(1), session: SessionID(2), owner: 3)])),
+        .mount(.receipt(SessionPredecessor(node: NodeID(.max), session: SessionID(.max)), mark)),
         .batch(
             ChangeBatch(
                 id: 2,

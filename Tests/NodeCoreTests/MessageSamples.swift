@@ -22,8 +22,11 @@ enum MessageSamples {
                 .write(StageKey(session: SessionID(7), handle: HandleID(8)), offset: 3, length: 4, overwrites: true),
                 .setAttributes(InodeID(9), AttributeChanges(mode: 0o600, size: 10)), .endSession,
                 .reclaimLock(InodeID(2), range: LockRange(start: 1, length: 2), exclusive: true, owner: 6, former: [owner]),
+                .marked(mark), .receipt(NodeID(1), SessionID(2), mark),
             ])
     }
+
+    static let mark = SequenceMark(number: 9, floor: 7, time: WallTime(nanoseconds: 5))
 
     static var messages: [Message] {
         let batch = RaftBatch(items: [
@@ -71,6 +74,9 @@ enum MessageSamples {
                 FilesCommand(stamp: stamp, at: WallTime(nanoseconds: 7), body: $0),
                 FilesCommand(
                     stamp: nil, at: WallTime(nanoseconds: 8), body: $0, origin: LoggedSession(node: owner.node, session: owner.session)),
+                FilesCommand(
+                    stamp: stamp, at: WallTime(nanoseconds: 9), body: $0, origin: LoggedSession(node: owner.node, session: owner.session),
+                    mark: mark),
             ]
         }
     }

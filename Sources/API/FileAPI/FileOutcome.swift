@@ -288,6 +288,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var wantsCheckpoint = false
     /// Whether the cluster supports `MountStep`.
     package var acceptsMountSteps = false
+    /// Network file systems: whether the cluster supports sequenced changes and `MountStep.receipt`.
+    package var keepsReceipts = false
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []

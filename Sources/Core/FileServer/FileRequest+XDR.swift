@@ -223,6 +223,14 @@ extension FileRequest: XDRCodable {
             writer.write(UInt32(44))
             writer.write(inode)
             writer.write(owner)
+        case .marked(let mark):
+            writer.write(UInt32(46))
+            writer.write(mark)
+        case .receipt(let node, let session, let mark):
+            writer.write(UInt32(47))
+            writer.write(node)
+            writer.write(session)
+            writer.write(mark)
         case .asClient(let number):
             writer.write(UInt32(40))
             writer.write(number)
@@ -325,6 +333,8 @@ extension FileRequest: XDRCodable {
             for _ in 0..<(try reader.count(limit: 64)) { groups.append(try reader.uint32()) }
             self = .enforce(groups: groups)
         case 44: self = .ifLocked(try reader.value(), owner: try reader.uint64())
+        case 46: self = .marked(try reader.value())
+        case 47: self = .receipt(try reader.value(), try reader.value(), try reader.value())
         case 40: self = .asClient(try reader.uint64())
         case 39: self = .extents(try reader.value(), offset: try reader.uint64(), limit: try reader.uint32())
         case 37: self = .copyRange(source: try reader.value(), target: try reader.value(), try reader.value())

@@ -65,6 +65,11 @@ package enum FileRequest: Hashable, Sendable {
     case asClient(UInt64)
     /// Last in a compound, and without a result: the compound fails unless this owner holds a lock on the file. Requires feature level 7.
     case ifLocked(InodeID, owner: UInt64)
+    /// Last in a compound, or before `ifLocked`, and without a result: the log keeps a receipt for the compound's change. Requires feature
+    /// level 12.
+    case marked(SequenceMark)
+    /// Answered with the result of that session's marked change. Requires feature level 12.
+    case receipt(NodeID, SessionID, SequenceMark)
     /// Ends the locks and stages of a session.
     case endSession
     /// Takes over a lock that one of `former` holds. Requires feature level 11.

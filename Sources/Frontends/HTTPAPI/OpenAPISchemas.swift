@@ -170,7 +170,7 @@ enum OpenAPISchemas {
             "wait_for_closes": {"type": "boolean", "description": "network file systems: closing a file that was read waits for the server, as an NFS client does"},
             "tell_waits": {"type": "boolean", "description": "each outcome includes a latency breakdown in waits"},
             "start_at": {"type": "integer", "description": "volumes: the version at which the session starts (default: latest)"},
-            "succeeds_node": {"type": "integer", "description": "network file systems: with succeeds_session, identifies a previous session whose locks are released when this one opens"},
+            "succeeds_node": {"type": "integer", "description": "network file systems: with succeeds_session, identifies a previous session whose locks are released and whose further changes are refused"},
             "succeeds_session": {"type": "string"},
             "require_local": {"type": "boolean", "description": "reject a network file system in another region"}}},
         "Distance": {"type": "object", "properties": {"from": {"type": "string"}, "region": {"type": "string"},

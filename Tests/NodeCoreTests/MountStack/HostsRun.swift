@@ -9,7 +9,8 @@ import Primitives
 /// One seeded run of several hosts, with deaths of their nodes and mounts. The seed fixes the operations and their order.
 ///
 /// On the volume, one host rewrites files that a reloading mount and a follower hold open, and that mount appends to a log. On the network
-/// file system, two hosts append under a lock until the quota is reached, and a request arrives after its repetition.
+/// file system, two hosts append under a lock until the quota is reached, a request arrives after its repetition, and replies
+/// are lost (see `LostReply`).
 final class HostsRun {
     private struct Violation: Error { let text: String }
 
@@ -77,7 +78,7 @@ final class HostsRun {
     private func bytes(upTo limit: Int) -> [UInt8] { ClusterDriver.bytes(1 + chance.below(limit), seed: chance.next()) }
 
     private func step() async throws {
-        switch chance.below(20) {
+        switch chance.below(22) {
         case 0..<4: try await publish()
         case 4..<6: try await reload()
         case 6..<8: try await follow()
@@ -85,6 +86,7 @@ final class HostsRun {
         case 13..<15: try await appendToLog()
         case 15: cluster.killRegion()
         case 16: try await rewriteAfterLateRequest()
+        case 17..<19: try await loseReply()
         default: try await appendUnderLock()
         }
     }
@@ -172,6 +174,13 @@ final class HostsRun {
     }
 
     // MARK: The network file system
+
+    private func loseReply() async throws {
+        guard shared.count + 100 <= Self.quota else { return }
+        let (kind, killsNodes) = (LostReply.allCases[chance.below(LostReply.allCases.count)], chance.below(2) == 0)
+        if let text = try await kind.check(sharers[0], sharers[1], in: cluster, killsNodes: killsNodes) { throw Violation(text: text) }
+        count("lost replies")
+    }
 
     /// The truncation reaches the node only after the mount has repeated it and gone on.
     private func rewriteAfterLateRequest() async throws {

@@ -15,6 +15,8 @@ final class InProcessCluster: @unchecked Sendable {
         /// The caller gets an error at once; the request still arrives, later.
         case lateRequest
         case lostReply
+        /// The caller waits until `breakConnections` or the node's death. Meanwhile the request is executed, or never arrives.
+        case silence(arrives: Bool)
         /// The node executes the request and dies before it replies.
         case deathAfterExecution
         /// The node dies this long after the request has arrived.
@@ -36,6 +38,7 @@ final class InProcessCluster: @unchecked Sendable {
     private let lock = NSLock()
     private var generator: SeededGenerator
     private var calls: [Call] = []
+    private var silenced: [Call] = []
     private var timeline: [(at: Instant, action: (InProcessCluster) -> Void)] = []
     private var choose: (FileOperation, inout SeededGenerator) -> Fault? = { _, _ in nil }
     private var isStopped = false
@@ -95,6 +98,11 @@ final class InProcessCluster: @unchecked Sendable {
             for node in 0..<nearNodes { kill(node) }
         }
     }
+
+    var hasSilencedCall: Bool { lock.withLock { !silenced.isEmpty } }
+
+    /// Fails the calls to the first region.
+    func breakConnections() { lock.withLock { for node in 0..<nearNodes { failCalls(to: node) } } }
 
     func restart() { lock.withLock { restartsNodes = true } }
 
@@ -156,6 +164,7 @@ final class InProcessCluster: @unchecked Sendable {
         case .deathAfterExecution?:
             kill(node)
             call.caller?.resume(returning: .failure(Self.unreachable))
+        case .silence?: silenced.append(call)
         case .lostReply?: call.caller?.resume(returning: .failure(Self.unreachable))
         default: call.caller?.resume(returning: .success((reply, bytes)))
         }
@@ -178,7 +187,8 @@ final class InProcessCluster: @unchecked Sendable {
     }
 
     private func failCalls(to node: Int) {
-        for call in calls where call.node == node { call.caller?.resume(returning: .failure(Self.unreachable)) }
+        for call in calls + silenced where call.node == node { call.caller?.resume(returning: .failure(Self.unreachable)) }
+        silenced.removeAll { $0.node == node }
         calls.removeAll { $0.node == node }
     }
 
@@ -196,6 +206,7 @@ final class InProcessCluster: @unchecked Sendable {
                 var call = Call(
                     node: node, id: RequestID(host.nextRequest), fault: plain.flatMap { choose($0, &generator) }, caller: caller)
                 host.nextRequest += 1
+                if case .silence(arrives: false)? = call.fault { return silenced.append(call) }
                 var delay = Duration.microseconds(generator.below(500))
                 if case .lateRequest? = call.fault {
                     delay = .milliseconds(generator.below(400))

@@ -39,11 +39,12 @@ import Testing
         }
         #expect(
             counts.keys.sorted() == [
-                "late requests", "mount deaths", "moves", "reads", "refused writes", "reloads", "restarts under a lock",
+                "late requests", "lost replies", "mount deaths", "moves", "reads", "refused writes", "reloads", "restarts under a lock",
             ])
     }
 
-    @Test(arguments: [NodeMutant.changesUnnoticed, .lockNotReclaimed, .predecessorNotFenced]) func theCheckerOfHostsCatches(
+    @Test(arguments: [NodeMutant.changesUnnoticed, .lockNotReclaimed, .predecessorNotFenced, .receiptsIgnored])
+    func theCheckerOfHostsCatches(
         _ mutant: NodeMutant
     ) async throws {
         for seed in 1...UInt64(20) where try await HostsRun.run(seed: seed, steps: 60, nodes: 1, mutant: mutant).violation != nil { return }
@@ -77,9 +78,9 @@ import Testing
         await endpoint.end(closes: false)
     }
 
-    /// Another host has replaced the file, so its inode no longer shows whether the first attempt was applied.
+    /// Below feature level 12. Another host has replaced the file, so its inode no longer shows whether the first attempt was applied.
     @Test(arguments: ["remove", "rename", "exchange"]) func aNameChangeOfUnknownOutcomeFails(change: String) async throws {
-        let cluster = try InProcessCluster(seed: 1)
+        let cluster = try InProcessCluster(seed: 1, older: [0])
         defer { cluster.stop() }
         let share = try cluster.createNetworkFileSystem(quota: 1 << 20)
         let mount = TestMount(try await cluster.endpoint(of: share), kind: .nfs)

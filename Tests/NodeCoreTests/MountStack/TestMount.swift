@@ -97,6 +97,16 @@ struct TestMount: Sendable {
         try await files.opens.close(file.open, owner: 1)
     }
 
+    func closeAndRelease(_ file: File) async throws(FileFailure) {
+        try await files.opens.close(file.open, owner: 1)
+        files.opens.willRelease(file.open)
+        await files.opens.release(file.open)
+    }
+
+    func link(_ name: String, as other: String) async throws(FileFailure) {
+        _ = try await files.names.link(try await lookUp(name), as: Place(parent: NodeTable.root, name: Array(other.utf8)))
+    }
+
     func put(_ bytes: [UInt8], as name: String) async throws(FileFailure) {
         let file = if (try? await stat(name)) == nil { try await create(name) } else { try await open(name, writes: true) }
         if try await stat(name).size > 0 { try await truncate(file, to: 0) }

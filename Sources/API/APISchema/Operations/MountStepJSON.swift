@@ -37,6 +37,11 @@ extension MountStep {
             writer.field("step", "reclaim_lock")
             writer.field("operation", FileOperation.lock(handle: handle, range: range, exclusive: exclusive, wait: false))
             writer.field("value", bytes: list(former))
+        case .receipt(let sender, let mark):
+            writer.field("step", "receipt")
+            writer.field("node", identifier: sender.node.rawValue)
+            writer.field("session", identifier: sender.session.rawValue)
+            mark.writeFields(to: &writer)
         }
         if let operation { writer.field("operation", operation) }
     }
@@ -66,6 +71,9 @@ extension MountStep {
                 throw JSON.invalid("operation", "must be a lock")
             }
             self = .reclaimLock(handle, range, exclusive: exclusive, former: try list())
+        case "receipt":
+            let sender = SessionPredecessor(node: NodeID(try json.identifier("node")), session: SessionID(try json.identifier("session")))
+            self = .receipt(sender, try SequenceMark(json: json))
         default: throw JSON.invalid("step", "unknown step; see docs/formats/wire.md")
         }
     }

@@ -171,6 +171,7 @@ extension SessionStatus {
         acceptsBatches = try json.bool("accepts_batches")
         wantsCheckpoint = try json.bool("wants_checkpoint")
         acceptsMountSteps = try json.bool("accepts_mount_steps")
+        keepsReceipts = try json.bool("keeps_receipts")
         hasRoom = try json.bool("has_room")
     }
 }

@@ -220,6 +220,7 @@ extension SessionStatus: JSONEncodable {
         writer.field("has_room", hasRoom)
         if wantsCheckpoint { writer.field("wants_checkpoint", true) }
         if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
+        if keepsReceipts { writer.field("keeps_receipts", true) }
     }
 }
 

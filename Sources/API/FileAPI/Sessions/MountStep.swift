@@ -1,6 +1,6 @@
 package import Primitives
 
-/// A request that only a mount needs (docs/formats/wire.md#mount-steps). All require feature level 11.
+/// A request that only a mount needs (docs/formats/wire.md#mount-steps). All require feature level 11 or later.
 ///
 /// A *view* is a snapshot of a volume session, numbered by `SessionStatus.reloads`. A kernel keeps using inodes after its session has
 /// moved on, so the node keeps the earlier views that the mount asks for.
@@ -20,6 +20,9 @@ package enum MountStep: Hashable, Sendable {
     case dropOrphan(InodeID)
     /// Network file systems: takes over a lock from one of the owners `former` in one step, so that no other client can get it.
     case reclaimLock(HandleID, LockRange, exclusive: Bool, former: [LockOwner])
+    /// Network file systems: the result of a sequenced change of that session. Fails with `noData` if the change has not been applied,
+    /// which is final once the session has a successor. Requires feature level 12.
+    case receipt(SessionPredecessor, SequenceMark)
 
     /// The most objects or views in one request, and the most former owners.
     package static let (listLimit, ownerLimit) = (1_024, 16)
@@ -28,7 +31,7 @@ package enum MountStep: Hashable, Sendable {
     package var operation: FileOperation? {
         switch self {
         case .inView(_, let operation), .inEarlierView(_, let operation), .keepingOrphan(let operation): operation
-        case .keepViews, .compare, .identify, .dropOrphan, .reclaimLock: nil
+        case .keepViews, .compare, .identify, .dropOrphan, .reclaimLock, .receipt: nil
         }
     }
 
@@ -37,7 +40,7 @@ package enum MountStep: Hashable, Sendable {
         switch self {
         case .inView(_, let operation), .inEarlierView(_, let operation):
             operation.readsView ? nil : "\(operation.name) is not a query of a view"
-        case .keepingOrphan(.remove(_, recursive: false)), .keepingOrphan(.rename), .identify, .dropOrphan: nil
+        case .keepingOrphan(.remove(_, recursive: false)), .keepingOrphan(.rename), .identify, .dropOrphan, .receipt: nil
         case .keepingOrphan(let operation): "\(operation.name) cannot leave an orphan"
         case .keepViews(let views, _): views.count <= Self.listLimit ? nil : "too many views"
         case .compare(let objects, _): objects.count <= Self.listLimit ? nil : "too many objects"
@@ -79,6 +82,16 @@ extension FileOperation {
     package var readsView: Bool {
         switch self {
         case .stat, .list, .open(_, .read), .read, .readFiles, .readLink, .getXattr, .listXattrs, .seek, .extents: true
+        default: false
+        }
+    }
+
+    /// Whether a network file system can keep a receipt for it. Each of these makes at most one change in the log.
+    package var hasReceipt: Bool {
+        switch self {
+        case .make, .makeDirectory, .makeNode, .symlink, .link, .remove, .rename, .exchange, .copy, .setAttributes, .setXattr, .removeXattr,
+            .zeroRange, .allocate, .copyRange, .flush, .sync, .close(_, abandon: false):
+            true
         default: false
         }
     }

@@ -1,7 +1,7 @@
 package import Primitives
 
 /// Identifies one change of a resumable session (docs/internals/mount.md#failover). The node applies it once, at the client's time, so
-/// the same changes give the same state on any node.
+/// the same changes give the same state on any node. On a network file system it identifies the change's receipt.
 package struct SequenceMark: Hashable, Sendable, XDRCodable {
     /// Grows with each change, also across the sessions that succeed each other.
     package var number: UInt64

@@ -29,8 +29,8 @@ extension FileOperation {
     }
 }
 
-// Network file systems: the outcome of a name change whose reply was lost, which must not be applied twice. It is decided by the inodes
-// that the names now have. If another client has changed them too, the outcome is unknown and the operation fails.
+// Network file systems below feature level 12, which keep no receipts: the outcome of a name change whose reply was lost is decided by the
+// inodes that the names now have. If another client has changed them too, the outcome is unknown and the operation fails.
 
 extension SessionEndpoint {
     /// The operation's result if it has been applied, and nil if it has not.
@@ -68,13 +68,13 @@ extension SessionEndpoint {
     }
 
     /// Nil where there is nothing.
-    private func look(_ path: FilePath, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> FileAttributes? {
+    func look(_ path: FilePath, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure) -> FileAttributes? {
         do throws(FileFailure) {
             let value = try await call(.stat(path: path, followLinks: false), nil, link, end).outcome.value
             guard case .attributes(let found) = value else { return nil }
             return found
         } catch {
-            guard error.code == .notFound else { throw error }
+            guard error.code == .notFound || error.code == .stale && path.components.isEmpty else { throw error }
             return nil
         }
     }

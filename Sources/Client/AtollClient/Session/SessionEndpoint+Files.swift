@@ -73,8 +73,7 @@ extension SessionEndpoint {
                 guard let payload else { break }
                 state.files[handle]?.unflushed.append(KeptWrite(offset: offset, bytes: payload))
                 state.files[handle]?.unflushedBytes += payload.readableBytes
-            case (.flush(let handle), _), (.sync(let handle), _):
-                _ = state.takeUnflushed(handle, sent.writes - (state.files[handle]?.flushedCount ?? 0))
+            case (.flush(let handle), _), (.sync(let handle), _): state.didFlush(handle, writes: sent.writes)
             case (.close(let handle, _), _): state.forget(handle)
             case (.lock(let handle, let range, let exclusive, _), _):
                 state.files[handle]?.unlocked(range)
@@ -139,6 +138,9 @@ extension SessionEndpoint.State {
         forget(handle)
         return true
     }
+
+    /// The file's first `writes` writes are stored.
+    mutating func didFlush(_ handle: HandleID, writes: Int) { _ = takeUnflushed(handle, writes - (files[handle]?.flushedCount ?? 0)) }
 
     mutating func takeUnflushed(_ handle: HandleID, _ count: Int) -> [KeptWrite] {
         guard let file = files[handle], count > 0 else { return [] }

@@ -23,6 +23,7 @@ extension SessionEndpoint {
                 state.contact = .now
                 guard case .session(let status) = value else { return }
                 state.fencesPredecessors = !isVolume && status.acceptsMountSteps
+                state.sent.isSupported = status.keepsReceipts
                 guard isVolume, !state.volume.isMoving else { return }
                 state.volume.follow(status)
                 if status.wantsCheckpoint { state.volume.wantsCheckpoint = true }

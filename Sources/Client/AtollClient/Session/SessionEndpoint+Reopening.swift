@@ -22,14 +22,23 @@ extension SessionEndpoint {
         let session = try await node.open(filesystem, options: options, within: .seconds(10))
         let link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
         do throws(FileFailure) {
-            // Locks come first: whether a write may be sent again depends on them.
+            // Writes come last: whether they are sent again depends on the locks, and on the receipts of the replaced sessions.
             var unclaimed: [HandleID] = []
-            for handle in locking where try await reopenOrFail(handle, link) {
-                if try await !reclaimLocks(handle, link) { unclaimed.append(handle) }
+            for handle in locking {
+                try await failingIfRefused(handle) { () async throws(FileFailure) in
+                    guard let real = try await openAgain(handle, link) else { return }
+                    state.withLock { $0.didReopen(handle, as: real, link) }
+                    if try await !reclaimLocks(handle, link) { unclaimed.append(handle) }
+                }
             }
             try await endPredecessors(through: node)
             for handle in unclaimed { try await lockAgain(handle, link, isAllowed: !wasEnded && .now - contact < Self.lockGrace) }
-            for handle in files.keys where !locking.contains(handle) { _ = try await reopenOrFail(handle, link) }
+            for handle in files.keys {
+                try await failingIfRefused(handle) { () async throws(FileFailure) in
+                    guard locking.contains(handle) else { return try await reopen(handle, link) }
+                    if let real = state.withLock({ $0.files[handle]?.real }) { try await resendWrites(of: handle, through: real, link) }
+                }
+            }
         } catch {
             // Closing the session would release the locks that it has reclaimed. The next successor ends it.
             if locking.isEmpty {
@@ -57,9 +66,9 @@ extension SessionEndpoint {
         }
     }
 
-    /// Returns false if the file cannot be opened any more.
-    private func reopenOrFail(_ handle: HandleID, _ link: Link) async throws(FileFailure) -> Bool {
-        do throws(FileFailure) { try await reopen(handle, link) } catch {
+    /// A permanent failure of `step` ends the file, and not the failover.
+    private func failingIfRefused(_ handle: HandleID, _ step: () async throws(FileFailure) -> Void) async throws(FileFailure) {
+        do throws(FileFailure) { try await step() } catch {
             guard !error.isTransient else { throw error }
             let failure = FileFailure(
                 error.code == .notFound || error.code == .stale ? .stale : .ioError, operation: "use", object: "open file",
@@ -69,28 +78,33 @@ extension SessionEndpoint {
                 if state.files[handle]?.locks.isEmpty == false { state.loseLocks(of: handle) }
             }
             delegate.log(failure.description)
-            return false
         }
-        return true
     }
 
-    /// Opens the file by its inode, and resends its unflushed writes unless a lock on it was lost.
+    /// Gives the file a new handle that has its unflushed writes.
     func reopen(_ handle: HandleID, _ link: Link) async throws(FileFailure) {
-        state.withLock { $0.dropWritesUnderLostLocks(handle) }
-        guard let file = state.withLock({ $0.files[handle] }), file.failure == nil else { return }
+        guard let real = try await openAgain(handle, link) else { return }
+        try await resendWrites(of: handle, through: real, link)
+        state.withLock { $0.didReopen(handle, as: real, link) }
+    }
+
+    /// Opens the file by its inode. Nil if it has been closed or has failed.
+    private func openAgain(_ handle: HandleID, _ link: Link) async throws(FileFailure) -> HandleID? {
+        guard let file = state.withLock({ $0.files[handle] }), file.failure == nil else { return nil }
         let operation = FileOperation.open(path: FilePath(base: file.object, components: []), mode: file.writes ? .write : .read)
         let reply = try await link.node.perform(operation, session: link.session, payload: nil, within: .seconds(20))
-        guard case .opened(let real, _) = reply.outcome.value else { return }
+        guard case .opened(let real, _) = reply.outcome.value else { throw Self.unexpectedReply(operation) }
+        return real
+    }
+
+    /// Sends the writes that no flush has stored, unless a lock on the file was lost.
+    private func resendWrites(of handle: HandleID, through real: HandleID, _ link: Link) async throws(FileFailure) {
+        try await dropStoredWrites(of: handle, link)
+        state.withLock { $0.dropWritesUnderLostLocks(handle) }
+        guard let file = state.withLock({ $0.files[handle] }), file.failure == nil else { return }
         for write in file.unflushed {
             let operation = FileOperation.write(handle: real, offset: write.offset)
             _ = try await link.node.perform(operation, session: link.session, payload: write.bytes(), within: .seconds(60))
-        }
-        state.withLock { state in
-            // A successor may have reopened it meanwhile.
-            guard state.files[handle]?.generation ?? .max <= link.generation else { return }
-            state.files[handle]?.real = real
-            state.files[handle]?.generation = link.generation
-            state.files[handle]?.needsRewrite = false
         }
     }
 
@@ -144,6 +158,14 @@ extension SessionEndpoint {
 }
 
 extension SessionEndpoint.State {
+    fileprivate mutating func didReopen(_ handle: HandleID, as real: HandleID, _ link: SessionEndpoint.Link) {
+        // A successor may have reopened it meanwhile.
+        guard files[handle]?.generation ?? .max <= link.generation else { return }
+        files[handle]?.real = real
+        files[handle]?.generation = link.generation
+        files[handle]?.needsRewrite = false
+    }
+
     fileprivate mutating func loseLocks(of handle: HandleID) {
         files[handle]?.hasLostLocks = true
         files[handle]?.locks = []

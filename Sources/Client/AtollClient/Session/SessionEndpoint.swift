@@ -86,6 +86,7 @@ package final class SessionEndpoint: MountableSession {
         var predecessors: [SessionPredecessor] = []
         /// Network file systems: the cluster refuses a session's late requests once it has a successor.
         var fencesPredecessors = false
+        var sent = SentChanges()
         var volume = VolumeState()
     }
 
@@ -108,7 +109,8 @@ package final class SessionEndpoint: MountableSession {
     let turns = TurnQueue()
     let renewals = TurnQueue()
     let delegate: any SessionDelegate
-    private let lastTold = Mutex<String?>(nil)
+    /// When each cause of a wait was last seen, within the last minute.
+    private let recentWaits = Mutex<[String: ContinuousClock.Instant]>([:])
     private let lastFullDiskCause = Mutex<String?>(nil)
 
     /// `status` is that of the session of `link`. If it has staged changes, they are those of a client that has died.
@@ -125,6 +127,7 @@ package final class SessionEndpoint: MountableSession {
         self.delegate = delegate
         var initial = State(link: link)
         initial.fencesPredecessors = filesystem.kind == .nfs && status.acceptsMountSteps
+        initial.sent.isSupported = status.keepsReceipts
         if filesystem.kind == .volume {
             initial.volume.follow(status)
             (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
@@ -212,6 +215,9 @@ package final class SessionEndpoint: MountableSession {
         let end = timeoutPolicy.end
         var pause = Duration.milliseconds(20)
         var (isUncertain, searches) = (false, 0)
+        // The attempts that may have been applied. Only a flush can have several.
+        var attempts: [SentChanges.Change] = []
+        defer { endChanges(&attempts) }
         while true {
             let link = try await present(until: end, operation)
             if let lost = state.withLock({ $0.volume.lostView }), !operation.unwrapped.survivesLostView { throw lost }
@@ -219,14 +225,23 @@ package final class SessionEndpoint: MountableSession {
             let failure: FileFailure
             var used: HandleID?
             do throws(FileFailure) {
-                if isUncertain, !operation.mayBeRepeated, let settled = try await settled(operation, object, link, end),
-                    let value = note(operation, nil, settled, (nil, 0), link)
-                {
+                var applied: FileValue?
+                if let attempt = attempts.last, attempt.flush == nil {
+                    applied = try await result(of: attempt, operation, link, end)
+                    if applied == nil { endChanges(&attempts) }
+                    isUncertain = false
+                } else if isUncertain, !operation.mayBeRepeated {
+                    applied = try await settled(operation, object, link, end)
+                }
+                if let applied {
+                    guard let value = note(operation, nil, applied, (nil, 0), link) else { continue }
                     return Self.reply(value)
                 }
                 let asked = try await translated(operation, link)
                 used = asked.operation.handle
-                let answer = try await call(asked.operation, payload, link, end)
+                let attempt = beginChange(operation, writes: asked.writes, link)
+                if let attempt { attempts.append(attempt) }
+                let answer = try await call(attempt.map { .sequenced(asked.operation, $0.mark) } ?? asked.operation, payload, link, end)
                 delegate.completed(operation, answer.outcome, node: link.node.address)
                 await awaitMove()
                 try state.withLock { state throws(FileFailure) in try state.requireUnaffected(operation.unwrapped, answer.outcome.value) }
@@ -243,6 +258,8 @@ package final class SessionEndpoint: MountableSession {
                 return Self.reply(.done)
             }
             guard !Task.isCancelled else { throw failure }
+            // The node has refused that flush without sending it.
+            if failure.code == .overloaded, used != nil, let attempt = attempts.popLast() { state.withLock { $0.sent.end(attempt) } }
             // A copy may be in transit, so the nodes are searched more than once.
             searches = failure.lacksIntactCopy ? searches + 1 : 0
             if searches == Self.searchLimit {
@@ -255,6 +272,12 @@ package final class SessionEndpoint: MountableSession {
                 throw Self.late(operation, failure)
             }
             var isRepeated = !isVolume && state.withLock { $0.rewrites(after: failure, of: operation, through: used, waits: end == nil) }
+            // Only a replaced session's change is certain not to be applied after its receipt was found missing.
+            if [.unavailable, .timedOut].contains(failure.code), let attempt = attempts.last, attempt.flush == nil,
+                attempt.sender == SessionPredecessor(node: link.nodeID, session: link.session)
+            {
+                lose(link)
+            }
             if !isRepeated { isRepeated = await mayGoOn(failure, operation, link, &isUncertain) }
             guard isRepeated else {
                 state.withLock { $0.wasRefused(operation, failure) }
@@ -313,65 +336,6 @@ package final class SessionEndpoint: MountableSession {
         }
     }
 
-    /// Once, by one node; ended where another takes its place.
-    func call(_ operation: FileOperation, _ payload: ByteBuffer?, _ link: Link, _ end: ContinuousClock.Instant?) async throws(FileFailure)
-        -> FileReply
-    {
-        do throws(FileFailure) {
-            let answer = try await ask(operation, payload, link, end)
-            heard(link)
-            return answer
-        } catch {
-            if ![.unavailable, .timedOut].contains(error.code) { heard(link) }
-            throw error
-        }
-    }
-
-    private func heard(_ link: Link) { state.withLock { if $0.link.generation == link.generation { $0.contact = .now } } }
-
-    /// The client repeats nothing, but waits a little for the way back: the limit is the mount's.
-    private func ask(_ operation: FileOperation, _ payload: ByteBuffer?, _ link: Link, _ end: ContinuousClock.Instant?)
-        async throws(FileFailure) -> FileReply
-    {
-        let left = end.map { max(.milliseconds(1), $0 - .now) }
-        let bound = left ?? (operation.mayBeRepeated ? Self.usual : Self.longest)
-        let slack = left == nil ? Duration.seconds(5) : .milliseconds(500)
-        guard state.withLock({ $0.isPresent(link) }) else { throw Self.cancelled(operation) }
-        // `lose` ends these all at once. A task for each would cost as much as the answer.
-        if let answer = try await link.node.stream(
-            operation, session: link.session, payload: payload, within: bound, slack: slack)
-        {
-            return answer
-        }
-        let work = Task {
-            try await link.node.perform(operation, session: link.session, payload: payload, within: bound)
-        }
-        let number = state.withLock { state in
-            defer { state.next += 1 }
-            state.calls[state.next] = { @Sendable in work.cancel() }
-            if !state.isPresent(link) { work.cancel() }
-            return state.next
-        }
-        let watch = left.map { left in
-            Task {
-                try await Task.sleep(for: left + slack)
-                work.cancel()
-            }
-        }
-        let result = await withTaskCancellationHandler {
-            await work.result
-        } onCancel: {
-            work.cancel()
-        }
-        watch?.cancel()
-        state.withLock { $0.calls[number] = nil }
-        switch result {
-        case .success(let answer): return answer
-        case .failure(let failure as FileFailure): throw failure
-        case .failure: throw Self.cancelled(operation)
-        }
-    }
-
     /// A reply for which no cost is known.
     static func reply(_ value: FileValue) -> FileReply { (FileOutcome(value: value, cost: OperationCost()), nil) }
 
@@ -397,11 +361,11 @@ package final class SessionEndpoint: MountableSession {
         if isNew { delegate.log("warning: \(failure)") }
     }
 
-    /// Once for each cause: a mount that waits says why.
+    /// Logs why the mount waits, once for each cause in an outage.
     func tell(_ failure: FileFailure) {
-        let isNew = lastTold.withLock { last in
-            defer { last = failure.cause }
-            return last != failure.cause
+        let isNew = recentWaits.withLock { seen in
+            seen = seen.filter { .now - $0.value < .seconds(60) }
+            return seen.updateValue(.now, forKey: failure.cause) == nil
         }
         if isNew { delegate.log("waits: \(failure)") }
     }

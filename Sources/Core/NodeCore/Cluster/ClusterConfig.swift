@@ -86,6 +86,8 @@ package enum NodeMutant: Hashable, Sendable {
     case lockNotReclaimed
     /// A session's late requests are applied after its successor's.
     case predecessorNotFenced
+    /// The leader reports every change whose reply was lost as not applied.
+    case receiptsIgnored
     /// Replanning gives every region replicas of a restricted volume.
     case plansIgnoreRegions
     /// A node deletes the chunks of volumes without a replica on it.

@@ -13,6 +13,10 @@ extension FilesCommand: XDRCodable {
             writer.write(UInt32(18))
             writer.write(origin)
         }
+        if let mark {
+            writer.write(UInt32(19))
+            writer.write(mark)
+        }
         if let fence {
             writer.write(UInt32(14))
             writer.write(fence)
@@ -108,9 +112,11 @@ extension FilesCommand: XDRCodable {
         var tag = try reader.uint32()
         let origin: LoggedSession? = tag == 18 ? try reader.value(LoggedSession.self) : nil
         if origin != nil { tag = try reader.uint32() }
+        let mark: SequenceMark? = tag == 19 && origin != nil ? try reader.value(SequenceMark.self) : nil
+        if mark != nil { tag = try reader.uint32() }
         let fence: LockFence? = tag == 14 ? try reader.value(LockFence.self) : nil
         if fence != nil { tag = try reader.uint32() }
-        self.init(stamp: stamp, at: at, body: try Self.body(tagged: tag, from: &reader), fence: fence, origin: origin)
+        self.init(stamp: stamp, at: at, body: try Self.body(tagged: tag, from: &reader), fence: fence, origin: origin, mark: mark)
     }
 
     private static func body(tagged tag: UInt32, from reader: inout XDRReader) throws(XDRError) -> Body {

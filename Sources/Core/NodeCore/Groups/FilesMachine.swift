@@ -51,7 +51,12 @@ package struct FilesCommand: Hashable, Sendable {
     package let fence: LockFence?
     /// The command fails if this session has been replaced. Requires feature level 11.
     package let origin: LoggedSession?
-    package init(stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil, origin: LoggedSession? = nil) {
+    /// The log keeps a receipt for the command under this mark of its `origin`. Requires feature level 12.
+    package let mark: SequenceMark?
+    package init(
+        stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil, origin: LoggedSession? = nil, mark: SequenceMark? = nil
+    ) {
+        self.mark = origin == nil ? nil : mark
         self.fence = fence
         self.origin = origin
         self.stamp = stamp
@@ -82,6 +87,7 @@ package struct FilesMachine: Sendable {
     package internal(set) var uploads = CommitUploads()
     var holds = HoldTable()
     var replaced = ReplacedSessions()
+    var receipts = ChangeReceipts()
     /// What the last entry has done to directories. No part of the state: who proposed it is told.
     private(set) var lastChanges: [ChangeInfo] = []
 
@@ -119,10 +125,10 @@ package struct FilesMachine: Sendable {
         case .failure(let excess): return Self.oversized("apply", "log entry \(index)", excess).xdrBytes
         }
         if !holds.isEmpty, holds.lapse(at: command.at) { namespace.hold(holds.versions, pruningAt: command.at) }
-        guard let stamp = command.stamp else { return try perform(command, adopting: &adopting).xdrBytes }
+        guard let stamp = command.stamp else { return try performOnce(command, adopting: &adopting).xdrBytes }
         switch clients.admit(stamp, index: index, at: command.at) {
         case .fresh:
-            let result = try perform(command, adopting: &adopting)
+            let result = try performOnce(command, adopting: &adopting)
             // It comes again under the same stamp when the delegation that is in its way has ended.
             if case .failed(let failure) = result, failure.isRecall { return result.xdrBytes }
             let bytes = result.xdrBytes

@@ -21,11 +21,14 @@ extension GroupMachine {
     private static let holdingFormat: UInt32 = 6
     /// With replaced sessions, and only if there are some. Its share and hold tables may be empty.
     private static let replacingFormat: UInt32 = 7
+    /// With receipts, and only if there are some. Its other optional tables may be empty.
+    private static let receiptFormat: UInt32 = 8
     private static let pieceLimit = 64 << 20
 
     /// The oldest format that holds this machine.
     private var snapshotFormat: UInt32 {
         guard let files else { return Self.format }
+        if !files.receipts.isEmpty { return Self.receiptFormat }
         if !files.replaced.isEmpty { return Self.replacingFormat }
         return !files.holds.isEmpty ? Self.holdingFormat : !files.shares.isEmpty ? Self.sharingFormat : Self.format
     }
@@ -44,7 +47,8 @@ extension GroupMachine {
             head.write(files.uploads)
             if format != Self.format { head.write(files.shares) }
             if format >= Self.holdingFormat { head.write(files.holds) }
-            if format == Self.replacingFormat { head.write(files.replaced) }
+            if format >= Self.replacingFormat { head.write(files.replaced) }
+            if format >= Self.receiptFormat { head.write(files.receipts) }
             // At the end, and only where there are some: who does not know them reads what is without.
             if !files.delegations.isEmpty { head.write(files.delegations) }
         } else {
@@ -86,7 +90,7 @@ extension GroupMachine {
         var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
         let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
-        guard (Self.format...Self.replacingFormat).contains(format) else { throw unknown }
+        guard (Self.format...Self.receiptFormat).contains(format) else { throw unknown }
         self.init()
         guard try head.bool() else {
             guard format == Self.format else { throw unknown }
@@ -102,7 +106,8 @@ extension GroupMachine {
         var uploads: CommitUploads = try head.value()
         let shares: ShareTable = format != Self.format ? try head.value() : ShareTable()
         var holds: HoldTable = format >= Self.holdingFormat ? try head.value() : HoldTable()
-        let replaced: ReplacedSessions = format == Self.replacingFormat ? try head.value() : ReplacedSessions()
+        let replaced: ReplacedSessions = format >= Self.replacingFormat ? try head.value() : ReplacedSessions()
+        let receipts: ChangeReceipts = format >= Self.receiptFormat ? try head.value() : ChangeReceipts()
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
         try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }
@@ -114,6 +119,7 @@ extension GroupMachine {
             shares: shares, clients: clients, uploads: uploads)
         files?.holds = holds
         files?.replaced = replaced
+        files?.receipts = receipts
         guard format == snapshotFormat else { throw unknown }
         files?.namespace.hold(holds.versions, pruningAt: nil)
     }

@@ -2,11 +2,13 @@ package import FileAPI
 package import Primitives
 
 /// A session of a client node, as the log names it.
-package struct LoggedSession: Hashable, Sendable, XDRCodable {
+package struct LoggedSession: Hashable, Comparable, Sendable, XDRCodable {
     package let node: NodeID
     package let session: SessionID
 
     package init(node: NodeID, session: SessionID) { (self.node, self.session) = (node, session) }
+
+    package static func < (a: LoggedSession, b: LoggedSession) -> Bool { (a.node, a.session) < (b.node, b.session) }
 
     package func encode(to writer: inout XDRWriter) {
         writer.write(node)

@@ -31,7 +31,8 @@ extension NodeState {
             context: SessionContext(
                 id: compound.session, filesystem: compound.filesystem, group: group,
                 options: SessionOptions(userID: compound.userID, groupID: compound.groupID)), stamp: stamp, groups: compound.enforcedGroups,
-            client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests), fence: compound.fence(from: node))
+            client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests), fence: compound.fence(from: node),
+            mark: compound.mark)
         try awaitDelegations(for: compound.requests, of: group, &progress)
         // The log checks the fence of a change. A resent change must get its recorded result.
         if stamp == nil, let fence = session.fence, progress.compound.content(ofRead: 0) == nil,
@@ -39,7 +40,8 @@ extension NodeState {
         {
             throw .failure(fence.failure)
         }
-        while progress.compound.results.count < compound.requests.count - (session.fence == nil ? 0 : 1) {
+        let count = compound.requests.count - (session.fence == nil ? 0 : 1) - (session.mark == nil ? 0 : 1)
+        while progress.compound.results.count < count {
             let number = progress.compound.results.count
             let result: FileResult
             do {
@@ -49,7 +51,9 @@ extension NodeState {
                 if failure.code == .unavailable, progress.compound.isRefusedByRaft || groups[group]?.isLeader != true {
                     throw .failure(failure)
                 }
-                result = .failed(failure)
+                // A check before the proposal can fail because an earlier leader has applied this very change.
+                let recorded = number == count - 1 ? session.mark.flatMap { try? receipt(for: $0, from: session.logged, session) } : nil
+                result = recorded ?? .failed(failure)
             }
             noteUse(compound.requests[number], result, in: group)
             progress.compound.append(result)
@@ -121,7 +125,8 @@ extension NodeState {
             var statistics = try served(session) { (tree) throws(FileFailure) in tree.fileStatistics }
             statistics.maximumBytes = groups[session.group]?.machine.files?.namespace.settings.maximumBytes
             return .statistics(statistics)
-        case .close, .enforce, .asClient, .ifLocked: return .done
+        case .close, .enforce, .asClient, .ifLocked, .marked: return .done
+        case .receipt(let node, let id, let mark): return try receipt(for: mark, from: LoggedSession(node: node, session: id), session)
         case .write(let key, let offset, let length, let overwrites):
             return try serveWrite(key, offset, length, overwrites: overwrites, number: number, session, payload, &progress)
         case .dropStage(let key):
@@ -313,9 +318,11 @@ extension NodeState {
         let value: StepValue
         do throws(Interrupt) {
             value = try step(place, &progress) { node, token in
-                let origin = node.supports(.mountSteps) ? LoggedSession(node: session.node, session: session.id) : nil
-                let envelope = FilesCommand(stamp: session.stamp, at: node.civil, body: body, fence: session.fence, origin: origin).xdrBytes
-                node.call(session.group, .propose(envelope: envelope), fixed: node.settings.id, token: token)
+                // A mark proves the feature level, even if this node's catalog lags.
+                let origin = node.supports(.mountSteps) || session.mark != nil ? session.logged : nil
+                let command = FilesCommand(
+                    stamp: session.stamp, at: node.civil, body: body, fence: session.fence, origin: origin, mark: session.mark)
+                node.call(session.group, .propose(envelope: command.xdrBytes), fixed: node.settings.id, token: token)
             }
         } catch {
             // A leader that hands over takes no proposals though it still leads.
@@ -327,6 +334,10 @@ extension NodeState {
                 FileFailure(.ioError, operation: "change", object: "group \(session.group)", cause: "the reply cannot be decoded"))
         }
         progress.compound.noteChanged(groups.update(session.group) { $0.proposals.takeChanges(of: index) } ?? [])
+        return try reply(for: result, session)
+    }
+
+    func reply(for result: FilesResult, _ session: ServedSession) throws(Interrupt) -> FileResult {
         switch result {
         case .failed(let failure): throw .failure(failure)
         case .attributes(var attributes):
@@ -361,35 +372,5 @@ extension NodeState {
             return try proposeServed(.endSession(session.node, session.id), number, session, &progress)
         default: preconditionFailure("no lock request: \(request)")
         }
-    }
-}
-
-/// The session of a client node for which a compound is executed.
-struct ServedSession {
-    let group: GroupID
-    let node: NodeID
-    let id: SessionID
-    let context: SessionContext
-    var stamp: ClientStamp?
-    /// The groups of the user by whose rights changes are made; nil where they are not checked.
-    let groups: [UInt32]?
-    /// The registered client of the node's NFS server for which it asks.
-    let client: UInt64?
-    /// The file version on which the compound's change is conditional.
-    let expectedFile: FileVersion?
-    /// The lock on which the compound is conditional.
-    let fence: LockFence?
-}
-
-extension Compound {
-    fileprivate var client: UInt64? { if case .asClient(let number)? = requests.first { number } else { nil } }
-
-    fileprivate func fence(from node: NodeID) -> LockFence? {
-        guard case .ifLocked(let inode, let owner)? = requests.last else { return nil }
-        return LockFence(inode: inode, owner: LockOwner(node: node, session: session, owner: owner))
-    }
-
-    fileprivate var enforcedGroups: [UInt32]? {
-        if case .enforce(let groups)? = requests.dropFirst(client == nil ? 0 : 1).first { groups } else { nil }
     }
 }

@@ -52,6 +52,7 @@ extension NodeState {
                 filesystem: session.filesystem, session: session.id, userID: checked?.user.user ?? session.options.userID,
                 groupID: checked?.user.group ?? session.options.groupID,
                 requests: client + (checked?.around(requests) ?? requests))
+            if change, let mark = session.mark { compound.requests.append(.marked(mark)) }
             if let fence { compound.requests.append(.ifLocked(fence.inode, owner: fence.owner.owner)) }
             let stamp = change ? node.makeStamp(session.group) : nil
             if let stamp { node.proposers.track(stamp, of: session.group, until: token) }
@@ -214,6 +215,7 @@ extension NodeState {
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         case .mount(.reclaimLock(let handle, let range, let exclusive, let former)):
             return try nfsReclaimLock(handle, range, exclusive: exclusive, former: former, session, operation, &progress)
+        case .mount(.receipt(let sender, let mark)): return try nfsReceipt(for: mark, from: sender, session, operation, &progress)
         case .unlock(let handle, let range): return try nfsUnlock(handle, range, session, operation, &progress)
         case .testLock(let handle, let range, let exclusive):
             let open = try nfsHandle(handle, session, operation)
@@ -249,6 +251,7 @@ extension NodeState {
                 session: session.id, filesystem: session.filesystem, version: VersionID(0), latest: VersionID(0), staged: 0,
                 openFiles: UInt32(sessions[session.id]?.nfs?.handles.count ?? 0), readOnly: session.options.readOnly)
             (status.acceptsBatches, status.acceptsMountSteps) = (acceptsBatches(session), supports(.mountSteps))
+            status.keepsReceipts = supports(.receipts)
             return .session(status)
         case .batch(let batch): return try nfsBatch(batch, payload, session, operation, &progress)
         case .readFiles(let paths): return try nfsReadFiles(paths, session, operation, &progress)

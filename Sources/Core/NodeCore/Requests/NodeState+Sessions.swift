@@ -39,7 +39,7 @@ struct SessionContext {
     let options: SessionOptions
     /// Of one operation: by whose rights it is carried out, in place of the session's.
     var asker: Credentials?
-    /// Of one change in a resumable session.
+    /// Of one sequenced change.
     var mark: SequenceMark?
     /// Of one query in an earlier view: the tree that it reads.
     var view: NamespaceTree?

@@ -21,6 +21,10 @@ extension NodeState {
             }
             return try perform(operation, session: id, payload: payload, &progress, into: &effects)
         }
+        if sessions.with(id, { $0.nfs != nil }) == true {
+            try requireReceipt(for: operation)
+            return try perform(operation, session: id, payload: payload, &progress, into: &effects)
+        }
         if isResumable == false, case .resume(.restore) = operation { try makeResumable(id, operation) }
         guard sessions.with(id, { $0.resume != nil }) == true else { throw refusal(.invalid, operation, "the session is not resumable") }
         let earlier = sessions.update(id) { $0.resume?.admit(mark, operation) } ?? nil

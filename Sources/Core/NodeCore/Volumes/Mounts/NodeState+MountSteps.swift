@@ -37,6 +37,7 @@ extension NodeState {
             guard supports(.mountSteps) else { throw refusal(.notSupported, operation, "orphans need feature level 11") }
             return try stageOrphanStep(step, session, &progress)
         case .reclaimLock: throw refusal(.notSupported, operation, "volumes do not support locks across hosts")
+        case .receipt: throw refusal(.notSupported, operation, "volumes keep no receipts")
         }
     }
 
