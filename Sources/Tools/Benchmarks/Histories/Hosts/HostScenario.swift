@@ -5,6 +5,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
     case unlinked
     case rewrite, append, replace
     case nfsLocks = "nfs-locks"
+    case claims
     case volumeFull = "volume-full"
     case nfsFull = "nfs-full"
     case volumeQuota = "volume-quota"
@@ -18,7 +19,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
         case .turns, .stale, .volumeLocks, .unlinked: 1
         case .rewrite, .replace: 15
         case .append: 6
-        case .nfsLocks: 6
+        case .nfsLocks, .claims: 6
         case .volumeFull, .nfsFull, .volumeQuota, .nfsQuota: 28
         case .sigterm, .sigkill: 20
         }
@@ -35,6 +36,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
         case .append: try SharingHosts(run).checkAppends()
         case .replace: try SharingHosts(run, homeOptions: ["--attribute-cache", "0"]).checkReplacements()
         case .nfsLocks: try LockedCounter(run).check()
+        case .claims: try JobClaims(run).check()
         case .volumeFull, .nfsFull: try QuotaRounds(run, onVolume: self == .volumeFull, isConstant: true).check()
         case .volumeQuota, .nfsQuota: try QuotaRounds(run, onVolume: self == .volumeQuota, isConstant: false).check()
         case .sigterm: try MountEndings(run).checkTermination()
