@@ -4,7 +4,9 @@ import contextlib
 import os
 import random
 import shutil
+import signal
 import stat
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -219,6 +221,19 @@ def test_a_mount_with_nothing_staged_ends_at_once(cluster, volume, faults, tmp_p
     assert not is_mounted(point)
     assert event == "killed-and-restarted" or process.wait(20) == 0
     assert volume.versions() == versions
+
+
+def test_unmount_says_that_the_mount_process_is_stopped(volume):
+    point, process = volume.mount_in_foreground(*MANUAL)
+    expected = CHANGES["small"](point)
+    process.send_signal(signal.SIGSTOP)
+    with subprocess.Popen([os.environ["ATOLL_BINARY"], "unmount", point], stderr=subprocess.PIPE, text=True) as unmount:
+        try:
+            assert f"kill -CONT {process.pid}" in unmount.stderr.readline()
+        finally:
+            process.send_signal(signal.SIGCONT)
+        assert unmount.wait() == 0, unmount.stderr.read()
+    assert volume.published() == expected
 
 
 @pytest.mark.long

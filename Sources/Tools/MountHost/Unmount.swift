@@ -64,11 +64,14 @@ package enum Unmount {
             record.process.signal(SIGTERM)
         }
         let end = ContinuousClock.now + Self.bound
-        var isTold = false
+        var (isTold, wasStopped) = (false, false)
         while await !record.process.waitUntilGone(.milliseconds(500)) {
             guard .now < end else {
                 throw CommandFailure(
                     "unmount", point.path, "the mount process (\(record.owner.pid)) did not exit within 90 s", hint: "see `atoll status`")
+            }
+            if record.process.state == .paused, !exchange(&wasStopped, with: true) {
+                Terminal.error("the mount process (\(record.owner.pid)) is stopped; `kill -CONT \(record.owner.pid)` lets it finish")
             }
             // One that has nothing left to write only takes its leave.
             guard !isTold, MountRecord.read(point)?.state == "finishing" else { continue }
