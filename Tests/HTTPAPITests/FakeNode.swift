@@ -46,6 +46,8 @@ final class FakeNode: NodeService {
         var opened: [SessionOptions] = []
         var linkRules: [UInt8] = []
         var isUnavailable = 0
+        /// It cannot reach the catalog's leader.
+        var isCutOff = false
         var waits: [NodeStatus.Wait] = []
         /// Bytes of windows being read and written now, and the most there ever were.
         var held = 0
@@ -78,6 +80,9 @@ final class FakeNode: NodeService {
 
     func openSession(_ filesystem: FilesystemID, options: SessionOptions, within: Duration?) async throws(FileFailure) -> SessionID {
         try state.withLock { state throws(FileFailure) in
+            if state.isCutOff, state.catalog.filesystems[filesystem] == nil {
+                throw FileFailure(.timedOut, operation: "open session", object: filesystem.description, cause: "no leader answers")
+            }
             guard state.catalog.filesystems[filesystem]?.isActive ?? false else {
                 throw FileFailure(
                     .notFound, operation: "open session", object: filesystem.description, cause: "there is no such file system")

@@ -8,6 +8,18 @@ import Synchronization
 import Testing
 
 @Suite struct SessionRouteTests {
+    /// A mount deletes its journal when it learns that its volume is gone.
+    @Test(arguments: [FilesystemKind.volume, .nfs], [false, true])
+    func onlyACurrentCatalogDeniesAFilesystem(kind: FilesystemKind, isCutOff: Bool) async throws {
+        try await Fixture.run { fixture in
+            fixture.node.state.withLock { $0.isCutOff = isCutOff }
+            let failure = await #expect(throws: FileFailure.self) {
+                try await fixture.client.openSession(FilesystemID(kind: kind, high: 1, low: 2), within: .seconds(1))
+            }
+            #expect(isCutOff ? [.unavailable, .timedOut].contains(failure?.code) : failure?.code == .notFound)
+        }
+    }
+
     @Test func operations() async throws {
         try await Fixture.run { fixture in
             let client = fixture.client

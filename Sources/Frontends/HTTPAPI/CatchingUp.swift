@@ -30,8 +30,20 @@ extension NodeService {
         return isRecent(known) ? known : await freshCatalog()
     }
 
+    /// A client that learns that its file system is gone discards what it has for it, so a catalog that may be behind must not say so.
     func filesystem(_ id: FilesystemID, _ operation: String) async throws(FileFailure) -> FilesystemRecord {
-        try APIRoutes.find(.id(id), operation, in: await catalog { $0.filesystems[id] != nil })
+        var known = await catalog()
+        if known.filesystems[id] == nil {
+            let failure = await catchUpWithCatalog(within: .seconds(2))
+            known = await catalog()
+            if let failure, known.filesystems[id] == nil {
+                throw FileFailure(
+                    .unavailable, operation: operation, object: id.description,
+                    cause: "this node does not know it, and cannot confirm that its catalog is current: \(failure.cause)",
+                    hint: "see `atoll status`, and try again")
+            }
+        }
+        return try APIRoutes.find(.id(id), operation, in: known)
     }
 
     /// As `session(on:)`, and also finds a version that this node has yet to apply.

@@ -63,12 +63,6 @@ extension APIRoutes {
 
     private func openSession(_ request: APIRequest) async throws -> Response {
         let json = try await request.json(knownFields: Self.sessionFields)
-        // A mount gives up for good if its file system does not exist, so a catalog that may be behind must not say so.
-        if await service.catalog().filesystems[try request.filesystemID()] == nil,
-            let failure = await service.catchUpWithCatalog(within: .seconds(2))
-        {
-            throw failure
-        }
         let record = try await record(request, write: false)
         let version = try await resolve(try json.versionReference("version"), in: record.id, request)
         var options = try SessionOptions(json: json, resolved: version)
