@@ -86,7 +86,7 @@ package enum Unmount {
             throw CommandFailure(
                 "unmount", point.path, "unmounted, but some changes were not committed: \(failure)",
                 hint: record.source.hasPrefix("volume/")
-                    ? recoveryHint
+                    ? (left.isFinal == true ? "they cannot be recovered" : recoveryHint)
                     : "repeat the latest writes; a network file system does not stage changes")
         }
         try await publishLeftovers(at: point, record: left)

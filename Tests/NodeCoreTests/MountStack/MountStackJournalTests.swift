@@ -60,6 +60,29 @@ import Testing
         }
     }
 
+    /// No successor can have the synced files: the mount has recovered them and has no checkpoint yet, or its journal has overflowed.
+    @Test(arguments: [true, false]) func aFailoverThatWouldLoseThemLeavesTheJournal(isRecovered: Bool) async throws {
+        try await run { cluster, first, journal in
+            var mount = first
+            if isRecovered {
+                try journal.crash()
+                await first.endpoint.end(closes: false)
+                cluster.inject { operation, _ in if case .resume(.checkpoint) = operation { .lostReply } else { nil } }
+                mount = TestMount(try await cluster.endpoint(journal: try journal.open()))
+                cluster.inject { _, _ in nil }
+            } else {
+                mount.endpoint.state.withLock { $0.volume.journal.tear("the spool is full") }
+            }
+            cluster.killRegion()
+            let receipt = try? await mount.commit()
+            #expect(receipt == nil)
+            await mount.endpoint.leaveJournal(hasUnsent: false)
+            try journal.crash()
+            let tree = cluster.state(atLeast: try await recover(cluster, mount, journal).commit().version).tree
+            #expect(cluster.content(of: "closed", in: tree) == small && cluster.content(of: "open", in: tree) == large)
+        }
+    }
+
     @Test func anInterruptedSaveIsIgnored() async throws {
         try await run { cluster, mount, journal in
             try journal.crash()

@@ -104,18 +104,24 @@ extension SessionEndpoint {
                         let cause = FileFailure(
                             error.code == .notPermitted ? .notPermitted : .stale, operation: "use", object: "\(filesystem)",
                             cause: error.cause, hint: error.hint)
-                        state.withLock { state in
-                            (state.end, state.isRecovering) = (cause, false)
-                            state.volume.stopCaching()
-                        }
-                        return delegate.log(cause.description)
+                        end(with: cause)
                     }
+                    guard state.withLock({ $0.end == nil }) else { return }
                     tell(error)
                 }
             }
             try? await Task.sleep(for: pause)
             pause = min(pause * 2, .seconds(2))
         }
+    }
+
+    /// Ends a failover that cannot succeed. Every call fails from then on.
+    func end(with failure: FileFailure) {
+        state.withLock { state in
+            (state.end, state.isRecovering) = (failure, false)
+            state.volume.stopCaching()
+        }
+        delegate.log(failure.description)
     }
 
     /// Whether a node confirms that the file system no longer exists.

@@ -34,6 +34,8 @@ package final class JournalFile: Sendable {
         var isLinked = false
         var isClosed = false
         var namesCommit = false
+        /// The log has changes after its checkpoint.
+        var hasEntries = false
         /// This process has saved to it, so `left` no longer describes the file.
         var isUsed = false
     }
@@ -93,6 +95,9 @@ package final class JournalFile: Sendable {
     var namesCommit: Bool { state.withLock { $0.namesCommit } }
 
     package var hasSavedChanges: Bool { state.withLock { $0.length > JournalLog.headerBytes } }
+
+    /// Whether the log has changes that the checkpoint of that journal lacks.
+    func hasChanges(afterCheckpointOf journal: UInt64) -> Bool { state.withLock { $0.hasEntries && $0.position?.journal == journal } }
 
     /// Whether the session had acknowledged changes that the log lacks.
     package var hasUnsavedChanges: Bool { hasUnsaved.load(ordering: .relaxed) }
@@ -174,6 +179,7 @@ package final class JournalFile: Sendable {
             isUnsaved = hasUnsavedChanges
         case .append(let log, let position, let hasUnsavedChanges):
             if !log.checkpoint.isEmpty || !log.entries.isEmpty { try write(log, &state) }
+            state.hasEntries = state.hasEntries && log.checkpoint.isEmpty || log.entries.contains(where: \.isChange)
             (state.position, isUnsaved) = (position, hasUnsavedChanges)
         case .incomplete(let attempt, let sequence):
             let entries = attempt.map { [SessionJournal.Entry(operation: .resume(.attempt(commit: $0)), time: .current)] }

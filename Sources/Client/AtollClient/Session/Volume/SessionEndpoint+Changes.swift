@@ -165,6 +165,8 @@ extension SessionEndpoint {
         let isNeeded = state.withLock { state in
             guard state.volume.journal.entries.contains(where: { $0.content.contains { $0 === surplus[0] } }) else { return false }
             state.volume.journal.tear("they exceeded the \(delegate.role)'s spool")
+            // Without one, only a recovery from the journal's file could bring back what has been synced.
+            if state.volume.hasSynced { state.volume.wantsCheckpoint = true }
             return true
         }
         guard isNeeded else { return }

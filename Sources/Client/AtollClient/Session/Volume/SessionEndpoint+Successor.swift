@@ -4,6 +4,7 @@ import Primitives
 import Synchronization
 
 // The successor of a volume's session. It has exactly the state of the lost one, or the loss is reported; nothing in between is used.
+// No successor may lack a synced change that the journal's file has. The endpoint ends instead, and leaves the file for a recovery.
 
 extension SessionEndpoint {
     private enum Loss {
@@ -26,6 +27,7 @@ extension SessionEndpoint {
             loss = volume.journal.attempt == nil ? .changes(cause: cause) : .view(cause: cause)
         }
         while true {
+            if let loss, volume.hasSynced { try requireSyncedChanges(despite: loss, journal: volume.journalNumber) }
             var options = options
             if loss == nil, volume.checkpoint == nil, options.version == nil { options.startsAt = volume.plainVersion }
             var replay: SessionReplay?
@@ -48,6 +50,20 @@ extension SessionEndpoint {
                 case .view: throw error
                 }
             }
+        }
+    }
+
+    private func requireSyncedChanges(despite loss: Loss, journal: UInt64) throws(FileFailure) {
+        guard let journalFile, journalFile.hasSavedChanges else { return }
+        switch loss {
+        case .changes where !journalFile.hasChanges(afterCheckpointOf: journal): return
+        case .changes(let cause), .view(let cause):
+            journalFile.close()
+            let failure = FileFailure(
+                .ioError, operation: "use", object: delegate.role, cause: "its staged changes cannot move to another session: \(cause)",
+                hint: "unmount it and mount it again; its journal has what was synced")
+            end(with: failure)
+            throw failure
         }
     }
 

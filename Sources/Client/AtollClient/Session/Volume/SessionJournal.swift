@@ -24,6 +24,13 @@ struct SessionJournal: Sendable {
         var isPartial = false
         /// Its position among all entries that the journal has had, from 1.
         var serial: UInt64 = 0
+
+        var isChange: Bool {
+            switch operation {
+            case .open, .resume: false
+            default: true
+            }
+        }
     }
 
     private(set) var entries: [Entry] = []
@@ -45,11 +52,7 @@ struct SessionJournal: Sendable {
         touched?.formUnion(objects)
         if touched?.count ?? 0 > Self.entryLimit { touched = nil }
         guard tear == nil else { return }
-        switch entry.operation {
-        case .open, .resume: break
-        case .batch(let batch): changeCount += batch.changes.count
-        default: changeCount += 1
-        }
+        if case .batch(let batch) = entry.operation { changeCount += batch.changes.count } else if entry.isChange { changeCount += 1 }
         writeCount += entry.content.count
         for write in entry.content where write.isInMemory {
             if bytes + write.length <= Self.memoryLimit { bytes += write.length } else { surplus.append(write) }
