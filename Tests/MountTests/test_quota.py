@@ -4,14 +4,27 @@ import contextlib
 import json
 import os
 import random
+import sys
 
 import pytest
 
 from clusters import wait_for
 from descriptors import assert_all, drop_pages, identify, opened_files, outcome, read_all
-from mounts import HOME, MANUAL, MIB, sync
+from mounts import HOME, MANUAL, MIB, run, sync
 
 BLOCK = 64 << 10
+# Python's mmap would keep a descriptor, whose close(2) gets the error.
+STORE_AFTER_CLOSE = """
+import ctypes, mmap, os, sys
+libc, size = ctypes.CDLL(None), ctypes.c_size_t(3 << 20)
+libc.mmap.restype = ctypes.c_void_p
+file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+os.ftruncate(file, size.value)
+pages = ctypes.c_void_p(libc.mmap(None, size, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED, file, ctypes.c_long(0)))
+os.close(file)
+ctypes.memset(pages, 1, size.value)
+libc.munmap(pages, size)
+"""
 # It runs in its own process, because an error in the mapped `-shm` file is a SIGBUS.
 SQLITE = """
 import hashlib, json, sqlite3, subprocess, sys, time
@@ -109,6 +122,13 @@ def test_sqlite_keeps_every_inserted_row_in_wal_mode(cluster, create, kind):
     result = cluster.python("-c", SQLITE, mount(filesystem) / "database", *lift_quota)
     assert result.returncode == 0, result.stderr
     assert json.loads(result.stdout) == {"was_full": True, "refused_later": 0, "lost": 0, "is_valid": True}
+
+
+def test_unmount_reports_mapped_pages_that_were_refused(cluster, create):
+    point = create("volume", "--quota-bytes", MIB).mount(*MANUAL)
+    run(sys.executable, "-c", STORE_AFTER_CLOSE, point / "file")
+    result = cluster.cli("unmount", point, check=False)
+    assert result.returncode == 1 and "quota" in result.stderr.replace(str(point), "")
 
 
 def test_a_quota_that_is_lowered_under_a_writer_leaves_no_gap(filesystem):

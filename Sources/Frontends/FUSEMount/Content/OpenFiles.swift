@@ -100,7 +100,10 @@ struct OpenFiles: Sendable {
         await closes.awaitWriters()
         try await calls.resolved(number)
         try await writer.flush(number, syncs: true)
-        try inodes.with { table throws(FileFailure) in try table.requireIntact(number, isSync: true) }
+        try inodes.with { table throws(FileFailure) in
+            table.didReturnFailure(of: number, bySync: true)
+            try table.requireIntact(number)
+        }
         try await calls.session.persist()
     }
 
@@ -118,7 +121,10 @@ struct OpenFiles: Sendable {
         if file.access.writes {
             do throws(FileFailure) {
                 try await writer.flush(file.node)
-                try inodes.with { table throws(FileFailure) in try table.requireIntact(file.node) }
+                try inodes.with { table throws(FileFailure) in
+                    table.didReturnFailure(of: file.node)
+                    try table.requireIntact(file.node)
+                }
             } catch { failure = error }
         }
         await policy.locks.release(LockKey(node: file.node, kind: .process, owner: owner))

@@ -248,11 +248,12 @@ extension NodeTable {
         effects.append(.withdraw(number))
     }
 
-    /// Throws the failure of a node for a write or a close. With `isSync` it counts as reported.
-    mutating func requireIntact(_ number: UInt64, isSync: Bool = false) throws(FileFailure) {
-        guard let failure = nodes[number]?.failure else { return }
-        if isSync { opens.losses[number] = nil } else { opens.losses[number]?.wasReturned = true }
-        throw failure
+    func requireIntact(_ number: UInt64) throws(FileFailure) { if let failure = nodes[number]?.failure { throw failure } }
+
+    /// A call of a program returns the node's failure, if it has one. After an `fsync` it counts as reported.
+    mutating func didReturnFailure(of number: UInt64, bySync: Bool = false) {
+        guard nodes[number]?.failure != nil else { return }
+        if bySync { opens.losses[number] = nil } else { opens.losses[number]?.wasReturned = true }
     }
 
     /// A loss for a commit to report, preferably one that no program has seen.

@@ -76,8 +76,8 @@ final class PageGuard: Sendable {
             let confirms = locks.confirmsWrites(to: number)
             try await writer.write(write.open, offset: write.offset, write.bytes, appends: write.appends, confirms: confirms)
         } catch {
-            // The program made these stores long ago, so they count as acknowledged.
-            if write.source == .writeback { inodes.with { $0.fail(number, error) } }
+            // The program made a writeback's stores long ago, so they count as acknowledged, and it does not get this error.
+            inodes.with { if write.source == .writeback { $0.fail(number, error) } else { $0.didReturnFailure(of: number) } }
             // The kernel has copied the refused bytes into its pages already.
             if write.source == .cached { await invalidate(write.pages, after: write, isApplied: false) }
             throw error
