@@ -198,6 +198,10 @@ class Faults:
         """As `restart_node`, for a test that has unflushed writes."""
         return prepared(self.cluster, f"fault kill {LOCAL_NODE}", f"fault restart {LOCAL_NODE}")
 
+    def prepared_kill(self):
+        self.is_down = True
+        return prepared(self.cluster, f"fault kill {LOCAL_NODE}")
+
     def slow(self, a, b, milliseconds):
         self.has_link_fault = True
         self.cluster.cli("fault", "slow", a, b, "--rtt", milliseconds)

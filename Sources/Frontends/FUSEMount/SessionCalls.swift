@@ -70,6 +70,7 @@ final class SessionCalls: Sendable {
                     }
                 return Reply(value: reply.outcome.value, data: reply.data, snapshot: snapshot)
             } catch {
+                if volume == nil, error.isUndecided, operation.changesContent, let file = numbers.last { didLeaveUndecided(file) }
                 guard error.isMove, !isRetired, attempt < Self.attempts else { throw error }
                 if attempt > 2 { try? await Task.sleep(for: .milliseconds(attempt)) }
             }
@@ -87,6 +88,27 @@ final class SessionCalls: Sendable {
         try await perform(on: number) { .stat(path: name.map($0.appending) ?? $0, followLinks: false) }.attributes()
     }
 
+    /// Runs each step until it succeeds or is refused. Returns after the last, or when one times out; they then go on in the background.
+    func persistently(_ steps: [@Sendable () async throws -> Void]) async {
+        let flight = Flight()
+        Task {
+            defer { flight.end() }
+            for step in steps {
+                while true {
+                    do {
+                        try await step()
+                        break
+                    } catch {
+                        guard let failure = error as? FileFailure, failure.isUndecided || failure.code == .overloaded else { break }
+                        flight.end()
+                    }
+                    try? await Task.sleep(for: .milliseconds(200))
+                }
+            }
+        }
+        await flight.wait()
+    }
+
     /// Runs work that no program waits for, and reports it to the statistics. `body` returns the bytes that it has moved.
     func inBackground(_ request: RequestName, of number: UInt64, _ body: @escaping @Sendable () async -> Int) {
         let trace = RequestTrace()
@@ -96,11 +118,28 @@ final class SessionCalls: Sendable {
         }
     }
 
+    /// The change may take effect at any later time, so the kernel's size and pages cannot be trusted until the file is reopened.
+    private func didLeaveUndecided(_ number: UInt64) {
+        let failure = FileFailure.refused(.ioError, "write", "a change of the file timed out, and may have been applied")
+        inodes.with { $0.fail(number, failure, isReported: $0[number]?.pending == nil) }
+    }
+
     /// Whatever the outcome of a change, replies to earlier requests may lack it.
     private func note(_ operation: FileOperation) {
         for path in operation.changesNothing ? [] : operation.paths {
             inodes.with { $0.touch(path) }
             didChange.function?(path)
+        }
+    }
+}
+
+extension FileOperation {
+    /// Whether it changes a file's size or bytes without a handle.
+    fileprivate var changesContent: Bool {
+        switch self {
+        case .zeroRange, .copyRange, .allocate(_, _, _, extend: true): true
+        case .setAttributes(_, let changes): changes.size != nil
+        default: false
         }
     }
 }

@@ -175,10 +175,12 @@ extension SessionEndpoint.State {
     }
 
     /// A lock request may take effect without a reply. A successor must therefore not claim more than the request would leave.
+    /// Nor may it send writes again that have been given up.
     mutating func willSend(_ operation: FileOperation) {
         switch operation {
         case .unlock(let handle, let range): files[handle]?.unlocked(range)
         case .lock(let handle, let range, exclusive: false, _): files[handle]?.downgrade(range)
+        case .close(let handle, abandon: true): _ = takeUnflushed(handle, .max)
         default: break
         }
     }

@@ -186,7 +186,12 @@ package final class SessionEndpoint: MountableSession {
             return answer
         } catch {
             // Nobody asks for that again, and commits leave out what is open.
-            if case .close(let handle, _) = operation, error.code == .timedOut { state.withLock { $0.leftOpen.append(handle) } }
+            if case .close(let handle, _) = operation, error.code == .timedOut {
+                state.withLock { state in
+                    state.leftOpen.append(handle)
+                    if !isVolume { state.willSend(operation.abandoning) }
+                }
+            }
             throw error
         }
     }

@@ -26,6 +26,8 @@ final class NetworkLocks: FileLocks {
     /// When it returns, the kernel has the size that the lock's last holder left, and none of the older pages.
     func lock(_ request: LockRequest, waitsUntil interruption: Flight?) async throws(FileFailure) {
         let (number, handle) = (request.key.node, try await handle(for: request))
+        // It may replace an exclusive lock, whose writes must be in the file before another host can read it.
+        if !request.exclusive, !memory.isHeld(number) { try await handles.writer.flush(number) }
         var pause = LockHandles.firstPause
         while true {
             let (asked, began) = (inodes.tick(), ContinuousClock.now)
@@ -65,20 +67,20 @@ final class NetworkLocks: FileLocks {
         return nil
     }
 
-    /// It goes on if the caller is interrupted: other processes may have the same open file, and would keep its lock.
+    /// It goes on if the caller is interrupted: other processes may have the same open file, and would keep its lock. If the flush times
+    /// out, the lock stays, because the writes could otherwise arrive after those of its next holder.
     func unlock(_ key: LockKey, _ range: LockRange) async throws(FileFailure) {
         guard let handle = owners.withLock({ $0[key]?.handle }) else { return }
         let flight = Flight()
         let work = Task { () async -> FileFailure? in
             defer { flight.end() }
-            var failure: FileFailure?
             if !memory.isHeld(key.node) {
                 // The kernel writes dirty mapped pages before it drops them, as Linux's NFS client does at an unlock.
                 if inodes[key.node]?.writer != nil { await kernel.invalidate(key.node, .content) }
-                do throws(FileFailure) { try await handles.writer.flush(key.node) } catch { failure = error }
+                do throws(FileFailure) { try await handles.writer.flush(key.node) } catch { return error }
             }
             do throws(FileFailure) { try await calls.ask(.unlock(handle: handle, range: range)) } catch { return error }
-            return failure
+            return nil
         }
         try await flight.wait(to: "unlock")
         if let failure = await work.value { throw failure }
@@ -138,26 +140,13 @@ struct LockHandles: Sendable {
         return found
     }
 
-    /// It goes on if the caller is interrupted or times out: nothing else would release these locks, and other hosts would wait.
+    /// Flushes the file, and only then releases its locks. It goes on if the caller is interrupted or times out: nothing else would release
+    /// them, and other hosts would wait.
     func release(_ handle: HandleID, of number: UInt64) async {
-        let flight = Flight()
-        Task {
-            try? await writer.flush(number)
-            var pause = Self.firstPause
-            while true {
-                do throws(FileFailure) {
-                    try await calls.ask(.unlock(handle: handle, range: LockRange(start: 0, length: .max)))
-                    break
-                } catch {
-                    // After any other error the session or the file system is gone, and the lock with it.
-                    guard [.timedOut, .unavailable, .overloaded].contains(error.code) else { break }
-                }
-                try? await Task.sleep(for: pause)
-                pause = min(pause * 2, Self.longestPause)
-            }
-            _ = try? await calls.ask(.close(handle: handle, abandon: true))
-            flight.end()
-        }
-        await flight.wait()
+        await calls.persistently([
+            { try await writer.flush(number) },
+            { try await calls.ask(.unlock(handle: handle, range: LockRange(start: 0, length: .max))) },
+            { try await calls.ask(.close(handle: handle, abandon: true)) },
+        ])
     }
 }

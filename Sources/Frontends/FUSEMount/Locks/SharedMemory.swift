@@ -7,16 +7,23 @@ import Synchronization
 /// SQLite in WAL mode shares its index through a mapping of such a file (https://sqlite.org/walformat.html). Two hosts would each have an
 /// index of their own, and overwrite each other's commits. So the first mount that opens it for writing keeps it until its last close.
 /// Other mounts get EBUSY, even for reading, because SQLite uses a file that it can only read in the same way.
+///
+/// The mount also takes a shared lock on the database's `*-wal` file. If it loses its locks, its writes to that log then fail, instead of
+/// overwriting the commits of the next host.
 final class SharedMemory: Sendable {
+    private typealias Lock = (handle: HandleID, node: UInt64)
+
     private enum Claim {
-        /// By the lock of this handle.
-        case held(HandleID)
+        /// By the locks of these handles, on these nodes.
+        case held([Lock])
         /// It is being taken or released.
         case changing(Flight)
     }
 
     /// A byte that no program locks.
     private static let range = LockRange(start: 1 << 62, length: 1)
+    /// The pauses before a conflict is reported. close(2) on another host returns before its mount has released the file.
+    private static let pauses: [Duration] = [.milliseconds(20), .milliseconds(80), .milliseconds(200)]
     private static let isElsewhere = FileFailure.refused(
         .busy, "open", "another host shares memory through this file, as SQLite does in WAL mode, which works only within one host")
 
@@ -47,14 +54,14 @@ final class SharedMemory: Sendable {
     }
 
     func didClose(_ number: UInt64) async {
-        let held = claims.withLock { claims -> (HandleID, Flight)? in
-            guard case .held(let handle) = claims[number], inodes[number]?.opens ?? 0 == 0 else { return nil }
+        let held = claims.withLock { claims -> ([Lock], Flight)? in
+            guard case .held(let locks) = claims[number], inodes[number]?.opens ?? 0 == 0 else { return nil }
             let flight = Flight()
             claims[number] = .changing(flight)
-            return (handle, flight)
+            return (locks, flight)
         }
-        guard let (handle, flight) = held else { return }
-        await handles.release(handle, of: number)
+        guard let (locks, flight) = held else { return }
+        await release(locks)
         claims.withLock { $0[number] = nil }
         flight.end()
     }
@@ -65,15 +72,46 @@ final class SharedMemory: Sendable {
             claims.withLock { [claim] in $0[number] = claim }
             flight.end()
         }
-        let handle = try await handles.open(number)
-        do throws(FileFailure) { try await handles.calls.ask(.lock(handle: handle, range: Self.range, exclusive: true, wait: false)) } catch
-        {
+        var locks: [Lock] = []
+        do throws(FileFailure) {
+            for node in [number] + openLog(beside: number) {
+                locks.append((try await handles.open(node), node))
+                try await lock(locks[locks.count - 1].handle, exclusive: node == number)
+            }
+        } catch {
             // Only its reply may have been lost.
-            await handles.release(handle, of: number)
+            await release(locks)
             throw error.code == .wouldBlock ? Self.isElsewhere : error
         }
-        claim = .held(handle)
+        claim = .held(locks)
     }
+
+    /// None or one. SQLite opens its log before the index.
+    private func openLog(beside number: UInt64) -> [UInt64] {
+        inodes.with { table in
+            guard let index = table[number]?.place,
+                let log = table.node(at: Place(parent: index.parent, name: index.name.dropLast(3) + Array("wal".utf8))), log.opens > 0
+            else { return [] }
+            return [log.number]
+        }
+    }
+
+    private func lock(_ handle: HandleID, exclusive: Bool) async throws(FileFailure) {
+        var pauses = Self.pauses[...]
+        while true {
+            do throws(FileFailure) {
+                try await handles.calls.ask(.lock(handle: handle, range: Self.range, exclusive: exclusive, wait: false))
+                return
+            } catch {
+                guard error.code == .wouldBlock, let pause = pauses.popFirst(), (try? await Task.sleep(for: pause)) != nil else {
+                    throw error
+                }
+            }
+        }
+    }
+
+    /// The log first, so that the next host finds its writes.
+    private func release(_ locks: [Lock]) async { for lock in locks.reversed() { await handles.release(lock.handle, of: lock.node) } }
 
     private func requireUnclaimed(_ number: UInt64) async throws(FileFailure) {
         let handle = try await handles.open(number)

@@ -61,7 +61,10 @@ final class HiddenNames: Sendable {
             return await hide(open.number, as: hidden)
         }
         // A link, so that the name is never without a file.
-        try await calls.ask(.link(existing: open.path, new: hidden))
+        do throws(FileFailure) { try await calls.ask(.link(existing: open.path, new: hidden)) } catch {
+            if error.isUndecided { Task { await remove(hidden) } }
+            throw error
+        }
         await hide(open.number, as: hidden)
         do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object) } catch {
             if let hidden = inodes.with({ $0.unhide(open.number) }) { await remove(hidden) }
@@ -145,7 +148,9 @@ final class HiddenNames: Sendable {
     /// If the last close came meanwhile, the name is removed at once.
     private func hide(_ number: UInt64, as name: FilePath) async { if !inodes.with({ $0.hide(number, as: name) }) { await remove(name) } }
 
-    private func remove(_ hidden: FilePath) async { _ = try? await calls.ask(.remove(path: hidden, recursive: false)) }
+    private func remove(_ hidden: FilePath) async {
+        await calls.persistently([{ [calls] in try await calls.ask(.remove(path: hidden, recursive: false)) }])
+    }
 
     private static func newName() -> [UInt8] {
         let digits = String(UInt64.random(in: 0 ... .max), radix: 16)
