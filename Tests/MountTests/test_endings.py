@@ -284,6 +284,16 @@ def test_a_mount_names_the_journal_of_a_mount_point_that_has_moved(cluster, volu
     assert volume.published() == expected
 
 
+def test_fsync_fails_after_the_journal_has_been_deleted(volume, records):
+    point = volume.mount(*MANUAL)
+    [log] = records.rglob("log")
+    shutil.rmtree(log.parent)
+    with pytest.raises(OSError):
+        CHANGES["small"](point)
+    sync(point)
+    assert volume.published() == {"small": b"synced"}
+
+
 def test_a_mount_says_why_it_has_no_journal(cluster, volume, tmp_path, monkeypatch):
     for name in ("point", "shared"):
         (tmp_path / name).mkdir()

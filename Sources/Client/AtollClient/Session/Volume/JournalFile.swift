@@ -178,6 +178,7 @@ package final class JournalFile: Sendable {
             try clear(&state)
             isUnsaved = hasUnsavedChanges
         case .append(let log, let position, let hasUnsavedChanges):
+            try requireName(&state)
             if !log.checkpoint.isEmpty || !log.entries.isEmpty { try write(log, &state) }
             state.hasEntries = state.hasEntries && log.checkpoint.isEmpty || log.entries.contains(where: \.isChange)
             (state.position, isUnsaved) = (position, hasUnsavedChanges)
@@ -187,6 +188,14 @@ package final class JournalFile: Sendable {
             return false
         }
         return true
+    }
+
+    /// No recovery can find a log that has been deleted, so nothing counts as saved in it.
+    private func requireName(_ state: inout State) throws(FileFailure) {
+        var status = stat()
+        guard fstat(state.log, &status) == 0, status.st_nlink == 0 else { return }
+        (state.namesCommit, state.hasEntries) = (false, false)
+        throw FileFailure(.ioError, operation: "write", object: "the journal \(path)", cause: "it has been deleted", hint: "mount again")
     }
 
     private func clear(_ state: inout State) throws(FileFailure) {
