@@ -63,10 +63,12 @@ def test_calls_that_time_out_leave_no_lock_no_hidden_name_and_no_gap(create, fau
 
 
 @pytest.mark.long
-def test_a_wal_commit_fails_after_another_host_has_taken_the_database(create, faults):
+@pytest.mark.parametrize("locking", ["normal", "exclusive"])
+def test_a_wal_commit_fails_after_another_host_has_taken_the_database(create, faults, locking):
     share = create("nfs")
     point, other = share.mount(), share.mount(region=HOME)
     first = sqlite3.connect(point / "db", isolation_level=None)
+    first.execute(f"pragma locking_mode = {locking}")
     first.executescript("pragma journal_mode = wal; create table rows(name); begin immediate; insert into rows values ('first')")
 
     def insert_elsewhere():

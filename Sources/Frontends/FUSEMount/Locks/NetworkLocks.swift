@@ -25,9 +25,9 @@ final class NetworkLocks: FileLocks {
 
     /// When it returns, the kernel has the size that the lock's last holder left, and none of the older pages.
     func lock(_ request: LockRequest, waitsUntil interruption: Flight?) async throws(FileFailure) {
+        var mayConvert = owners.withLock { $0[request.key] != nil }
         let (number, handle) = (request.key.node, try await handle(for: request))
-        // It may replace an exclusive lock, whose writes must be in the file before another host can read it.
-        if !request.exclusive, !memory.isHeld(number) { try await handles.writer.flush(number) }
+        if mayConvert, !request.exclusive { try await storeWrites(to: number) }
         var pause = LockHandles.firstPause
         while true {
             let (asked, began) = (inodes.tick(), ContinuousClock.now)
@@ -36,6 +36,8 @@ final class NetworkLocks: FileLocks {
                 granted = try await calls.ask(.lock(handle: handle, range: request.range, exclusive: request.exclusive, wait: false))
             } catch {
                 guard error.code == .wouldBlock, let interruption else { throw error }
+                // flock(2) gives up a shared lock before it waits, so two conversions cannot deadlock.
+                if request.key.kind == .file, exchange(&mayConvert, with: false) { try await unlock(request.key, request.range) }
                 await interruption.wait(atMost: pause)
                 guard !interruption.isOver, !Task.isCancelled else { throw error }
                 pause = min(pause * 2, LockHandles.longestPause)
@@ -74,16 +76,22 @@ final class NetworkLocks: FileLocks {
         let flight = Flight()
         let work = Task { () async -> FileFailure? in
             defer { flight.end() }
-            if !memory.isHeld(key.node) {
-                // The kernel writes dirty mapped pages before it drops them, as Linux's NFS client does at an unlock.
-                if inodes[key.node]?.writer != nil { await kernel.invalidate(key.node, .content) }
-                do throws(FileFailure) { try await handles.writer.flush(key.node) } catch { return error }
-            }
-            do throws(FileFailure) { try await calls.ask(.unlock(handle: handle, range: range)) } catch { return error }
+            do throws(FileFailure) {
+                try await storeWrites(to: key.node)
+                try await calls.ask(.unlock(handle: handle, range: range))
+            } catch { return error }
             return nil
         }
         try await flight.wait(to: "unlock")
         if let failure = await work.value { throw failure }
+    }
+
+    /// Precedes an unlock or a downgrade: the next holder must find what was written under the lock.
+    private func storeWrites(to number: UInt64) async throws(FileFailure) {
+        guard !memory.isHeld(number) else { return }
+        // The kernel writes dirty mapped pages before it drops them, as Linux's NFS client does at an unlock.
+        if inodes[number]?.writer != nil { await kernel.invalidate(number, .content) }
+        try await handles.writer.flush(number)
     }
 
     func test(_ request: LockRequest) async throws(FileFailure) -> (lock: RangeLock, process: Int32)? {

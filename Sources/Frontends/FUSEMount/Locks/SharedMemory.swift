@@ -8,14 +8,12 @@ import Synchronization
 /// index of their own, and overwrite each other's commits. So the first mount that opens it for writing keeps it until its last close.
 /// Other mounts get EBUSY, even for reading, because SQLite uses a file that it can only read in the same way.
 ///
-/// The mount also takes a shared lock on the database's `*-wal` file. If it loses its locks, its writes to that log then fail, instead of
+/// The mount also takes a shared lock on an open database's `*-wal` file. If it loses its locks, its writes to that log then fail, instead of
 /// overwriting the commits of the next host.
 final class SharedMemory: Sendable {
-    private typealias Lock = (handle: HandleID, node: UInt64)
-
     private enum Claim {
-        /// By the locks of these handles, on these nodes.
-        case held([Lock])
+        /// By the lock of this handle.
+        case held(HandleID, exclusive: Bool)
         /// It is being taken or released.
         case changing(Flight)
     }
@@ -35,11 +33,12 @@ final class SharedMemory: Sendable {
     init(_ handles: LockHandles, _ inodes: Inodes) { (self.handles, self.inodes) = (handles, inodes) }
 
     /// Whether no other host can write the file.
-    func isHeld(_ number: UInt64) -> Bool { if case .held = claims.withLock({ $0[number] }) { true } else { false } }
+    func isHeld(_ number: UInt64) -> Bool { if case .held(_, exclusive: true) = claims.withLock({ $0[number] }) { true } else { false } }
 
     /// Call for a file that is open or being opened.
     func share(_ number: UInt64, writes: Bool) async throws(FileFailure) {
-        while inodes[number]?.place?.name.suffix(4).elementsEqual("-shm".utf8) == true {
+        let isLog = writes && isLog(number)
+        while isLog || inodes[number]?.place?.name.suffix(4).elementsEqual("-shm".utf8) == true {
             let own = Flight()
             let found = claims.withLock { claims -> Claim? in
                 defer { if writes, claims[number] == nil { claims[number] = .changing(own) } }
@@ -48,51 +47,43 @@ final class SharedMemory: Sendable {
             switch found {
             case .held: return
             case .changing(let flight): try await flight.wait(to: "open")
-            case nil: return writes ? try await claim(number, own) : try await requireUnclaimed(number)
+            case nil: return writes ? try await claim(number, exclusive: !isLog, own) : try await requireUnclaimed(number)
             }
         }
     }
 
     func didClose(_ number: UInt64) async {
-        let held = claims.withLock { claims -> ([Lock], Flight)? in
-            guard case .held(let locks) = claims[number], inodes[number]?.opens ?? 0 == 0 else { return nil }
+        let held = claims.withLock { claims -> (HandleID, Flight)? in
+            guard case .held(let handle, _) = claims[number], inodes[number]?.opens ?? 0 == 0 else { return nil }
             let flight = Flight()
             claims[number] = .changing(flight)
-            return (locks, flight)
+            return (handle, flight)
         }
-        guard let (locks, flight) = held else { return }
-        await release(locks)
+        guard let (handle, flight) = held else { return }
+        await handles.release(handle, of: number)
         claims.withLock { $0[number] = nil }
         flight.end()
     }
 
-    private func claim(_ number: UInt64, _ flight: Flight) async throws(FileFailure) {
+    private func claim(_ number: UInt64, exclusive: Bool, _ flight: Flight) async throws(FileFailure) {
         var claim: Claim?
         defer {
             claims.withLock { [claim] in $0[number] = claim }
             flight.end()
         }
-        var locks: [Lock] = []
-        do throws(FileFailure) {
-            for node in [number] + openLog(beside: number) {
-                locks.append((try await handles.open(node), node))
-                try await lock(locks[locks.count - 1].handle, exclusive: node == number)
-            }
-        } catch {
+        let handle = try await handles.open(number)
+        do throws(FileFailure) { try await lock(handle, exclusive: exclusive) } catch {
             // Only its reply may have been lost.
-            await release(locks)
+            await handles.release(handle, of: number)
             throw error.code == .wouldBlock ? Self.isElsewhere : error
         }
-        claim = .held(locks)
+        claim = .held(handle, exclusive: exclusive)
     }
 
-    /// None or one. SQLite opens its log before the index.
-    private func openLog(beside number: UInt64) -> [UInt64] {
+    private func isLog(_ number: UInt64) -> Bool {
         inodes.with { table in
-            guard let index = table[number]?.place,
-                let log = table.node(at: Place(parent: index.parent, name: index.name.dropLast(3) + Array("wal".utf8))), log.opens > 0
-            else { return [] }
-            return [log.number]
+            guard let place = table[number]?.place, place.name.suffix(4).elementsEqual("-wal".utf8) else { return false }
+            return table.node(at: Place(parent: place.parent, name: place.name.dropLast(4)))?.opens ?? 0 > 0
         }
     }
 
@@ -109,9 +100,6 @@ final class SharedMemory: Sendable {
             }
         }
     }
-
-    /// The log first, so that the next host finds its writes.
-    private func release(_ locks: [Lock]) async { for lock in locks.reversed() { await handles.release(lock.handle, of: lock.node) } }
 
     private func requireUnclaimed(_ number: UInt64) async throws(FileFailure) {
         let handle = try await handles.open(number)
