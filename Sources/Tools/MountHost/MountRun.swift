@@ -140,9 +140,11 @@ package struct MountRun: Sendable {
         delegate.onMove.set { record.moved(to: $0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }
+        // Before any request is served: a recovery could not identify a journal that has synced changes and no description.
+        let description = Result { try record.describeJournal() }
         let over = reader(mount)
         do {
-            try record.describeJournal()
+            try description.get()
             warnAboutAbandonedJournals(of: found.id)
             try record.write()
         } catch {
