@@ -223,6 +223,19 @@ def test_a_mount_with_nothing_staged_ends_at_once(cluster, volume, faults, tmp_p
     assert volume.versions() == versions
 
 
+def test_a_mount_is_refused_while_its_predecessor_still_commits(cluster, volume, faults, records):
+    point, process = volume.mount_in_foreground(*MANUAL)
+    expected = CHANGES["small"](point)
+    faults.isolate(LOCAL)
+    process.terminate()
+    wait_for(lambda: any('"finishing"' in record.read_text() for record in records.glob("*.json")))
+    result = cluster.cli("mount", f"volume/{volume.name}", point, "--region", LOCAL, check=False)
+    assert result.returncode == 1 and "still committing" in message(result, point)
+    kill(process)
+    faults.clear()
+    assert files_in(volume.mount(point=point)) == expected
+
+
 def test_unmount_says_that_the_mount_process_is_stopped(volume):
     point, process = volume.mount_in_foreground(*MANUAL)
     expected = CHANGES["small"](point)

@@ -30,6 +30,13 @@ extension MountRun {
         }
         guard settings.at == nil, !settings.readOnly else { return nil }
         let (name, limit) = (found.id.description, settings.cache.spoolLimit)
+        if let ending = MountRecord.read(point), ending.filesystem == name, ending.state == "finishing",
+            await !ending.process.waitUntilGone(.seconds(5))
+        {
+            throw CommandFailure(
+                "mount", point.path, "the previous mount here (process \(ending.owner.pid)) is still committing its changes",
+                hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them")
+        }
         for left in try Leftover.all(at: point, of: name, record: MountRecord.left(point, of: name), spoolLimit: limit) {
             if let inherited = try await inherit(left, options, nodes, connection) { return inherited }
         }

@@ -15,14 +15,32 @@ extension SessionEndpoint {
         guard isNeeded else { return }
         if (try? await saveJournal()) == true { return }
         // The journal has overflowed, or does not fit on the disk. A checkpoint stores the content in the cluster instead.
-        let (operation, end) = (FileOperation.resume(.checkpoint(part: 0)), timeoutPolicy.end ?? .now + Self.longest)
-        try await withSession(operation, until: end) { () async throws(FileFailure) in
-            let link = try await present(until: end, operation)
-            if let loss { throw loss }
+        let (operation, limit) = (FileOperation.resume(.checkpoint(part: 0)), timeoutPolicy.end)
+        while true {
+            let end = limit ?? .now + Self.longest
+            do throws(FileFailure) {
+                return try await withSession(operation, until: end) { () async throws(FileFailure) in try await saveCheckpoint(until: end) }
+            } catch {
+                guard error.isTransient, limit.map({ .now < $0 }) ?? true else { throw error }
+                tell(error)
+                do { try await Task.sleep(for: .milliseconds(200)) } catch { throw Self.cancelled(operation) }
+            }
+        }
+    }
+
+    private func saveCheckpoint(until end: ContinuousClock.Instant) async throws(FileFailure) {
+        let operation = FileOperation.resume(.checkpoint(part: 0))
+        let link = try await present(until: end, operation)
+        if let loss { throw loss }
+        do throws(FileFailure) {
             _ = try await settleAttempt(link, end)
             try await takeCheckpoint(link, end)
-            try await saveJournal()
+        } catch {
+            // This starts the failover if the node is gone.
+            _ = await isReplaced(link, after: error, operation)
+            throw error
         }
+        try await saveJournal()
     }
 
     /// Saves all that the journal has, for a later process, and leaves the file alone from then on. It needs no node.
