@@ -56,10 +56,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Receipts: a network file system keeps the results of a mount's changes, so that none is applied twice after a lost reply.
     package static let receipts = FeatureLevel(12)
 
+    /// A hold keeps the uncommitted chunks that its session's checkpoint refers to.
+    package static let heldContent = FeatureLevel(13)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(12)
+    package static let newest = FeatureLevel(13)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

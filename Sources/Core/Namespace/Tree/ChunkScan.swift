@@ -12,8 +12,11 @@ package struct ChunkScan: Sendable {
     private var differences: NamespaceTree.Records.Differences?
     /// Trees to look at, the last first, each against one that names the rest.
     private var pairs: [(tree: NamespaceTree, newer: NamespaceTree)] = []
+    private var listed: [ArraySlice<ChunkReference>] = []
 
-    package init(_ state: NamespaceState) {
+    /// `lists` are further chunks, which no tree of the state needs to name.
+    package init(_ state: NamespaceState, and lists: [[ChunkReference]] = []) {
+        listed = lists.map { $0[...] }
         live = state.tree.records.makeIterator()
         let versions = state.history.versions
         for (position, version) in versions.enumerated() {
@@ -58,6 +61,13 @@ package struct ChunkScan: Sendable {
                 if let difference = running.next() {
                     differences = running
                     if case .extent(_, let chunk, _)? = difference.new { found.append(chunk) }
+                }
+                continue
+            }
+            if var list = listed.popLast() {
+                if let chunk = list.popFirst() {
+                    listed.append(list)
+                    found.append(chunk)
                 }
                 continue
             }

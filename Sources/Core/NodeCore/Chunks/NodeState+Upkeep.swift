@@ -88,12 +88,17 @@ extension NodeState {
         var states = OrderedTable<GroupID, NamespaceState>()
         let table = tableForUpkeep()
         for group in upkeep.groups {
-            guard let state = groups.with(group, { $0.machine.files?.namespace }) ?? nil else {
+            guard let (state, all) = groups.with(group, { $0.machine.files.map { ($0.namespace, $0.chunksInUse) } }) ?? nil else {
                 upkeep.forbidSweep()
                 continue
             }
             states[group] = state
-            let names = settings.mutant == .olderVersionsUnmarked ? ChunkScan(state.tree, besides: nil) : ChunkScan(state)
+            let names: ChunkScan =
+                switch settings.mutant {
+                case .olderVersionsUnmarked?: ChunkScan(state.tree, besides: nil)
+                case .heldContentUnmarked?: ChunkScan(state)
+                default: all
+                }
             let wanted = placement(of: group, by: table)
             upkeep.addScan(names, of: group, state, placement: wanted)
         }

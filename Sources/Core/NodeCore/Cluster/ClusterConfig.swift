@@ -88,6 +88,8 @@ package enum NodeMutant: Hashable, Sendable {
     case predecessorNotFenced
     /// The leader reports every change whose reply was lost as not applied.
     case receiptsIgnored
+    /// Garbage collection ignores the chunks that only holds refer to.
+    case heldContentUnmarked
     /// Replanning gives every region replicas of a restricted volume.
     case plansIgnoreRegions
     /// A node deletes the chunks of volumes without a replica on it.

@@ -31,6 +31,9 @@ extension FilesCommand: XDRCodable {
             writer.write(request)
             switch action {
             case .renew, .release: writer.write(action == .release)
+            case .content(let generation, let chunks, let floor):
+                writer.write(HeldContent.Page(generation: generation, chunks: chunks))
+                writer.write(floor)
             case .settle(let numbers):
                 writer.write(numbers.lowerBound)
                 writer.write(numbers.upperBound)
@@ -155,6 +158,9 @@ extension FilesCommand: XDRCodable {
                 try reader.value(), try reader.value(), exclusive: try reader.bool(), try reader.value(),
                 former: try reader.array(limit: MountStep.ownerLimit))
         case 17: body = .replaceSession(try reader.value())
+        case 20:
+            let (request, page): (HoldRequest, HeldContent.Page) = (try reader.value(), try reader.value())
+            body = .hold(request, .content(generation: page.generation, page.chunks, floor: try reader.uint64()))
         case 15: body = .rebuilt(isClone: try reader.bool())
         case let other: throw .badValue(what: "file system's command", value: UInt64(other))
         }
@@ -168,6 +174,7 @@ extension HoldAction {
         case .renew, .release: 11
         case .settle: 12
         case .commit: 13
+        case .content: 20
         }
     }
 }

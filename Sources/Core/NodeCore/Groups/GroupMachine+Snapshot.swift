@@ -23,11 +23,14 @@ extension GroupMachine {
     private static let replacingFormat: UInt32 = 7
     /// With receipts, and only if there are some. Its other optional tables may be empty.
     private static let receiptFormat: UInt32 = 8
+    /// With held content, and only if there is some. Its other optional tables may be empty.
+    private static let contentFormat: UInt32 = 9
     private static let pieceLimit = 64 << 20
 
     /// The oldest format that holds this machine.
     private var snapshotFormat: UInt32 {
         guard let files else { return Self.format }
+        if !files.holds.content.isEmpty { return Self.contentFormat }
         if !files.receipts.isEmpty { return Self.receiptFormat }
         if !files.replaced.isEmpty { return Self.replacingFormat }
         return !files.holds.isEmpty ? Self.holdingFormat : !files.shares.isEmpty ? Self.sharingFormat : Self.format
@@ -49,6 +52,7 @@ extension GroupMachine {
             if format >= Self.holdingFormat { head.write(files.holds) }
             if format >= Self.replacingFormat { head.write(files.replaced) }
             if format >= Self.receiptFormat { head.write(files.receipts) }
+            if format >= Self.contentFormat { head.write(UInt32(files.holds.content.pieceCount)) }
             // At the end, and only where there are some: who does not know them reads what is without.
             if !files.delegations.isEmpty { head.write(files.delegations) }
         } else {
@@ -57,6 +61,7 @@ extension GroupMachine {
         try write(Self.framed(head.bytes))
         guard let files else { return }
         for part in files.uploads.parts + files.holds.results { try write(Self.framed(part)) }
+        try files.holds.content.encodePieces { piece throws(Failure) in try write(Self.framed(piece)) }
         var encoder = SnapshotEncoder(files.namespace)
         while let piece = encoder.next() { try write(Self.framed(piece)) }
     }
@@ -90,7 +95,7 @@ extension GroupMachine {
         var head = XDRReader(try reader.next(limit: Self.pieceLimit))
         let format = try head.uint32()
         let unknown = XDRError.badValue(what: "format of a snapshot", value: UInt64(format))
-        guard (Self.format...Self.receiptFormat).contains(format) else { throw unknown }
+        guard (Self.format...Self.contentFormat).contains(format) else { throw unknown }
         self.init()
         guard try head.bool() else {
             guard format == Self.format else { throw unknown }
@@ -108,10 +113,12 @@ extension GroupMachine {
         var holds: HoldTable = format >= Self.holdingFormat ? try head.value() : HoldTable()
         let replaced: ReplacedSessions = format >= Self.replacingFormat ? try head.value() : ReplacedSessions()
         let receipts: ChangeReceipts = format >= Self.receiptFormat ? try head.value() : ChangeReceipts()
+        let contentPieces = format >= Self.contentFormat ? try head.uint32() : 0
         let delegations: DelegationTable = head.remaining > 0 ? try head.value() : DelegationTable()
         try head.finish()
         try uploads.restore { () throws(XDRError) in try reader.next(limit: CommitUploads.partBytes) }
         try holds.restoreResults { () throws(XDRError) in try reader.next(limit: .max) }
+        for _ in 0..<contentPieces { try holds.restoreContent(piece: try reader.next(limit: Self.pieceLimit)) }
         var decoder = SnapshotDecoder()
         while reader.remaining > 0 { try decoder.consume(try reader.next(limit: Self.pieceLimit)) }
         files = FilesMachine(

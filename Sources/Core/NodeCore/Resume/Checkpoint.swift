@@ -34,6 +34,9 @@ struct CheckpointSummary: Sendable {
     var began: Instant
     /// False if a part needs a seal, and the volume had no key for it yet.
     var isSealed = true
+    /// The generation of `HeldContent` that has its uncommitted chunks, and whether there are any. 0 if that is unknown.
+    var generation: UInt64 = 0
+    var hasHeldContent = false
 }
 
 /// The state of a volume session as bytes: exact, with its inode numbers, times and counters. It has no handles and no unflushed writes.
@@ -51,11 +54,12 @@ struct Checkpoint: Sendable {
     /// Continues `previous`, or begins a chain on `anchor` if that is nil.
     init(
         _ volume: VolumeSession, id: UInt64, key: Digest?, after previous: CheckpointSummary?, anchor: VersionRecord, commit: UInt64,
-        time: WallTime, now: Instant
+        content: ContentToHold?, time: WallTime, now: Instant
     ) {
         summary = previous ?? CheckpointSummary(anchor: anchor.id, base: anchor.tree, reloads: volume.reloads, began: now)
         (kept, chain, self.key) = (summary.parts, summary.chain, key)
         summary.freshNumbers = volume.numbers?.fresh
+        (summary.generation, summary.hasHeldContent) = (content?.generation ?? 0, content?.hasChunks ?? false)
         if previous == nil { appendStart(volume, id: id, anchor: anchor) }
         for piece in volume.base.pieces(beyond: summary.base) { append(.base, piece) }
         let earlier = previous.map { (base: $0.base, generations: $0.generations) }

@@ -1,11 +1,13 @@
 import FileAPI
 import Namespace
-import Primitives
+package import Primitives
 
 /// What a log command does with a hold.
 package enum HoldAction: Hashable, Sendable {
     case renew
     case release
+    /// Renews it, drops its chunks of the generations below `floor`, and adds these. Requires `FeatureLevel.heldContent`.
+    case content(generation: UInt64, [ChunkReference], floor: UInt64)
     /// Decides the commits with these numbers. The result is that of the one that was applied; otherwise none ever will be.
     case settle(ClosedRange<UInt64>)
     /// Applies a commit, unless its number is decided already.
@@ -31,6 +33,12 @@ extension FilesMachine {
         }
         switch action {
         case .renew, .release: return .done
+        case .content(let generation, let chunks, let floor):
+            if holds.keep(HeldContent.Page(generation: generation, chunks: chunks), floor: floor, for: request.id) { return .done }
+            return .failed(
+                FileFailure(
+                    .overloaded, operation: "sync", object: "\(filesystem)", cause: "it cannot hold more uncommitted content",
+                    hint: "commit its other mounts, and try again"))
         case .settle(let numbers):
             holds.fence(request.id, at: numbers.upperBound)
             return outcome(of: numbers, in: hold)
@@ -44,6 +52,9 @@ extension FilesMachine {
             return result
         }
     }
+
+    /// All that garbage collection must keep.
+    var chunksInUse: ChunkScan { ChunkScan(namespace, and: holds.content.lists) }
 
     private func outcome(of numbers: ClosedRange<UInt64>, in hold: HoldTable.Hold) -> FilesResult {
         if let outcome = hold.outcome, numbers.contains(outcome.number), let result = try? FilesResult(xdr: outcome.result) {

@@ -31,7 +31,8 @@ extension HoldRequest {
     }
 }
 
-/// The replicated state of a volume's resumable sessions: the versions that they stand on, and the outcome of each one's last commit.
+/// The replicated state of a volume's resumable sessions: the versions that they stand on, the chunks that their checkpoints have staged,
+/// and the outcome of each one's last commit.
 ///
 /// A commit is identified by its hold and its number. Each number is decided once: a commit at or below the hold's `fence` is never
 /// applied. A successor session can therefore ask for an outcome, and rely on the answer while the first proposal is still in flight.
@@ -54,6 +55,8 @@ struct HoldTable: Sendable {
     private static let memory = Duration.seconds(86_400)
     static let capacity = 65_536
 
+    /// Only holds that keep versions have content.
+    private(set) var content = HeldContent()
     private var holds = OrderedTable<UInt64, Hold>()
     /// No hold lapses or is forgotten before this time.
     private var nextLapse = WallTime(nanoseconds: .min)
@@ -86,6 +89,7 @@ struct HoldTable: Sendable {
                 (hold.versions, hasLapsed) = ([], true)
                 hold.outcome?.version = nil
                 holds[id] = hold
+                content.drop(id)
             }
             if hold.keepsVersions {
                 nextLapse = min(nextLapse, hold.renewed + Self.lease)
@@ -111,8 +115,15 @@ struct HoldTable: Sendable {
             (hold.order, hold.versions, hold.renewed) = (request.order, versions, time)
             if let outcome = hold.outcome, outcome.number <= request.acknowledged { hold.outcome = nil }
         }
+        if holds[request.id]?.keepsVersions == false { content.drop(request.id) }
         nextLapse = WallTime(nanoseconds: .min)
         return true
+    }
+
+    /// Drops the generations below `floor`, and adds `page`. Returns false if the hold has been released, or the table is full.
+    mutating func keep(_ page: HeldContent.Page, floor: UInt64, for id: UInt64) -> Bool {
+        content.drop(id, before: floor)
+        return holds[id]?.keepsVersions == true && content.add(page, to: id)
     }
 
     private mutating func dropLapsed() -> Bool {
@@ -124,6 +135,7 @@ struct HoldTable: Sendable {
     mutating func release(_ request: HoldRequest, at time: WallTime) {
         guard var hold = holds[request.id], request.order >= hold.order else { return }
         (hold.order, hold.versions, hold.outcome, hold.renewed) = (request.order, [], nil, time)
+        content.drop(request.id)
         if hold.fence > 0 { holds[request.id] = hold } else { _ = holds.remove(request.id) }
         nextLapse = WallTime(nanoseconds: .min)
     }
@@ -167,6 +179,8 @@ extension HoldTable: XDRCodable {
             holds[id] = hold
         }
     }
+
+    mutating func restoreContent(piece: [UInt8]) throws(XDRError) { try content.restore(piece: piece) }
 
     mutating func restoreResults(_ next: () throws(XDRError) -> [UInt8]) throws(XDRError) {
         for id in holds.keys(where: { $0.outcome != nil }) {

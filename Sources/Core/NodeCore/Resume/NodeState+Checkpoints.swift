@@ -45,6 +45,7 @@ extension NodeState {
                 throw refusal(.unavailable, operation, "too few regions hold the staged data", hint: "try again when more regions are up")
             }
         }
+        if !progress.hasBegun(.checkpoint) { try holdContent(of: volume, session, operation, &progress) }
         guard let files = groups[session.group]?.machine.files else { throw .failure(unexpected(operation)) }
         let (hold, history) = (files.holds[resume.id], files.namespace.history)
         let previous = needsNewChain(volume, resume, files) ? nil : resume.confirmed
@@ -52,9 +53,9 @@ extension NodeState {
         let anchor = candidates.lazy.compactMap { history[$0] }.first ?? history.latest
         let isLarge = [volume.base, volume.staged.tree].contains { isLargeChange(from: previous?.base ?? anchor.tree, to: $0) }
         let (time, now, commit) = (commandContext(session).time, now, resume.published?.number ?? resume.confirmed?.commit ?? 0)
-        let (id, key) = (resume.id, hold?.key)
+        let (id, key, content) = (resume.id, hold?.key, progress.commit.contentToHold)
         let checkpoint = try compute(.checkpoint, isLarge: isLarge, &progress) {
-            Checkpoint(volume, id: id, key: key, after: previous, anchor: anchor, commit: commit, time: time, now: now)
+            Checkpoint(volume, id: id, key: key, after: previous, anchor: anchor, commit: commit, content: content, time: time, now: now)
         }
         _ = sessions.update(session.id) { $0.resume?.offered = checkpoint }
     }
@@ -80,6 +81,8 @@ extension NodeState {
         guard let resume = sessions[session.id]?.resume, let confirmed = resume.confirmed, let volume = sessions[session.id]?.volume,
             let files = groups[session.group]?.machine.files, volume.pinned == nil
         else { return false }
+        // A hold that has lapsed has lost its content.
+        if confirmed.hasHeldContent, files.holds.content.lists(of: resume.id, in: confirmed.generation).isEmpty { return true }
         return resume.isBehindCommit || isOutdated(confirmed, volume, resume, files)
     }
 
@@ -128,16 +131,24 @@ extension NodeState {
                 let isCurrent =
                     hold.versions == request.versions || !hold.versions.isEmpty && !request.versions.allSatisfy(history.contains)
                 let hasOldOutcome = hold.outcome.map { $0.number <= request.acknowledged && $0.version != nil } ?? false
-                if isCurrent, !hasOldOutcome, civil < hold.renewed + HoldTable.lease / 4 { continue }
+                if isCurrent, !hasOldOutcome, renewal(of: id) == .renew, civil < hold.renewed + HoldTable.lease / 4 { continue }
             }
             renewHold(id, into: &effects)
         }
+    }
+
+    /// It also drops the content that only earlier checkpoints refer to.
+    private func renewal(of id: SessionID) -> HoldAction {
+        guard let session = sessions[id], let resume = session.resume, let floor = resume.confirmed?.generation,
+            groups.with(session.group, { $0.machine.files?.holds.content.hasChunks(of: resume.id, before: floor) }) == true
+        else { return .renew }
+        return .content(generation: floor, [], floor: floor)
     }
 
     private mutating func renewHold(_ id: SessionID, into effects: inout [Effect]) {
         guard let group = sessions[id]?.group, let request = holdRequest(id) else { return }
         let later = now + .seconds(2)
         _ = sessions.update(id) { ($0.resume!.isRenewing, $0.resume!.nextRenewal) = (true, later) }
-        begin(.background(.hold(id, group, request, .renew)), deadline: now + .seconds(30), into: &effects)
+        begin(.background(.hold(id, group, request, renewal(of: id))), deadline: now + .seconds(30), into: &effects)
     }
 }

@@ -33,6 +33,8 @@ struct ResumeState {
     var isRestored = false
     /// The restored changes may name chunks that only other nodes have.
     var lacksContent = false
+    /// The generation of `HeldContent` that checkpoints add to: a sequence number of this session, or 0 before its first checkpoint.
+    var generation: UInt64 = 0
 
     var isRenewing = false
     var isReleased = false

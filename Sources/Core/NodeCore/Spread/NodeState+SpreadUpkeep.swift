@@ -69,9 +69,8 @@ extension NodeState {
         guard groups.contains(group), region(of: node).map(scope(of: group).mayHold) == true else { throw failure }
         if page == 0 {
             try waitApplied(group, try patientReadIndex(group, &progress, into: &effects), Step(.applied), &progress)
-            guard let hosted = groups[group], let state = hosted.machine.files?.namespace else { throw failure }
-            upkeep.remote.served.put(
-                ServedScans.Entry(node: node, id: id, group: group, index: hosted.applied, scan: ChunkScan(state), used: now))
+            guard let hosted = groups[group], let scan = hosted.machine.files?.chunksInUse else { throw failure }
+            upkeep.remote.served.put(ServedScans.Entry(node: node, id: id, group: group, index: hosted.applied, scan: scan, used: now))
         }
         guard var entry = upkeep.remote.served.take(id, of: group, for: node, page: page) else { throw failure }
         var (chunks, budget) = ([ChunkReference](), Self.pageRecords)

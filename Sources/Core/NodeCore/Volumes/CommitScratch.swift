@@ -14,6 +14,8 @@ struct CommitScratch {
     /// The request has begun a job, so it may hold large values.
     var hasJobs = false
     var offer = ChunkOffer()
+    /// Of a checkpoint. It is computed once, because its pages number the steps.
+    var contentToHold: ContentToHold?
     /// The change set. It is computed once and then updated in place.
     var publication: Publication?
     /// The log entry that publishes the change set.

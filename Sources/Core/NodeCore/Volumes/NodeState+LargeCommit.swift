@@ -30,6 +30,7 @@ extension Step {
     static var cloneTree: Step { Step(.compute, 2) }
     static var restoredChunks: Step { Step(.compute, 0, in: .openFile) }
     static var checkpoint: Step { Step(.compute, 1, in: .openFile) }
+    static var contentToHold: Step { Step(.compute, 2, in: .openFile) }
     fileprivate static func advance(in scope: Scope, attempt: Int) -> Step { Step(.compute, 3, in: scope, attempt: attempt) }
     fileprivate static func chunkList(_ offer: ChunkOffer) -> Step { Step(.compute, 4, attempt: offer.number) }
     static func commitResult(in scope: Scope) -> Step { Step(.compute, 5, in: scope) }
