@@ -1,3 +1,4 @@
+import CLinux
 package import FileAPI
 import Foundation
 package import Primitives
@@ -25,6 +26,8 @@ package final class JournalFile: Sendable {
     private struct State {
         var log: Int32
         var length = JournalLog.headerBytes
+        /// The disk has blocks for the log up to here.
+        var allocated = 0
         var position: Position?
         /// The spool must keep these for as long as the log references them.
         var referenced: [KeptWrite] = []
@@ -38,6 +41,8 @@ package final class JournalFile: Sendable {
         var hasEntries = false
         /// This process has saved to it, so `left` no longer describes the file.
         var isUsed = false
+
+        var isSaved: Bool { length > JournalLog.headerBytes }
     }
 
     /// Larger writes go to the spool. That frees their memory, and they are written only once.
@@ -45,6 +50,9 @@ package final class JournalFile: Sendable {
 
     /// Content leaves this much of the disk free, for the checkpoint that then has to take its place.
     private static let reserve = 1 << 20
+
+    /// The log has at least this many bytes allocated beyond its end, so that it can name a commit when the disk is full.
+    private static let attemptRoom = 16 << 10
 
     package let path: String
     package let spool: JournalSpool
@@ -94,7 +102,7 @@ package final class JournalFile: Sendable {
     /// Whether a recovery would look up the outcome of a commit.
     var namesCommit: Bool { state.withLock { $0.namesCommit } }
 
-    package var hasSavedChanges: Bool { state.withLock { $0.length > JournalLog.headerBytes } }
+    package var hasSavedChanges: Bool { state.withLock { $0.isSaved } }
 
     /// Whether the log has changes that the checkpoint of that journal lacks.
     func hasChanges(afterCheckpointOf journal: UInt64) -> Bool { state.withLock { $0.hasEntries && $0.position?.journal == journal } }
@@ -179,7 +187,12 @@ package final class JournalFile: Sendable {
             isUnsaved = hasUnsavedChanges
         case .append(let log, let position, let hasUnsavedChanges):
             try requireName(&state)
-            if !log.checkpoint.isEmpty || !log.entries.isEmpty { try write(log, &state) }
+            do throws(FileFailure) { if !log.checkpoint.isEmpty || !log.entries.isEmpty { try write(log, &state) } } catch {
+                // What the log has is a prefix of what this commit publishes.
+                let attempts = JournalLog(entries: log.entries.filter(\.isAttempt), sequence: log.sequence)
+                if attempts.namesCommit, state.isSaved { try? write(attempts, &state) }
+                throw error
+            }
             state.hasEntries = state.hasEntries && log.checkpoint.isEmpty || log.entries.contains(where: \.isChange)
             (state.position, isUnsaved) = (position, hasUnsavedChanges)
         case .incomplete(let attempt, let sequence):
@@ -199,13 +212,13 @@ package final class JournalFile: Sendable {
     }
 
     private func clear(_ state: inout State) throws(FileFailure) {
-        guard state.length > JournalLog.headerBytes else { return }
+        guard state.isSaved else { return }
         // The header comes first: it must never promise more than the file has.
         let header = JournalLog.header(length: JournalLog.headerBytes, hasUnsavedChanges: false)
         try write(header, to: state.log, at: 0)
         guard ftruncate(state.log, off_t(header.count)) == 0, fdatasync(state.log) == 0 else { throw Self.failure("write", path) }
         (state.length, state.position, state.referenced, state.left) = (header.count, nil, [], .success(JournalLog()))
-        state.namesCommit = false
+        (state.namesCommit, state.allocated) = (false, 0)
     }
 
     private func write(_ log: JournalLog, _ state: inout State) throws(FileFailure) {
@@ -222,9 +235,13 @@ package final class JournalFile: Sendable {
             errno = ENOSPC
             throw Self.failure("write", path)
         }
-        if log.checkpoint.isEmpty || state.length == JournalLog.headerBytes {
+        if log.checkpoint.isEmpty || !state.isSaved {
+            guard allocate(bytes.count, &state) || log.checkpoint.isEmpty && log.entries.allSatisfy(\.isAttempt) else {
+                throw Self.failure("write", path)
+            }
             do throws(FileFailure) { try write(bytes, to: state.log, at: state.length) } catch {
                 _ = ftruncate(state.log, off_t(state.length))
+                state.allocated = 0
                 throw error
             }
             state.namesCommit = state.namesCommit || log.namesCommit
@@ -235,11 +252,24 @@ package final class JournalFile: Sendable {
             Foundation.close(exchange(&state.log, with: new))
             state.namesCommit = log.namesCommit
             (state.length, state.referenced, state.left) = (JournalLog.headerBytes + bytes.count, spooled, .success(JournalLog()))
+            state.allocated = 0
+            _ = allocate(0, &state)
         }
         guard !state.isLinked else { return }
         let parent = openat(directory, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         defer { Foundation.close(parent) }
         state.isLinked = fsync(directory) == 0 && fsync(parent) == 0
+    }
+
+    /// Returns false, with errno set, if the disk lacks room for `count` more bytes and `attemptRoom`.
+    private func allocate(_ count: Int, _ state: inout State) -> Bool {
+        guard state.length + count + Self.attemptRoom > state.allocated else { return true }
+        let (length, keepSize) = (count + 4 * Self.attemptRoom, Int32(1))
+        guard atoll_fallocate(state.log, keepSize, Int64(state.length), Int64(length)) == 0 || errno != ENOSPC && errno != EDQUOT else {
+            return false
+        }
+        state.allocated = state.length + length
+        return true
     }
 
     // MARK: Files

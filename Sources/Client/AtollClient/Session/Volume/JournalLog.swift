@@ -137,7 +137,3 @@ struct JournalLog: Sendable {
         return spool.adopt(JournalSpool.Place(offset: Int64(start), length: Int(length), checksum: try reader.uint64()), offset: offset)
     }
 }
-
-extension SessionJournal.Entry {
-    fileprivate var isAttempt: Bool { if case .resume(.attempt) = operation { true } else { false } }
-}

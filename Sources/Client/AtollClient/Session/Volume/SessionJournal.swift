@@ -31,6 +31,8 @@ struct SessionJournal: Sendable {
             default: true
             }
         }
+
+        var isAttempt: Bool { if case .resume(.attempt) = operation { true } else { false } }
     }
 
     private(set) var entries: [Entry] = []
