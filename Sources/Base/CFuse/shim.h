@@ -50,6 +50,19 @@ static inline uint32_t atoll_fuse_minor(uint64_t device) { return minor(device);
 // Takes a mount away: at once though it is in use, or not at all where it is.
 static inline int atoll_fuse_unmount(const char *path, int lazily) { return umount2(path, lazily ? MNT_DETACH : 0); }
 
+// Names the calling thread (PR_SET_NAME).
+static inline void atoll_name_thread(const char *name) { syscall(SYS_prctl, 15, name, 0, 0, 0); }
+
+// Opens the root of a private instance of the FUSE control file system, by fsopen(2), fsconfig(2) and fsmount(2); -1 if that fails.
+static inline int atoll_open_fuse_control(void) {
+    const long fsopen_call = 430, fsconfig_call = 431, fsmount_call = 432, close_on_exec = 1, create = 6;
+    int context = (int)syscall(fsopen_call, "fusectl", close_on_exec);
+    if (context < 0) return -1;
+    int root = syscall(fsconfig_call, context, create, 0L, 0L, 0L) == 0 ? (int)syscall(fsmount_call, context, close_on_exec, 0L) : -1;
+    close(context);
+    return root;
+}
+
 static inline int atoll_is_on_fuse(const char *path) {
     struct statfs found;
     return statfs(path, &found) == 0 && found.f_type == 0x65735546;

@@ -143,6 +143,7 @@ package struct MountPoint: Sendable {
 
     /// Fails unless a file system can be mounted there; a mount that its process has left is taken away, with a word.
     package func prepare() throws {
+        KilledMount.release(MountRecord.read(self))
         if let there = mounted {
             // A process that has just been killed needs a moment to exit.
             for _ in 0..<30 where there.isOurs && !isStale { usleep(10_000) }

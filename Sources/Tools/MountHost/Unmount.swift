@@ -14,6 +14,7 @@ package enum Unmount {
     /// `lazy` detaches the mount even if files are open.
     package static func run(_ point: MountPoint, lazy: Bool) async throws {
         let record = MountRecord.read(point)
+        KilledMount.release(record)
         guard let there = point.mounted else {
             // The mount's process may be on its way out, and what it has to say is not to be lost.
             guard let record else {
@@ -70,6 +71,7 @@ package enum Unmount {
                 throw CommandFailure(
                     "unmount", point.path, "the mount process (\(record.owner.pid)) did not exit within 90 s", hint: "see `atoll status`")
             }
+            if KilledMount.release(record) { continue }
             if record.process.state == .paused, !exchange(&wasStopped, with: true) {
                 Terminal.error("the mount process (\(record.owner.pid)) is stopped; `kill -CONT \(record.owner.pid)` lets it finish")
             }

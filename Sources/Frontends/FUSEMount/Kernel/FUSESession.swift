@@ -13,6 +13,9 @@ import Synchronization
 /// The low-level API of libfuse 3 rather than /dev/fuse by hand: it makes the mount, with or without root, speaks every
 /// version of the kernel's protocol, and lets answers come later and from any thread.
 package final class FUSESession: @unchecked Sendable {
+    /// The name that a thread has while it is in the kernel for an invalidation. SIGKILL cannot end such a thread.
+    package static let invalidatingThreadName = "atoll-inval"
+
     package let files: MountedFiles
     package let options: MountOptions
     package let mountPoint: String
@@ -104,7 +107,9 @@ package final class FUSESession: @unchecked Sendable {
         await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
             notices.async { [self, thread = InvalidatingThread.current] in
                 thread?.begin()
+                atoll_name_thread(Self.invalidatingThreadName)
                 if let session { send(what, of: number, to: session) }
+                atoll_name_thread("atoll")
                 done.resume()
             }
         }
