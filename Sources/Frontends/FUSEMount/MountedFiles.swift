@@ -74,6 +74,7 @@ package final class MountedFiles: Sendable {
     private func perform(_ effect: NodeTable.Effect) {
         switch effect {
         case .withdraw(let number): Task { await kernel.withdraw(number) }
+        case .withdrawName(let place, let number): Task { await kernel.withdraw(place, of: number) }
         case .reconcile(let number): Task { try? await kernel.reconcile(number) }
         // At once, so that the close precedes any flush of what the handle has left.
         case .abandon(let handle): Task.immediate { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }

@@ -6,6 +6,9 @@ import Primitives
 struct Place: Hashable {
     let parent: UInt64
     let name: [UInt8]
+
+    /// SQLite decides by stat(2) of these names, under a lock on another file, whether it must recover a transaction.
+    var isDatabaseLog: Bool { name.suffix(8).elementsEqual("-journal".utf8) || name.suffix(4).elementsEqual("-wal".utf8) }
 }
 
 /// What a volume's session shows. Other clients' changes arrive only with a new snapshot. A network file system has a single one.

@@ -7,6 +7,8 @@ struct Entry {
     var attributes: FileAttributes
     /// How long the kernel may cache the name and the attributes.
     var seconds: Double
+    /// False if the kernel must look the name up at each use.
+    var cachesName = true
 }
 
 /// The one owner of what the kernel knows: each inode with its names, size, content identity and open files.
@@ -24,6 +26,8 @@ struct NodeTable {
     enum Effect: Equatable {
         /// The kernel must drop a failed file's pages and names.
         case withdraw(UInt64)
+        /// The kernel must drop a name that no longer leads to this node.
+        case withdrawName(Place, UInt64)
         /// `KernelCache.reconcile` must run.
         case reconcile(UInt64)
         /// Close this handle without flushing it.
@@ -153,14 +157,15 @@ struct NodeTable {
     /// What the mount knows already. A flush changes the times of a file that is being written, so those do not last. Nor do the
     /// root's, so that paths fail with ENOTCONN soon after the mount's process has died.
     mutating func present(_ number: UInt64, _ freshness: Freshness) -> Entry? {
-        let isCurrent = freshness.asked > advanced
+        let (isCurrent, isShared) = (freshness.asked > advanced, isShared)
         return update(number) { node -> Entry? in
             guard let attributes = node.visibleAttributes else { return nil }
             let lasts = freshness.lasts && number != Self.root && node.writer == nil && node.pending == nil && !node.isRetired
             let seconds = !isCurrent || node.failure != nil ? 0 : lasts ? Self.longLifetime : freshness.seconds
             node.lists = (freshness.now + .seconds(seconds), attributes.hasACL, attributes.hasDefaultACL)
             node.isSizeSent = true
-            return Entry(number: number, attributes: attributes, seconds: seconds)
+            let isVolatile = isShared && node.type == .file && node.place?.isDatabaseLog == true
+            return Entry(number: number, attributes: attributes, seconds: seconds, cachesName: !isVolatile)
         } ?? nil
     }
 

@@ -133,7 +133,7 @@ package final class FUSESession: @unchecked Sendable {
         told.ino = entry.number
         told.attr = entry.attributes.shared(with: options.group).status
         told.attr_timeout = entry.seconds
-        told.entry_timeout = entry.seconds
+        told.entry_timeout = entry.cachesName ? entry.seconds : 0
         return told
     }
 

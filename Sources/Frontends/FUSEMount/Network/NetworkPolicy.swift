@@ -5,6 +5,8 @@ import Synchronization
 /// A network file system's mount: other hosts change files at any time, so each open verifies its name and attributes at the leader.
 final class NetworkPolicy: MountPolicy {
     private static let renewedAtOnce = 64
+    /// An open verifies this many further names of its file. With more, the kernel looks its path up again instead.
+    private static let verifiedNames = 8
 
     let hiddenNames: HiddenNames
     private let calls: SessionCalls
@@ -20,7 +22,9 @@ final class NetworkPolicy: MountPolicy {
     var locks: any FileLocks { networkLocks }
 
     func knownEntry(at place: Place, thread: Int32) async -> Entry? {
-        guard let prepared = retries.withLock({ $0.prepared(at: place, for: thread) }) else { return await prefetcher.entry(at: place) }
+        guard let prepared = retries.withLock({ $0.prepared(at: place, for: thread) }) else {
+            return place.isDatabaseLog ? nil : await prefetcher.entry(at: place)
+        }
         let (attributes, freshness) = (prepared.attributes, inodes.freshness(asked: prepared.asked))
         return inodes.with { $0.present($0.give(attributes.inode, attributes.type, at: place), attributes, freshness) }
     }
@@ -51,12 +55,17 @@ final class NetworkPolicy: MountPolicy {
         guard retry?.stale != number || retry?.isExpired == true, let place else { return try await open(node.path, writes: writes) }
         // The kernel may have cached the name for seconds, and the file may live on under another one.
         let name = try await calls.resolved(place.parent).path.appending(place.name)
+        // FUSE does not say by which of the file's names the kernel came, unless it has just looked the path up for a retry.
+        let isLookedUp = retry.map { !$0.isExpired && node.known > $0.asked } ?? false
+        let others = isLookedUp ? [] : node.places.filter { $0 != place }
+        let areOthersCurrent = others.isEmpty ? nil : Task.immediate { await verify(others, of: node) }
         var prepared: OpenRetries.Prepared?
         do throws(FileFailure) {
             let found = try await open(name, writes: writes)
-            if found.attributes.inode == node.inode { return found }
+            let isSame = found.attributes.inode == node.inode
+            if isSame, await areOthersCurrent?.value != false { return found }
             // An open follows a symbolic link, whose target the retry's lookup must not return.
-            if (try? await calls.stat(place.parent, place.name))?.type == .file {
+            if !isSame, (try? await calls.stat(place.parent, place.name))?.type == .file {
                 prepared = .init(place: place, handle: found.id, attributes: found.attributes, asked: found.asked, writes: writes)
             } else {
                 await abandon(found.id)
@@ -64,9 +73,22 @@ final class NetworkPolicy: MountPolicy {
         } catch {
             guard [.notFound, .stale, .isDirectory, .notDirectory, .tooManySymlinks].contains(error.code) else { throw error }
         }
-        let next = OpenRetries.Retry(stale: number, prepared: prepared)
+        let next = OpenRetries.Retry(stale: number, prepared: prepared, asked: inodes.tick())
         if let unused = retries.withLock({ $0.add(next, for: thread) }) { await abandon(unused) }
         throw .refused(.stale, "open", "another host has removed or replaced it")
+    }
+
+    /// Whether all these names still lead to the node. The kernel drops those that do not.
+    private func verify(_ places: [Place], of node: Node) async -> Bool {
+        guard places.count <= Self.verifiedNames else { return false }
+        let (number, inode) = (node.number, node.inode)
+        let stale = Mutex<[Place]>([])
+        await places.forEach(atOnce: Self.verifiedNames) { [calls] place in
+            if (try? await calls.stat(place.parent, place.name))?.inode != inode { stale.withLock { $0.append(place) } }
+        }
+        let found = stale.withLock { $0 }
+        inodes.with { $0.effects += found.map { .withdrawName($0, number) } }
+        return found.isEmpty
     }
 
     private func open(_ path: FilePath, writes: Bool) async throws(FileFailure) -> OpenedHandle {

@@ -20,6 +20,8 @@ struct OpenRetries {
         /// The kernel's number of the file that the first attempt tried to open.
         let stale: UInt64
         let prepared: Prepared?
+        /// `NodeTable.tick` when it began.
+        let asked: UInt64
         let since = ContinuousClock.now
 
         /// The kernel retries at once, but may look up each directory of the path across regions first.
