@@ -1,6 +1,7 @@
 """A name that the kernel has cached must not lead a program on a network file system to the wrong file, or past a journal."""
 
 import contextlib
+import itertools
 import os
 import sqlite3
 import subprocess
@@ -8,7 +9,8 @@ import sys
 
 import pytest
 
-from mounts import HOME
+from clusters import wait_for
+from mounts import HOME, repeating, scaled
 
 KILLED_WRITER = """
 import os, sqlite3, sys
@@ -18,6 +20,16 @@ print("begun", flush=True)
 input()
 database.execute("update t set v = v - 1")
 os.kill(os.getpid(), 9)
+"""
+
+LOG_WRITER = """
+import os, sqlite3, sys
+database = sqlite3.connect(sys.argv[1], isolation_level=None)
+database.executescript("pragma journal_mode=wal; pragma synchronous=full; create table t(v); insert into t values(1)")
+print("begun", flush=True)
+input()
+database.executescript("insert into t values(2); insert into t values(3)")
+database.close() if sys.argv[2] == "close" else os.kill(os.getpid(), 9)
 """
 
 
@@ -45,7 +57,7 @@ def test_sqlite_rolls_back_the_transaction_of_another_host(hosts, mode):
     assert total() == 10_000
 
 
-@pytest.mark.parametrize("backups", [1, 12])
+@pytest.mark.parametrize("backups", [1, 14])
 @pytest.mark.parametrize("keep", [os.link, os.rename], ids=["link", "rename"])
 def test_writing_a_replaced_name_leaves_the_old_file_alone(hosts, keep, backups):
     first, second = hosts
@@ -62,3 +74,43 @@ def test_writing_a_replaced_name_leaves_the_old_file_alone(hosts, keep, backups)
     (second / "file").write_text("newest")
     for host in hosts:
         assert [(host / name).read_text() for name in ("file", "backup0")] == ["newest", "old"]
+
+
+@pytest.mark.parametrize("end", ["kill", "close"])
+def test_sqlite_finds_the_commits_of_the_host_that_had_the_log_before(hosts, end):
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([sys.executable, "-c", LOG_WRITER, hosts[0] / "db", end], **pipes) as writer:
+        assert writer.stdout.readline() == "begun\n"
+        with contextlib.closing(sqlite3.connect(hosts[1] / "db", timeout=30)) as database:
+
+            def rows():
+                with contextlib.suppress(sqlite3.OperationalError):
+                    return database.execute("select count(*) from t").fetchall()
+
+            assert rows() is None
+            writer.communicate("\n", timeout=60)
+            wait_for(rows)
+            assert rows() == [(3,)]
+
+
+@pytest.mark.parametrize("keeps_old", [False, True])
+def test_opens_find_the_newest_file_while_its_directory_is_listed(hosts, keeps_old):
+    first, second = hosts
+    (first / "file").write_text("0")
+    numbers, newest = itertools.count(1), 0
+
+    def replace():
+        nonlocal newest
+        number = next(numbers)
+        (first / "draft").write_text(str(number))
+        if keeps_old:
+            os.link(first / "file", first / f"old{number}")
+        (first / "draft").rename(first / "file")
+        newest = number
+
+    def read():
+        least = newest
+        assert int((second / "file").read_text()) >= least
+
+    with repeating(replace, read, read, read, lambda: os.listdir(second)) as threads:
+        wait_for(lambda: newest >= scaled(quick=60, long=600) or any(thread.done() for thread in threads), timeout=600)

@@ -16,6 +16,8 @@ protocol MountPolicy: Sendable {
 
     /// An answer to a lookup that needs no request of its own.
     func knownEntry(at place: Place, thread: Int32) async -> Entry?
+    /// A lookup of this thread has found nothing.
+    func didMiss(thread: Int32) async
     /// How many seconds the kernel may cache that a name is missing; nil if it must ask each time.
     func cacheMissing(_ place: Place, asked: UInt64) -> Double?
     func willLink(_ number: UInt64, as name: [UInt8]) throws(FileFailure)

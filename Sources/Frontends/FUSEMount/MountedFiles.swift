@@ -29,7 +29,7 @@ package final class MountedFiles: Sendable {
         case .nfs:
             let prefetcher = NamePrefetcher(calls, inodes, kernel, options: options)
             directories = Directories(calls, inodes, hidden, prefetcher, options: options)
-            policy = NetworkPolicy(calls, inodes, prefetcher, NetworkLocks(calls, inodes, kernel, writer), hidden)
+            policy = NetworkPolicy(calls, inodes, prefetcher, NetworkLocks(calls, inodes, kernel, writer), hidden, options: options)
         case .volume:
             directories = Directories(calls, inodes, hidden, nil, options: options)
             if let volume = calls.volume { renewal = SnapshotRenewal(volume, calls, inodes, kernel, directories) }
@@ -74,7 +74,6 @@ package final class MountedFiles: Sendable {
     private func perform(_ effect: NodeTable.Effect) {
         switch effect {
         case .withdraw(let number): Task { await kernel.withdraw(number) }
-        case .withdrawName(let place, let number): Task { await kernel.withdraw(place, of: number) }
         case .reconcile(let number): Task { try? await kernel.reconcile(number) }
         // At once, so that the close precedes any flush of what the handle has left.
         case .abandon(let handle): Task.immediate { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }

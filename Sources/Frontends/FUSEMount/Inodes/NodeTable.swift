@@ -26,8 +26,6 @@ struct NodeTable {
     enum Effect: Equatable {
         /// The kernel must drop a failed file's pages and names.
         case withdraw(UInt64)
-        /// The kernel must drop a name that no longer leads to this node.
-        case withdrawName(Place, UInt64)
         /// `KernelCache.reconcile` must run.
         case reconcile(UInt64)
         /// Close this handle without flushing it.
@@ -63,6 +61,7 @@ struct NodeTable {
     private var orphans: Set<UInt64> = []
 
     var opens = OpenFileTable()
+    var lostNames = LostNames()
     var effects: [Effect] = []
     private var eviction = (isRunning: false, threshold: 0)
 
@@ -221,7 +220,7 @@ struct NodeTable {
 
     mutating func move(_ number: UInt64, to place: Place) {
         if places[place] == number { return }
-        drop(place)
+        lose(place)
         places[place] = number
         update(number) { $0.add(place) }
     }
@@ -232,6 +231,12 @@ struct NodeTable {
         update(number) { $0.remove(place) }
         let now = tick()
         update(place.parent) { $0.lostName = now }
+    }
+
+    /// As `drop`, if the kernel has not made the change itself.
+    mutating func lose(_ place: Place) {
+        if isShared, let node = node(at: place), node.type == .file { lostNames.add(place, of: node.number) }
+        drop(place)
     }
 
     mutating func didRename(_ from: Place, to: Place, exchanges: Bool) {
@@ -252,6 +257,7 @@ struct NodeTable {
         guard number != Self.root, node.lookups == 0 else { return nodes[number]!.endUse() }
         for place in node.places { places[place] = nil }
         nodes[number] = nil
+        lostNames.forget(number)
         count(node.snapshot, -1)
         if node.isDirectory { directories -= 1 }
         if numbers[node.inode] == number { numbers[node.inode] = nil }

@@ -96,12 +96,10 @@ final class KernelCache: Sendable {
     /// Makes reads of a failed file reach the mount, and its names lead to a new node.
     func withdraw(_ number: UInt64) async {
         await invalidate(number, .content)
-        for place in inodes[number]?.places ?? [] { await withdraw(place, of: number) }
-    }
-
-    func withdraw(_ place: Place, of number: UInt64) async {
-        await invalidate(place)
-        inodes.with { if $0.number(at: place) == number { $0.drop(place) } }
+        for place in inodes[number]?.places ?? [] {
+            await invalidate(place)
+            inodes.with { if $0.number(at: place) == number { $0.drop(place) } }
+        }
     }
 
     /// The kernel keeps inodes until its own memory is short, and the mount must track them all. So it invalidates the oldest names.

@@ -43,12 +43,23 @@ final class NetworkLocks: FileLocks {
                 pause = min(pause * 2, LockHandles.longestPause)
                 continue
             }
-            guard !memory.isHeld(number) else { return }
             // A task of its own: an interrupted caller still has the lock, and may share it with other processes.
-            guard let failure = await Task(operation: { await refresh(number, granted, asked: asked, at: began) }).value else { return }
+            let refreshing = Task {
+                memory.isHeld(number) ? await refreshDatabase(of: number) : await refresh(number, granted, asked: asked, at: began)
+            }
+            guard let failure = await refreshing.value else { return }
             try? await unlock(request.key, request.range)
             throw failure
         }
+    }
+
+    /// Not at the claim of the `-shm` file, because the kernel holds its directory's lock while it creates that.
+    private func refreshDatabase(of number: UInt64) async -> FileFailure? {
+        for file in memory.outdatedFiles(of: number) {
+            if let failure = await refresh(file, .done, asked: inodes.tick(), at: .now) { return failure }
+        }
+        memory.didRefresh(number)
+        return nil
     }
 
     private func refresh(_ number: UInt64, _ granted: FileValue, asked: UInt64, at time: ContinuousClock.Instant) async -> FileFailure? {

@@ -30,10 +30,27 @@ final class SharedMemory: Sendable {
     /// By node. This lock is taken before that of `inodes`.
     private let claims = Mutex<[UInt64: Claim]>([:])
 
+    /// The `-shm` files whose database and log have not been refreshed since the claim.
+    private let unrefreshed = Mutex<Set<UInt64>>([])
+
     init(_ handles: LockHandles, _ inodes: Inodes) { (self.handles, self.inodes) = (handles, inodes) }
 
     /// Whether no other host can write the file.
     func isHeld(_ number: UInt64) -> Bool { if case .held(_, exclusive: true) = claims.withLock({ $0[number] }) { true } else { false } }
+
+    /// The open database and log of a `-shm` file, from its claim until `didRefresh`. SQLite opens them before it, and takes no further lock
+    /// on them, so the mount may have cached them while another host was still writing.
+    func outdatedFiles(of number: UInt64) -> [UInt64] {
+        guard unrefreshed.withLock({ $0.contains(number) }) else { return [] }
+        return inodes.with { table in
+            guard let place = table[number]?.place else { return [] }
+            let database = Array(place.name.dropLast(4))
+            let files = [database, database + "-wal".utf8].compactMap { table.node(at: Place(parent: place.parent, name: $0)) }
+            return files.filter { $0.opens > 0 }.map(\.number)
+        }
+    }
+
+    func didRefresh(_ number: UInt64) { unrefreshed.withLock { _ = $0.remove(number) } }
 
     /// Call for a file that is open or being opened.
     func share(_ number: UInt64, writes: Bool) async throws(FileFailure) {
@@ -61,6 +78,7 @@ final class SharedMemory: Sendable {
         }
         guard let (handle, flight) = held else { return }
         await handles.release(handle, of: number)
+        didRefresh(number)
         claims.withLock { $0[number] = nil }
         flight.end()
     }
@@ -77,6 +95,7 @@ final class SharedMemory: Sendable {
             await handles.release(handle, of: number)
             throw error.code == .wouldBlock ? Self.isElsewhere : error
         }
+        if exclusive { unrefreshed.withLock { _ = $0.insert(number) } }
         claim = .held(handle, exclusive: exclusive)
     }
 

@@ -37,7 +37,9 @@ struct Names: Sendable {
             let freshness = inodes.freshness(asked: asked)
             switch inodes.with({ Self.finishLookup(place, found, freshness, inRetired: isRetired, &$0) }) {
             case .found(let entry): return entry
-            case .missing: throw .refused(.notFound, "look up", "no such file or directory")
+            case .missing:
+                await policy.didMiss(thread: thread)
+                throw .refused(.notFound, "look up", "no such file or directory")
             case .again(let number): if let number { try await calls.resolver?.resolve([number]) }
             }
         }
@@ -57,7 +59,7 @@ struct Names: Sendable {
             !table.isShared && known != named && [known, named].contains { $0.flatMap { table[$0]?.touched } ?? 0 > freshness.asked }
         guard freshness.asked > table.advanced, !isRenamed else { return .again(resolving: nil) }
         guard let found else {
-            table.drop(place)
+            table.lose(place)
             return .missing
         }
         return .found(table.present(table.give(found.inode, found.type, at: place), found, freshness))

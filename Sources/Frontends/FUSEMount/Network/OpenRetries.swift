@@ -19,7 +19,8 @@ struct OpenRetries {
     struct Retry {
         /// The kernel's number of the file that the first attempt tried to open.
         let stale: UInt64
-        let prepared: Prepared?
+        /// One for each name by which the kernel may have come.
+        let prepared: [Prepared]
         /// `NodeTable.tick` when it began.
         let asked: UInt64
         let since = ContinuousClock.now
@@ -32,23 +33,20 @@ struct OpenRetries {
     /// By thread.
     private var retries: [Int32: Retry] = [:]
 
-    /// Returns a handle that is of no more use.
-    mutating func add(_ retry: Retry, for thread: Int32) -> HandleID? {
-        guard retries.count < Self.capacity else { return retry.prepared?.handle }
-        return retries.updateValue(retry, forKey: thread)?.prepared?.handle
+    /// Returns the files that are of no more use.
+    mutating func add(_ retry: Retry, for thread: Int32) -> [Prepared] {
+        guard retries.count < Self.capacity else { return retry.prepared }
+        return retries.updateValue(retry, forKey: thread)?.prepared ?? []
     }
 
-    func prepared(at place: Place, for thread: Int32) -> Prepared? {
-        guard let retry = retries[thread], !retry.isExpired, retry.prepared?.place == place else { return nil }
-        return retry.prepared
-    }
+    func pending(for thread: Int32) -> Retry? { retries[thread].flatMap { $0.isExpired ? nil : $0 } }
 
     mutating func take(_ thread: Int32) -> Retry? { retries.removeValue(forKey: thread) }
 
-    /// Returns the handles of retries that never came.
-    mutating func removeExpired() -> [HandleID] {
+    /// Returns the files of retries that never came.
+    mutating func removeExpired() -> [Prepared] {
         let expired = retries.filter { $0.value.isExpired }
         for thread in expired.keys { retries[thread] = nil }
-        return expired.values.compactMap { $0.prepared?.handle }
+        return expired.values.flatMap(\.prepared)
     }
 }
