@@ -87,6 +87,30 @@ import Testing
         #expect(collect(cluster) > 0)
     }
 
+    /// The checkpoint that follows the commit cannot have the open file's content held.
+    @Test func changesGoOnIfTheRegionIsCutOffAfterACommit() async throws {
+        let cluster = try InProcessCluster(seed: 1)
+        defer { cluster.stop() }
+        let mount = TestMount(try await cluster.endpoint())
+        let file = try await mount.create("file")
+        try await mount.write(content, at: 0, to: file)
+        try await mount.files.commits.flushAll()
+        try await mount.put([1], as: "other")
+        let nodes = cluster.paused { $0 }
+        var cut: Instant?
+        cluster.inject { operation, _ in
+            guard case .resume(.checkpoint) = operation, cut == nil else { return nil }
+            (nodes.cut, cut) = ({ ($0 < 2) != ($1 < 2) }, nodes.now)
+            return nil
+        }
+        try await mount.files.commits.commitSettledFiles(within: .seconds(20))
+        #expect(cluster.now - (try #require(cut)) < SessionEndpoint.usual)
+        try await mount.write([7], at: 0, to: file)
+        cluster.paused { $0.cut = { _, _ in false } }
+        let version = try await mount.commit().version
+        #expect(cluster.content(of: "file", in: cluster.state(atLeast: version).tree) == [7] + content.dropFirst())
+    }
+
     @Test func aGenerationGrowsUntilMostOfItIsUnused() {
         let all = references(0..<HeldContent.pageSize + 300)
         let first = ContentToHold(staged: all, held: [], current: 0, next: 5)

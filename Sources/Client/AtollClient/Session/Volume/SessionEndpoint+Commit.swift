@@ -193,9 +193,22 @@ extension SessionEndpoint {
         guard case .receipt(let receipt) = value else { throw Self.unexpectedReply(.commit(options)) }
         // The commit has succeeded either way. Until a checkpoint does, the journal and the volume's hold reproduce it.
         if state.withLock({ $0.volume.isResumable && ($0.volume.journal.attempt != nil || $0.volume.journal.hasChanges) }) {
-            try? await takeCheckpoint(link, max(end, .now + Self.usual))
+            await checkpointAfterCommit(link, until: max(end, .now + Self.usual))
         }
         return receipt
+    }
+
+    /// Changes wait meanwhile. What open files have staged needs a majority, so that wait ends once the region is known to be cut off.
+    private func checkpointAfterCommit(_ link: Link, until end: ContinuousClock.Instant) async {
+        var span = state.withLock { $0.files.values.contains(where: \.isWriting) } ? Duration.seconds(2) : end - .now
+        while true {
+            do throws(FileFailure) { return try await takeCheckpoint(link, min(end, .now + span)) } catch {
+                guard [.timedOut, .unavailable].contains(error.code), .now + span < end, !Task.isCancelled, await isAlive(link) == .serves,
+                    state.withLock({ $0.isPresent(link) && !$0.volume.isCutOff })
+                else { return }
+            }
+            span *= 2
+        }
     }
 
     /// Decides the commit whose outcome the journal does not have. Returns its receipt if it was published.
