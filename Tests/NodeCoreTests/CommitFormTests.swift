@@ -37,6 +37,14 @@ import Testing
             return file.attributes.inode
         }
 
+        func link(_ name: String, as other: String, _ session: SessionID) throws {
+            _ = try cluster.perform(.link(existing: FilePath(name)!, new: FilePath(other)!), session, on: 0)
+        }
+
+        func rename(_ name: String, to other: String, _ session: SessionID) throws {
+            _ = try cluster.perform(.rename(from: FilePath(name)!, to: FilePath(other)!, noReplace: false), session, on: 0)
+        }
+
         /// The sizes of the volume's log entries.
         var log: [Int] {
             let group = cluster.hosts[0].state.group(of: volume)
@@ -100,5 +108,26 @@ import Testing
         let state = cluster.hosts[0].state
         let winner = sessions[conflicts[0] == 1 ? 0 : 1]
         #expect(try setup.extents(state.namespace(of: setup.volume)?.tree) == setup.extents(state.sessions[winner]?.volume?.staged.tree))
+    }
+
+    /// An older node keeps the cluster on the earlier rule, which its replica applies.
+    @Test(arguments: [
+        ([], true, false, ["backup", "new"]), ([], true, true, ["backup", "moved", "new"]), ([], false, true, ["new"]),
+        ([2], true, false, ["new"]),
+    ])
+    func aRenameLeavesTheLinkOfAnotherCommit(older: [Int], links: Bool, renames: Bool, expected: [String]) throws {
+        let setup = try Setup(older: older)
+        func commit(_ session: SessionID) throws { _ = try setup.cluster.perform(.commit(CommitOptions()), session, on: 0) }
+        let first = try setup.mount()
+        try setup.write(0..<1, 1, first)
+        try commit(first)
+        let second = try setup.mount()
+        if links { try setup.link("log", as: "backup", first) }
+        if renames { try setup.rename("log", to: "moved", first) }
+        try commit(first)
+        try setup.rename("log", to: "new", second)
+        try commit(second)
+        let tree = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume)).tree
+        #expect(["backup", "log", "moved", "new"].filter { (try? tree.walk(FilePath($0)!, followLast: false).inode) != nil } == expected)
     }
 }

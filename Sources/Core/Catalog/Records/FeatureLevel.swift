@@ -58,6 +58,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
 
     /// A hold keeps the uncommitted chunks that its session's checkpoint refers to.
     package static let heldContent = FeatureLevel(13)
+    /// Volume commits whose renames leave the hard links that other commits have added.
+    package static let mergedLinks = FeatureLevel(13)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

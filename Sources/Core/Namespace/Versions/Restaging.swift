@@ -50,6 +50,7 @@ extension NamespaceState {
         guard !rest.isEmpty else { return Restaging(session: fresh, renumbering: commit + revived, conflicts: []) }
         let stamp = fresh.stamp(context)
         var merge = VolumeMerge(state: fresh, changes: rest, stamp: stamp)
+        merge.keepsLinks = true
         let outcome = try merge.run()
         var final: [UInt64: InodeID] = [:]
         for entry in outcome.renumbering { final[entry.provisional.rawValue] = entry.real }

@@ -15,8 +15,13 @@ package struct VolumeChanges: Hashable, Sendable {
         /// As `incremental`. With `ifUnchanged`, every name that the changes remove or replace must still refer to what it did in the base,
         /// so only one of two removals succeeds. Requires feature level 7.
         case conditional = 3
+        /// As the last two, and a rename leaves the hard links that another commit has added. They require feature level 13.
+        case keepingLinks = 4
+        case conditionalKeepingLinks = 5
 
         package var isIncremental: Bool { self != .original }
+        var isConditional: Bool { self == .conditional || self == .conditionalKeepingLinks }
+        var keepsLinks: Bool { self == .keepingLinks || self == .conditionalKeepingLinks }
     }
 
     package var form = Form.original

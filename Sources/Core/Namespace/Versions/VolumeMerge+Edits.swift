@@ -95,6 +95,7 @@ extension VolumeMerge {
     /// A file with one name that both renamed keeps the name that the session gave it.
     private mutating func settleRenames(_ change: InodeChange) {
         guard change.base?.links == 1, change.names.count == 1, named[change.id.rawValue] != nil else { return }
+        if keepsLinks, before.inode(change.id)?.links ?? 1 > 1 { return }
         let kept = EntryName(directory: resolve(change.names[0].directory), name: change.names[0].name)
         let names = state.tree.names(of: change.id)
         guard names.count > 1, names.contains(kept) else { return }

@@ -44,6 +44,7 @@ struct VolumeMerge {
     let before: NamespaceTree
     /// The version that the session began with, if it is still kept.
     let base: NamespaceTree?
+    var keepsLinks: Bool
 
     /// By raw id; for looking up only. Provisional inodes, and directories that came back under
     /// another number, to the real ones.
@@ -79,6 +80,7 @@ struct VolumeMerge {
         self.state = state
         self.changes = changes
         self.stamp = stamp
+        keepsLinks = changes.form.keepsLinks
         latest = state.version
         before = state.tree
         base = state.history[changes.base]?.tree

@@ -12,6 +12,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         var form: VolumeChanges.Form = supports(.incrementalCommits) ? .incremental : .original
         if options.ifUnchanged, supports(.conditionalRemovals) { form = .conditional }
+        if supports(.mergedLinks) { form = options.ifUnchanged ? .conditionalKeepingLinks : .keepingLinks }
         let sendsPatches = form.isIncremental && !progress.commitsWholeContent
         _ = updateVolume(session.id) {
             $0.commitForm = form
