@@ -127,7 +127,10 @@ import Testing
         try commit(first)
         try setup.rename("log", to: "new", second)
         try commit(second)
-        let tree = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume)).tree
+        let state = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume))
+        let tree = state.tree
+        // The name that loses to a rename is listed as a conflict.
+        #expect(state.conflictLog.records.count == (links ? 0 : 1))
         #expect(["backup", "log", "moved", "new"].filter { (try? tree.walk(FilePath($0)!, followLast: false).inode) != nil } == expected)
     }
 }

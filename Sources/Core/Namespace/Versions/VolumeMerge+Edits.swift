@@ -100,7 +100,7 @@ extension VolumeMerge {
         let names = state.tree.names(of: change.id)
         guard names.count > 1, names.contains(kept) else { return }
         for name in names where name != kept {
-            note(.renamedTwice, at: path(of: name))
+            note(.renamedTwice, at: path(of: name), losing: changes.form.keepsLinks ? change.id : nil)
             _ = state.tree.detach(name, stamp)
         }
     }
