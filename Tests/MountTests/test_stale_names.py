@@ -1,6 +1,7 @@
 """A name that the kernel has cached must not lead a program on a network file system to the wrong file, or past a journal."""
 
 import contextlib
+import errno
 import itertools
 import os
 import sqlite3
@@ -10,7 +11,7 @@ import sys
 import pytest
 
 from clusters import wait_for
-from mounts import HOME, repeating, scaled
+from mounts import HOME, repeating, run, scaled
 
 KILLED_WRITER = """
 import os, sqlite3, sys
@@ -114,3 +115,44 @@ def test_opens_find_the_newest_file_while_its_directory_is_listed(hosts, keeps_o
 
     with repeating(replace, read, read, read, lambda: os.listdir(second)) as threads:
         wait_for(lambda: newest >= scaled(quick=60, long=600) or any(thread.done() for thread in threads), timeout=600)
+
+
+def test_a_read_only_sqlite_reader_finds_each_commit_in_the_log(hosts):
+    def commit(statements):
+        script = "import os, sqlite3, sys; database = sqlite3.connect(sys.argv[1]); database.executescript(sys.argv[2]); os._exit(0)"
+        run(sys.executable, "-c", script, hosts[0] / "db", statements)
+
+    commit("pragma journal_mode=wal; create table t(v)")
+    with contextlib.closing(sqlite3.connect(f"file:{hosts[1]}/db?mode=ro&readonly_shm=1", uri=True, timeout=30)) as reader:
+
+        def rows():
+            with contextlib.suppress(sqlite3.OperationalError):
+                return reader.execute("select count(*) from t").fetchall()
+
+        for number in range(3):
+            wait_for(rows)
+            assert rows() == [(number,)]
+            commit("insert into t values(1)")
+
+
+def test_an_open_that_follows_a_failed_one_is_verified(hosts):
+    """An open may fail if the name changes twice during the call. It must never return a file that was renamed before it."""
+    first, second = hosts
+    renamed = []
+
+    def rotate():
+        with contextlib.suppress(OSError):
+            open(first / "file", "a").close()
+        (first / "file").rename(first / f"old{len(renamed)}")
+        renamed.append((first / f"old{len(renamed)}").stat().st_ino)
+
+    def append():
+        count = len(renamed)
+        try:
+            with open(second / "file", "a") as file:
+                assert os.fstat(file.fileno()).st_ino not in renamed[:count]
+        except OSError as error:
+            assert error.errno == errno.ESTALE
+
+    with repeating(rotate, append, append, append) as threads:
+        wait_for(lambda: len(renamed) >= scaled(quick=150, long=1000) or any(thread.done() for thread in threads), timeout=600)

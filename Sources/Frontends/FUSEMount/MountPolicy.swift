@@ -9,6 +9,9 @@ struct OpenedHandle {
     let asked: UInt64
 }
 
+/// The replies that decide whether the kernel repeats a thread's open.
+enum CallOutcome { case missing, stale, created }
+
 /// What differs between the mounts of the two kinds of file system: `NetworkPolicy` and `VolumePolicy`.
 protocol MountPolicy: Sendable {
     var locks: any FileLocks { get }
@@ -16,8 +19,8 @@ protocol MountPolicy: Sendable {
 
     /// An answer to a lookup that needs no request of its own.
     func knownEntry(at place: Place, thread: Int32) async -> Entry?
-    /// A lookup of this thread has found nothing.
-    func didMiss(thread: Int32) async
+    /// Call before the kernel gets the reply.
+    func note(_ outcome: CallOutcome, of thread: Int32) async
     /// How many seconds the kernel may cache that a name is missing; nil if it must ask each time.
     func cacheMissing(_ place: Place, asked: UInt64) -> Double?
     func willLink(_ number: UInt64, as name: [UInt8]) throws(FileFailure)

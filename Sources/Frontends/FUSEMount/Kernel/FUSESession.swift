@@ -209,6 +209,7 @@ package final class FUSESession: @unchecked Sendable {
         } catch {
             let isInterrupted = Task.isCancelled || interruption?.isOver ?? false
             let number = isInterrupted && [.timedOut, .unavailable, .wouldBlock].contains(error.code) ? EINTR : error.number
+            if number == ESTALE { await files.policy.note(.stale, of: asked.thread) }
             asked.fail(number)
             return number
         }

@@ -44,8 +44,9 @@ final class NetworkLocks: FileLocks {
                 continue
             }
             // A task of its own: an interrupted caller still has the lock, and may share it with other processes.
-            let refreshing = Task {
-                memory.isHeld(number) ? await refreshDatabase(of: number) : await refresh(number, granted, asked: asked, at: began)
+            let refreshing = Task { () async -> FileFailure? in
+                if !memory.isHeld(number), let failure = await refresh(number, granted, asked: asked, at: began) { return failure }
+                return await refreshDatabase(of: number)
             }
             guard let failure = await refreshing.value else { return }
             try? await unlock(request.key, request.range)
@@ -55,10 +56,11 @@ final class NetworkLocks: FileLocks {
 
     /// Not at the claim of the `-shm` file, because the kernel holds its directory's lock while it creates that.
     private func refreshDatabase(of number: UInt64) async -> FileFailure? {
+        let wasHeld = memory.isHeld(number)
         for file in memory.outdatedFiles(of: number) {
             if let failure = await refresh(file, .done, asked: inodes.tick(), at: .now) { return failure }
         }
-        memory.didRefresh(number)
+        if wasHeld { memory.didRefresh(number) }
         return nil
     }
 

@@ -38,12 +38,12 @@ final class SharedMemory: Sendable {
     /// Whether no other host can write the file.
     func isHeld(_ number: UInt64) -> Bool { if case .held(_, exclusive: true) = claims.withLock({ $0[number] }) { true } else { false } }
 
-    /// The open database and log of a `-shm` file, from its claim until `didRefresh`. SQLite opens them before it, and takes no further lock
-    /// on them, so the mount may have cached them while another host was still writing.
+    /// The open database and log of a `-shm` file, unless they have been refreshed since this mount claimed it. SQLite opens them earlier,
+    /// and takes no further lock on them, so the mount may have cached them while another host was still writing.
     func outdatedFiles(of number: UInt64) -> [UInt64] {
-        guard unrefreshed.withLock({ $0.contains(number) }) else { return [] }
+        guard !isHeld(number) || unrefreshed.withLock({ $0.contains(number) }) else { return [] }
         return inodes.with { table in
-            guard let place = table[number]?.place else { return [] }
+            guard let place = table[number]?.place, place.name.suffix(4).elementsEqual("-shm".utf8) else { return [] }
             let database = Array(place.name.dropLast(4))
             let files = [database, database + "-wal".utf8].compactMap { table.node(at: Place(parent: place.parent, name: $0)) }
             return files.filter { $0.opens > 0 }.map(\.number)

@@ -38,7 +38,7 @@ struct Names: Sendable {
             switch inodes.with({ Self.finishLookup(place, found, freshness, inRetired: isRetired, &$0) }) {
             case .found(let entry): return entry
             case .missing:
-                await policy.didMiss(thread: thread)
+                await policy.note(.missing, of: thread)
                 throw .refused(.notFound, "look up", "no such file or directory")
             case .again(let number): if let number { try await calls.resolver?.resolve([number]) }
             }

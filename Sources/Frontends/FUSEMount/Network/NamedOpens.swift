@@ -25,16 +25,24 @@ final class NamedOpens: Sendable {
 
     // MARK: Lookups
 
-    /// Whether the thread's lookups are those of a retry, which no cache may answer.
-    func isRetrying(_ thread: Int32) -> Bool { retries.withLock { $0.pending(for: thread) != nil } }
-
-    func preparedEntry(at place: Place, thread: Int32) -> Entry? {
-        guard let prepared = retries.withLock({ $0.pending(for: thread)?.prepared.first { $0.place == place } }) else { return nil }
+    /// Answers the lookup of a retry from its prepared files, if it can, and any other lookup by `cached`.
+    func entry(at place: Place, thread: Int32, cached: () async -> Entry?) async -> Entry? {
+        guard let retry = retries.withLock({ $0.didLookUp(place, by: thread) }) else { return await cached() }
+        guard let prepared = retry.prepared.first(where: { $0.place == place }) else { return nil }
         let (attributes, freshness) = (prepared.attributes, inodes.freshness(asked: prepared.asked))
         return inodes.with { $0.present($0.give(attributes.inode, attributes.type, at: place), attributes, freshness) }
     }
 
-    func endRetry(of thread: Int32) async { await abandon(retries.withLock { $0.take(thread) }?.prepared ?? []) }
+    func note(_ outcome: CallOutcome, of thread: Int32) async {
+        let unused = retries.withLock { retries in
+            switch outcome {
+            case .missing: retries.didMiss(thread)
+            case .stale: retries.didFail(thread)
+            case .created: retries.take(thread)?.prepared ?? []
+            }
+        }
+        await abandon(unused)
+    }
 
     func endExpiredRetries() async { await abandon(retries.withLock { $0.removeExpired() }) }
 
@@ -44,15 +52,17 @@ final class NamedOpens: Sendable {
     func open(_ number: UInt64, at last: Place?, writes: Bool, thread: Int32) async throws(FileFailure) -> OpenedHandle {
         let (node, taken) = (try await calls.resolved(number), retries.withLock { $0.take(thread) })
         let retry = taken?.isExpired == false ? taken : nil
-        let ready = retry?.prepared.first { $0.attributes.inode == node.inode && $0.writes == writes }
+        let ready = retry?.prepared.first { $0.place == retry?.lookedUp && $0.attributes.inode == node.inode && $0.writes == writes }
         await abandon(taken?.prepared.filter { $0.handle != ready?.handle } ?? [])
         if let ready { return OpenedHandle(id: ready.handle, attributes: ready.attributes, asked: ready.asked) }
 
         let lost = inodes.with { $0.lostNames.places(of: number, lifetime: nameLifetime, now: .now) }
-        // A second attempt at the same file came by a valid name, or by none, as through /proc/self/fd.
-        guard retry?.stale != number, let place = last ?? lost.last else { return try await open(node.path, writes: writes) }
-        let isLookedUp = retry.map { node.known > $0.asked } ?? false
-        let others = isLookedUp ? [] : (lost.reversed() + node.places.filter { !lost.contains($0) }).filter { $0 != place }
+        // A retry without a lookup has come by no name, as through /proc/self/fd.
+        let isReopened = retry?.stale == number && retry?.lookedUp == nil && (node.opens > 1 || last == nil)
+        let names = lost.reversed() + node.places.filter { !lost.contains($0) }
+        let used = retry?.lookedUp.flatMap { names.contains($0) ? $0 : nil }
+        guard !isReopened, let place = used ?? last ?? lost.last else { return try await open(node.path, writes: writes) }
+        let others = used == nil ? names.filter { $0 != place } : []
         let asked = inodes.tick()
         let areOthersValid = others.isEmpty ? nil : Task.immediate { await allLead(others, to: node) }
         let first = try await prepare(place, of: node, writes: writes)
@@ -68,8 +78,8 @@ final class NamedOpens: Sendable {
                 if table[stale.parent]?.touched ?? 0 < asked { table.lose(stale) }
             }
         }
-        let next = OpenRetries.Retry(stale: number, prepared: prepared, asked: inodes.tick())
-        await abandon(retries.withLock { $0.add(next, for: thread) })
+        let next = OpenRetries.Retry(stale: number, prepared: prepared)
+        await abandon(taken == nil ? retries.withLock { $0.add(next, for: thread) } : prepared)
         throw .refused(.stale, "open", "another host has removed or replaced it")
     }
 

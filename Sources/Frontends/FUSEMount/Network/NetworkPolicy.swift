@@ -23,11 +23,10 @@ final class NetworkPolicy: MountPolicy {
     var locks: any FileLocks { networkLocks }
 
     func knownEntry(at place: Place, thread: Int32) async -> Entry? {
-        if opens.isRetrying(thread) { return opens.preparedEntry(at: place, thread: thread) }
-        return place.isDatabaseLog ? nil : await prefetcher.entry(at: place)
+        await opens.entry(at: place, thread: thread) { place.isDatabaseLog ? nil : await prefetcher.entry(at: place) }
     }
 
-    func didMiss(thread: Int32) async { await opens.endRetry(of: thread) }
+    func note(_ outcome: CallOutcome, of thread: Int32) async { await opens.note(outcome, of: thread) }
 
     /// Another host may be about to create the file that a program polls for.
     func cacheMissing(_ place: Place, asked: UInt64) -> Double? { nil }

@@ -6,6 +6,9 @@ import Primitives
 /// The kernel then looks the name up and opens it once more, and only once (`do_filp_open` in fs/namei.c). Across regions that takes
 /// long enough for the name to change again. So the mount opens the new file before it answers ESTALE, and serves the same thread's
 /// lookup and second open from that handle.
+///
+/// FUSE does not mark a retry, and a file that was prepared for one must never serve a later call. So every ESTALE leaves a `Retry`, and
+/// files are prepared only for a thread that has none: its open is certainly a first attempt.
 struct OpenRetries {
     /// A file that is open for a retry that has not come yet.
     struct Prepared {
@@ -17,12 +20,14 @@ struct OpenRetries {
     }
 
     struct Retry {
-        /// The kernel's number of the file that the first attempt tried to open.
-        let stale: UInt64
+        /// The kernel's number of the file that the first attempt tried to open; nil if the kernel may not retry.
+        var stale: UInt64?
         /// One for each name by which the kernel may have come.
-        let prepared: [Prepared]
-        /// `NodeTable.tick` when it began.
-        let asked: UInt64
+        var prepared: [Prepared] = []
+        /// The ESTALE that causes it has been sent.
+        var isSent = false
+        /// The thread's last lookup since.
+        var lookedUp: Place?
         let since = ContinuousClock.now
 
         /// The kernel retries at once, but may look up each directory of the path across regions first.
@@ -35,11 +40,30 @@ struct OpenRetries {
 
     /// Returns the files that are of no more use.
     mutating func add(_ retry: Retry, for thread: Int32) -> [Prepared] {
-        guard retries.count < Self.capacity else { return retry.prepared }
+        guard retries.count < Self.capacity || retries[thread] != nil else { return retry.prepared }
         return retries.updateValue(retry, forKey: thread)?.prepared ?? []
     }
 
-    func pending(for thread: Int32) -> Retry? { retries[thread].flatMap { $0.isExpired ? nil : $0 } }
+    /// Returns the thread's retry, if it has one.
+    mutating func didLookUp(_ place: Place, by thread: Int32) -> Retry? {
+        guard retries[thread]?.isExpired == false else { return nil }
+        retries[thread]?.lookedUp = place
+        return retries[thread]
+    }
+
+    /// Returns the files that are of no more use.
+    mutating func didFail(_ thread: Int32) -> [Prepared] {
+        guard retries[thread]?.isSent == false else { return add(Retry(isSent: true), for: thread) }
+        retries[thread]?.isSent = true
+        return []
+    }
+
+    /// The thread's call may have ended, or may go on to create the file.
+    mutating func didMiss(_ thread: Int32) -> [Prepared] {
+        guard let prepared = retries[thread]?.prepared else { return [] }
+        (retries[thread]!.stale, retries[thread]!.prepared) = (nil, [])
+        return prepared
+    }
 
     mutating func take(_ thread: Int32) -> Retry? { retries.removeValue(forKey: thread) }
 

@@ -15,7 +15,7 @@ struct VolumePolicy: MountPolicy {
     let hiddenNames: HiddenNames
 
     func knownEntry(at place: Place, thread: Int32) -> Entry? { nil }
-    func didMiss(thread: Int32) {}
+    func note(_ outcome: CallOutcome, of thread: Int32) {}
 
     func cacheMissing(_ place: Place, asked: UInt64) -> Double? {
         guard options.attributeSeconds > 0 else { return nil }
