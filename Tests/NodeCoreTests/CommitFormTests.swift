@@ -133,4 +133,20 @@ import Testing
         #expect(state.conflictLog.records.count == (links ? 0 : 1))
         #expect(["backup", "log", "moved", "new"].filter { (try? tree.walk(FilePath($0)!, followLast: false).inode) != nil } == expected)
     }
+
+    @Test(arguments: [([], "log"), ([2], "rotated")]) func aConflictHasThePathOfItsLosingVersion(older: [Int], path: String) throws {
+        let setup = try Setup(older: older)
+        func commit(_ session: SessionID) throws { _ = try setup.cluster.perform(.commit(CommitOptions()), session, on: 0) }
+        let first = try setup.mount()
+        try setup.write(0..<1, 1, first)
+        try commit(first)
+        let second = try setup.mount()
+        try setup.write(1..<2, 2, first)
+        try commit(first)
+        try setup.write(1..<2, 3, second)
+        try setup.rename("log", to: "rotated", second)
+        try commit(second)
+        let state = try #require(setup.cluster.hosts[0].state.namespace(of: setup.volume))
+        #expect(state.conflictLog.records.map { String(decoding: $0.path, as: UTF8.self).trimmingPrefix("/") } == [path[...]])
+    }
 }

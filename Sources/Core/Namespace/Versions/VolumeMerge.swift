@@ -123,6 +123,12 @@ struct VolumeMerge {
 
     mutating func note(_ reason: ConflictReason, at path: [UInt8], losing id: InodeID? = nil) {
         let losing = id.flatMap { id in before.inode(id).map { ConflictRecord.Losing(version: latest, id: id, inode: $0) } }
+        var path = path
+        // Users fetch the losing content by this path, and the session may have renamed the file.
+        if let losing, changes.form.keepsLinks {
+            let paths = before.names(of: losing.id).compactMap { before.path(of: $0) }
+            if !paths.contains(path) { path = paths.first ?? path }
+        }
         conflicts.append(
             ConflictRecord(
                 id: 0, path: Array(path.suffix(ConflictRecord.pathBytes)), reason: reason, version: latest, time: stamp.time, author: "",
