@@ -156,3 +156,19 @@ def test_an_open_that_follows_a_failed_one_is_verified(hosts):
 
     with repeating(rotate, append, append, append) as threads:
         wait_for(lambda: len(renamed) >= scaled(quick=150, long=1000) or any(thread.done() for thread in threads), timeout=600)
+
+
+def test_an_open_of_a_missing_file_does_not_vouch_for_the_next(hosts):
+    first, second = hosts
+    for name in ("pid", "log"):
+        (first / name).write_text("old")
+        (second / name).stat()
+    (first / "pid").unlink()
+    (first / "log").rename(first / "log.1")
+    (first / "log").write_text("new")
+    with pytest.raises(FileNotFoundError):
+        (second / "pid").read_text()
+    (second / "log.1").stat()
+    (second / "log").write_text("newest")
+    for host in hosts:
+        assert [(host / name).read_text() for name in ("log.1", "log")] == ["old", "newest"]

@@ -60,7 +60,7 @@ final class NamedOpens: Sendable {
         // A retry without a lookup has come by no name, as through /proc/self/fd.
         let isReopened = retry?.stale == number && retry?.lookedUp == nil && (node.opens > 1 || last == nil)
         let names = lost.reversed() + node.places.filter { !lost.contains($0) }
-        let used = retry?.lookedUp.flatMap { names.contains($0) ? $0 : nil }
+        let used = retry?.lookedUp.flatMap { names.contains($0) && retry?.files.contains(node.inode) == true ? $0 : nil }
         guard !isReopened, let place = used ?? last ?? lost.last else { return try await open(node.path, writes: writes) }
         let others = used == nil ? names.filter { $0 != place } : []
         let asked = inodes.tick()
@@ -78,8 +78,9 @@ final class NamedOpens: Sendable {
                 if table[stale.parent]?.touched ?? 0 < asked { table.lose(stale) }
             }
         }
-        let next = OpenRetries.Retry(stale: number, prepared: prepared)
-        await abandon(taken == nil ? retries.withLock { $0.add(next, for: thread) } : prepared)
+        var next = taken == nil ? OpenRetries.Retry(stale: number, prepared: prepared) : OpenRetries.Retry()
+        next.files = prepared.map(\.attributes.inode) + [node.inode]
+        await abandon(retries.withLock { [next] in $0.add(next, for: thread) } + (taken == nil ? [] : prepared))
         throw .refused(.stale, "open", "another host has removed or replaced it")
     }
 

@@ -24,6 +24,8 @@ struct OpenRetries {
         var stale: UInt64?
         /// One for each name by which the kernel may have come.
         var prepared: [Prepared] = []
+        /// The file that the failed open wanted, and those that its names led to. An open of another is not taken for its retry.
+        var files: [InodeID] = []
         /// The ESTALE that causes it has been sent.
         var isSent = false
         /// The thread's last lookup since.
