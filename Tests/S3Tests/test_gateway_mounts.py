@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+from pathlib import Path
 
 import httpx
 import pytest
@@ -139,8 +140,8 @@ def test_tags_leave_the_etag_of_a_mounts_file(bucket, mount):
 
 @pytest.mark.parametrize("kind", ["nfs"])
 def test_download_breaks_off_when_the_file_is_rewritten(cluster, bucket, mount):
-    # More than the windows in flight and the socket buffers hold.
-    size = 48 * MIB
+    # More than both socket buffers and the windows in flight hold, so that the end is read after the rewrite.
+    size = sum(int(Path(f"/proc/sys/net/ipv4/tcp_{side}mem").read_text().split()[2]) for side in "rw") + 32 * MIB
     bucket.put("k", b"a" * size)
     identifier = next(each["id"] for each in cluster.json("nfs", "list")["filesystems"] if each["name"] == bucket.name)
     address = cluster.nodes[0]["endpoints"]["http"].removeprefix("http://")
