@@ -58,7 +58,7 @@ def test_sqlite_rolls_back_the_transaction_of_another_host(hosts, mode):
     assert total() == 10_000
 
 
-@pytest.mark.parametrize("backups", [1, 14])
+@pytest.mark.parametrize("backups", [1, 14, 120])
 @pytest.mark.parametrize("keep", [os.link, os.rename], ids=["link", "rename"])
 def test_writing_a_replaced_name_leaves_the_old_file_alone(hosts, keep, backups):
     first, second = hosts
@@ -168,6 +168,24 @@ def test_an_open_of_a_missing_file_does_not_vouch_for_the_next(hosts):
     (first / "log").write_text("new")
     with pytest.raises(FileNotFoundError):
         (second / "pid").read_text()
+    (second / "log.1").stat()
+    (second / "log").write_text("newest")
+    for host in hosts:
+        assert [(host / name).read_text() for name in ("log.1", "log")] == ["old", "newest"]
+
+
+def test_an_open_of_a_removed_link_does_not_vouch_for_the_other_links(hosts):
+    first, second = hosts
+    (first / "removed").write_text("old")
+    os.link(first / "removed", first / "log")
+    for name in ("log", "removed"):
+        (second / name).stat()
+    os.link(first / "log", first / "log.1")
+    (first / "removed").unlink()
+    (first / "draft").write_text("new")
+    (first / "draft").rename(first / "log")
+    with pytest.raises(FileNotFoundError):
+        (second / "removed").read_text()
     (second / "log.1").stat()
     (second / "log").write_text("newest")
     for host in hosts:

@@ -1,8 +1,8 @@
 /// Names that another host has taken from files, and by which the kernel may still reach them. The mount learns of such a loss before
 /// the kernel does, and an open can be on its way meanwhile.
 struct LostNames {
-    /// For each file.
-    private static let limit = 4
+    /// For each file. It exceeds the names that an open verifies (`NamedOpens`), so a file that has dropped one always gets the retry.
+    private static let limit = 32
 
     /// By node, oldest first. `since` is the time of the first query after the last loss.
     private var lost: [UInt64: (places: [Place], since: ContinuousClock.Instant?)] = [:]

@@ -28,7 +28,7 @@ final class NamedOpens: Sendable {
     /// Answers the lookup of a retry from its prepared files, if it can, and any other lookup by `cached`.
     func entry(at place: Place, thread: Int32, cached: () async -> Entry?) async -> Entry? {
         guard let retry = retries.withLock({ $0.didLookUp(place, by: thread) }) else { return await cached() }
-        guard let prepared = retry.prepared.first(where: { $0.place == place }) else { return nil }
+        guard let prepared = retry.prepared.first(where: { $0.place == retry.name }) else { return nil }
         let (attributes, freshness) = (prepared.attributes, inodes.freshness(asked: prepared.asked))
         return inodes.with { $0.present($0.give(attributes.inode, attributes.type, at: place), attributes, freshness) }
     }
@@ -52,7 +52,7 @@ final class NamedOpens: Sendable {
     func open(_ number: UInt64, at last: Place?, writes: Bool, thread: Int32) async throws(FileFailure) -> OpenedHandle {
         let (node, taken) = (try await calls.resolved(number), retries.withLock { $0.take(thread) })
         let retry = taken?.isExpired == false ? taken : nil
-        let ready = retry?.prepared.first { $0.place == retry?.lookedUp && $0.attributes.inode == node.inode && $0.writes == writes }
+        let ready = retry?.prepared.first { $0.place == retry?.name && $0.attributes.inode == node.inode && $0.writes == writes }
         await abandon(taken?.prepared.filter { $0.handle != ready?.handle } ?? [])
         if let ready { return OpenedHandle(id: ready.handle, attributes: ready.attributes, asked: ready.asked) }
 
@@ -60,7 +60,7 @@ final class NamedOpens: Sendable {
         // A retry without a lookup has come by no name, as through /proc/self/fd.
         let isReopened = retry?.stale == number && retry?.lookedUp == nil && (node.opens > 1 || last == nil)
         let names = lost.reversed() + node.places.filter { !lost.contains($0) }
-        let used = retry?.lookedUp.flatMap { names.contains($0) && retry?.files.contains(node.inode) == true ? $0 : nil }
+        let used = retry?.name.flatMap { names.contains($0) ? $0 : nil }
         guard !isReopened, let place = used ?? last ?? lost.last else { return try await open(node.path, writes: writes) }
         let others = used == nil ? names.filter { $0 != place } : []
         let asked = inodes.tick()
@@ -79,7 +79,7 @@ final class NamedOpens: Sendable {
             }
         }
         var next = taken == nil ? OpenRetries.Retry(stale: number, prepared: prepared) : OpenRetries.Retry()
-        next.files = prepared.map(\.attributes.inode) + [node.inode]
+        next.names = Set(others + [place])
         await abandon(retries.withLock { [next] in $0.add(next, for: thread) } + (taken == nil ? [] : prepared))
         throw .refused(.stale, "open", "another host has removed or replaced it")
     }

@@ -24,13 +24,16 @@ struct OpenRetries {
         var stale: UInt64?
         /// One for each name by which the kernel may have come.
         var prepared: [Prepared] = []
-        /// The file that the failed open wanted, and those that its names led to. An open of another is not taken for its retry.
-        var files: [InodeID] = []
+        /// The names by which the failed open may have come. The retry's path ends at the first of them that the thread looks up.
+        var names: Set<Place> = []
         /// The ESTALE that causes it has been sent.
         var isSent = false
         /// The thread's last lookup since.
         var lookedUp: Place?
         let since = ContinuousClock.now
+
+        /// The name at which the retry's path has ended, unless the thread has looked up another since.
+        var name: Place? { lookedUp.flatMap { names.contains($0) ? $0 : nil } }
 
         /// The kernel retries at once, but may look up each directory of the path across regions first.
         var isExpired: Bool { .now - since > .seconds(5) }
@@ -48,9 +51,11 @@ struct OpenRetries {
 
     /// Returns the thread's retry, if it has one.
     mutating func didLookUp(_ place: Place, by thread: Int32) -> Retry? {
-        guard retries[thread]?.isExpired == false else { return nil }
-        retries[thread]?.lookedUp = place
-        return retries[thread]
+        guard var retry = retries[thread], !retry.isExpired else { return nil }
+        if retry.names.contains(place) { retry.names = [place] } else if retry.name != nil { retry.names = [] }
+        retry.lookedUp = place
+        retries[thread] = retry
+        return retry
     }
 
     /// Returns the files that are of no more use.
@@ -63,7 +68,7 @@ struct OpenRetries {
     /// The thread's call may have ended, or may go on to create the file.
     mutating func didMiss(_ thread: Int32) -> [Prepared] {
         guard let prepared = retries[thread]?.prepared else { return [] }
-        (retries[thread]!.stale, retries[thread]!.prepared) = (nil, [])
+        (retries[thread]!.stale, retries[thread]!.prepared, retries[thread]!.names) = (nil, [], [])
         return prepared
     }
 
