@@ -3,7 +3,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
     case follow, reload, turns, stale
     case volumeLocks = "volume-locks"
     case unlinked
-    case rewrite, append, replace
+    case rewrite, append, replace, names
     case nfsLocks = "nfs-locks"
     case claims
     case volumeFull = "volume-full"
@@ -17,7 +17,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
         switch self {
         case .follow, .reload: 400
         case .turns, .stale, .volumeLocks, .unlinked: 1
-        case .rewrite, .replace: 15
+        case .rewrite, .replace, .names: 15
         case .append: 6
         case .nfsLocks, .claims: 6
         case .volumeFull, .nfsFull, .volumeQuota, .nfsQuota: 28
@@ -35,6 +35,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
         case .rewrite: try SharingHosts(run).checkRewrites()
         case .append: try SharingHosts(run).checkAppends()
         case .replace: try SharingHosts(run, homeOptions: ["--attribute-cache", "0"]).checkReplacements()
+        case .names: try ChangingNames(run).check()
         case .nfsLocks: try LockedCounter(run).check()
         case .claims: try JobClaims(run).check()
         case .volumeFull, .nfsFull: try QuotaRounds(run, onVolume: self == .volumeFull, isConstant: true).check()

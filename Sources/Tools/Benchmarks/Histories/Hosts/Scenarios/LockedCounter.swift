@@ -4,10 +4,13 @@ import Synchronization
 /// Programs on two hosts of a network file system increment a counter under a lock, while nodes restart.
 ///
 /// The counter's file gets new content at each increment. A holder must find what the last holder wrote, and no other holder.
+/// It must also find the journal as the last holder has left it, because SQLite decides by that whether to roll back.
 final class LockedCounter: Sendable {
     private struct State {
         var content = StampedContent(size: 100)
         var value = 0
+        /// Nil if there is no journal.
+        var journalSize: Int?
         /// The path by which the lock is held.
         var holder: String?
         /// The latest restart, for messages.
@@ -90,10 +93,30 @@ final class LockedCounter: Sendable {
         let (content, value, event) = state.withLock { ($0.content, $0.value, $0.event) }
         try run.step("\(event), under \(kind), at counter value \(value)") {
             try reader.expect(content, in: file, by: reader.method(&random))
+            try checkJournal(of: file, &random)
             try rewrite(file, &random)
             state.withLock { $0.holder = nil }
             try file.unlock(kind)
         }
+    }
+
+    /// Compares the journal with the model, and sometimes changes it for the next holder.
+    private func checkJournal(of file: HostFile, _ random: inout HostRandom) throws {
+        let (path, expected) = (file.path + "-journal", state.withLock { $0.journalSize })
+        var status = stat()
+        var found: Int?
+        do {
+            try SystemCallFailure.require("stat", path) { stat(path, &status) }
+            found = status.st_size
+        } catch let failure as SystemCallFailure where failure.code == ENOENT {}
+        guard found == expected else {
+            let sizes = [found, expected].map { $0.map { "\($0) bytes" } ?? "no file" }
+            throw MountViolation("stat of \(path) found \(sizes[0]), expected \(sizes[1])")
+        }
+        guard random.oneIn(3) else { return }
+        let size = expected != nil && random.oneIn(2) ? nil : 8 + random.below(6_000)
+        if let size { try HostFile.store(StampedContent(size: size), at: path) } else { try HostFile.remove(path) }
+        state.withLock { $0.journalSize = size }
     }
 
     private func rewrite(_ file: HostFile, _ random: inout HostRandom) throws {
