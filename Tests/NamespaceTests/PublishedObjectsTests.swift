@@ -81,7 +81,7 @@ import Testing
 
     /// Three sessions work on the same few names and never reload. What one has written since its last commit is in the volume after the
     /// next, and what it displaces of the others' newer work is in a conflict.
-    @Test(arguments: 0..<260) func nothingIsLostSilently(seed: UInt64) throws {
+    @Test(arguments: 0..<500) func nothingIsLostSilently(seed: UInt64) throws {
         var (volume, now) = (empty(seed), Int64(0))
         var sessions = ["x", "y", "z"].enumerated().map { Session(volume, $1, seed: seed * 3 + UInt64($0), incremental: seed >= 200) }
         for round in 0..<18 {
@@ -90,7 +90,8 @@ import Testing
             sessions[index].change(6, &now)
             let written = NamespaceMergeTests.tokens(sessions[index].staged.tree).filter { !seen.contains($0) }
             let before = volume
-            let conflicts = try sessions[index].commit(&volume, now).conflicts
+            let (conflicts, stayed) = try sessions[index].commit(&volume, now)
+            #expect(stayed || seed < 200, "round \(round)")
             let after = NamespaceMergeTests.tokens(volume.tree)
             #expect(written.filter { !after.contains($0) } == [], "round \(round)")
             let kept = conflicts.compactMap(\.losing).flatMap { NamespaceMergeTests.tokens(before.tree, below: $0.id) }
@@ -114,6 +115,39 @@ import Testing
         try job.remove("out/temporary", 4)
         try job.commit(&volume, 4)
         #expect(NamespaceMergeTests.tokens(volume.tree) == ["2"])
+    }
+
+    @Test(arguments: [false, true]) func aSessionStaysWhenItsNewDirectoryIsOneThatAnotherRenamed(madeIt: Bool) throws {
+        var volume = empty()
+        var first = Session(volume, "w", seed: 1, incremental: true)
+        first.put("tmp/deep/old", "old", 1)
+        try first.commit(&volume, 1)
+        var job = madeIt ? first : Session(volume, "x", seed: 2, incremental: true)
+        var other = Session(volume, "y", seed: 3, incremental: true)
+        let (from, to) = (EntryName(directory: .root, name: Array("tmp".utf8)), EntryName(directory: .root, name: Array("out".utf8)))
+        let context = CommandContext(time: WallTime(nanoseconds: 2))
+        #expect(other.staged.apply(.rename(from: from, to: to, how: .replace), context: context).error == nil)
+        try other.commit(&volume, 2)
+
+        var restored = PublishedObjects()
+        for piece in job.published.pieces(base: job.base, since: nil) { try restored.put(piece: piece[...]) }
+        let earlier = (base: job.base, generations: job.published.generationCount)
+        job.put("out/deep/task", "task", 3)
+        #expect(try job.commit(&volume, 3).stayed)
+        for piece in job.published.pieces(base: job.base, since: earlier) { try restored.put(piece: piece[...]) }
+        restored.endRestore(base: job.base)
+        job.published = restored
+        #expect(job.changes(for: volume).isEmpty)
+
+        try job.remove("out/deep/task", 4)
+        for name in ["out", "tmp"] { job.put("\(name)/deep/same", name, 4) }
+        try job.commit(&volume, 4)
+        #expect(NamespaceMergeTests.tokens(volume.tree) == ["old", "out", "tmp"])
+        for name in ["out", "tmp"] {
+            let place = try volume.tree.walkToParent(Array("\(name)/deep/same".utf8))
+            let file = try #require(volume.tree.entry(place.directory, place.name))
+            #expect(NamespaceMergeTests.tokens(volume.tree, below: file.inode) == [name])
+        }
     }
 
     @Test func aRenamedDirectoryThatAnotherDeletedIsPublished() throws {

@@ -35,6 +35,8 @@ package struct PublishedObjects: Sendable {
     private var objects: [UInt64: Object] = [:]
     /// Raw volume numbers of the directories in `objects` that did not keep a stable number. For looking up only.
     private var directories: Set<UInt64> = []
+    /// The session's directories whose row has changed without their attributes (`record`). Every checkpoint repeats those rows.
+    private var displaced: Set<UInt64> = []
     /// Ascending.
     private var generations: [Generation] = []
     /// The session's tree as it was published last.
@@ -89,6 +91,15 @@ package struct PublishedObjects: Sendable {
             || (directory.isStable && volumeID(InodeID(directory.rawValue | InodeID.provisionalBit)) == directory)
     }
 
+    /// The directory of the session's tree that stands for that one of the volume.
+    private func holder(of directory: InodeID, in tree: NamespaceTree) -> InodeID? {
+        var candidates = [directory, InodeID(directory.rawValue | InodeID.provisionalBit)]
+        if directories.contains(directory.rawValue) {
+            candidates += objects.filter { $0.value.id == directory }.sorted(by: { $0.key < $1.key }).map { InodeID($0.key) }
+        }
+        return candidates.first { tree.inode($0) != nil && volumeID($0) == directory }
+    }
+
     /// The change set from `base` to `staged`, in the volume's numbers. `version` is the last one that the session published or loaded;
     /// `latest` is the newest tree that this node has.
     package func changes(
@@ -140,8 +151,10 @@ package struct PublishedObjects: Sendable {
 
     /// Records that the difference from `base` to `published` became `commit`, whose tree is `result`.
     ///
-    /// Returns false, and records nothing, if the commit merged two directories that the session sees apart. No mapping describes
-    /// that; the session has to move to the committed version.
+    /// The commit may have merged a new directory into one that the session sees under another name. The new one then stands for it. The
+    /// other gets the new one's unused stable number, so that later commits treat it as a directory that others have removed.
+    ///
+    /// Returns false, and records nothing, if that needs a stable number and there is none. The session then has to move.
     package mutating func record(_ commit: VolumeCommit, base: NamespaceTree, published: NamespaceTree, result: NamespaceTree) -> Bool {
         var assigned: [UInt64: InodeID] = [:]
         for entry in commit.renumbering where entry.real != entry.provisional.stableNumber {
@@ -149,7 +162,7 @@ package struct PublishedObjects: Sendable {
         }
         var removed: [InodeID] = []
         var updates: [Update] = []
-        var newDirectories: [InodeID] = []
+        var newDirectories: [(id: InodeID, real: InodeID)] = []
         for difference in published.records.differences(from: base.records)
         where difference.key.kind == NamespaceKey.Kind.attributes.rawValue {
             let (id, before) = (difference.key.inodeID, difference.old?.heldAttributes)
@@ -159,7 +172,7 @@ package struct PublishedObjects: Sendable {
             }
             if inode.isDirectory, before?.editID == inode.editID { continue }
             let real = before == nil ? assigned[id.rawValue] ?? id.stableNumber ?? id : volumeID(id)
-            if inode.isDirectory, before == nil { newDirectories.append(real) }
+            if inode.isDirectory, before == nil { newDirectories.append((id, real)) }
             // Where another's content survived the merge, the old fingerprint stays, so that overwriting it later is a conflict.
             let ours = result.inode(real).flatMap {
                 inode.isDirectory || ($0.size == inode.size && $0.modified == inode.modified) ? $0 : nil
@@ -168,17 +181,24 @@ package struct PublishedObjects: Sendable {
             let edit = ours?.editID ?? before.map { volumeEdit(id, $0.editID) } ?? 0
             updates.append(Update(id: id, sessionEdit: inode.editID, object: Object(id: real, edit: edit)))
         }
-        let freed = Set(removed.map { volumeID($0).rawValue })
         var taken: Set<UInt64> = []
-        for real in newDirectories {
-            let isSeen = sees(real, in: published) && !freed.contains(real.rawValue)
-            guard !isSeen, taken.insert(real.rawValue).inserted else { return false }
+        var spares: [(id: InodeID, number: InodeID)] = []
+        for (id, real) in newDirectories {
+            guard let other = taken.insert(real.rawValue).inserted ? holder(of: real, in: published) : id else { continue }
+            guard let spare = id.stableNumber, result.inode(spare) == nil else { return false }
+            spares.append((other, spare))
         }
         for id in removed {
             if let object = objects.removeValue(forKey: id.rawValue) { directories.remove(object.id.rawValue) }
+            displaced.remove(id.rawValue)
         }
         addGeneration(for: updates)
         for update in updates { store(update, isNewDirectory: taken.contains(update.object.id.rawValue)) }
+        for (id, number) in spares {
+            objects[id.rawValue] = Object(id: number, edit: 0)
+            directories.insert(number.rawValue)
+            displaced.insert(id.rawValue)
+        }
         snapshot = published
         return true
     }
@@ -245,6 +265,7 @@ extension PublishedObjects {
             where difference.key.kind == NamespaceKey.Kind.attributes.rawValue {
                 ids.append(difference.key.inode)
             }
+            ids += displaced.sorted()
         } else {
             ids = objects.sorted(by: { $0.key < $1.key }).map(\.key)
         }

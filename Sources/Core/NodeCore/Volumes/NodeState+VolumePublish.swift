@@ -204,7 +204,11 @@ extension NodeState {
                 // Leftovers are carried over only from a tree that has the volume's numbers and fingerprints.
                 let hasStayed = !volume.published.isEmpty || !volume.origin.ownVersions.isEmpty
                 if stays || hasLeftovers && hasStayed, volume.stay(after: pending, commit, result: result.tree) { return nil }
-                return hasLeftovers && hasStayed ? nil : volume.move(past: pending, to: result, commit, context: context)
+                if hasLeftovers && hasStayed { return nil }
+                let renumbering = volume.move(past: pending, to: result, commit, context: context)
+                // Otherwise its next commit would publish the same changes again.
+                if renumbering == nil, !stays { _ = volume.stay(after: pending, commit, result: result.tree) }
+                return renumbering
             }
         }
         if pending.stamp == nil { _ = sessions.update(session.id) { $0.resume?.notePublished(pending.number, commit) } }
@@ -220,8 +224,8 @@ extension NodeState {
 }
 
 extension VolumeSession {
-    /// Takes the version that it has published. What was staged beyond it comes along; where that
-    /// cannot be (a fault), the session stays on its base, and its next commit meets its own. Returns the renumbering if it has moved.
+    /// Takes the version that it has published. What was staged beyond it comes along.
+    /// Returns the renumbering, or nil if that cannot be carried over and the session is unchanged.
     mutating func move(past pending: PendingCommit, to latest: NamespaceState, _ commit: VolumeCommit, context: CommandContext)
         -> [VolumeCommit.Renumbering]?
     {

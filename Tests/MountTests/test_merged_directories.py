@@ -1,0 +1,52 @@
+"""A mount creates a directory under the name to which another host has renamed one that the mount still sees."""
+
+import os
+
+import pytest
+
+from clusters import wait_for
+from mounts import EVERY_SECOND, HOME, MANUAL, files_in, sync
+
+
+@pytest.fixture
+def hosts(volume):
+    volume.put({"tmp/old": b"old", "result": b"old", "log": b"old"})
+    other, point = volume.mount(*MANUAL, region=HOME), volume.mount(*EVERY_SECOND)
+    (other / "tmp").rename(other / "out")
+    (other / "log").write_bytes(b"theirs")
+    sync(other)
+    return other, point
+
+
+@pytest.mark.parametrize("fails_over", [False, True])
+def test_published_changes_are_not_published_again(cluster, volume, hosts, faults, fails_over):
+    other, point = hosts
+    with open(point / "open", "wb"):
+        (point / "out").mkdir()
+        (point / "out/task").write_bytes(b"task")
+        (point / "result").unlink()
+        wait_for(lambda: volume.published().keys() == {"out/old", "out/task", "log"})
+        volume.put({"result": b"precious"})
+    if fails_over:
+        faults.restart_node()
+    assert files_in(point) == {"tmp/old": b"old", "out/task": b"task", "log": b"old", "open": b""}
+    (point / "out/task").unlink()
+    for name in ("tmp", "out"):
+        (point / name / "same").write_text(name)
+    sync(point)
+    expected = {"out/old": b"old", "out/same": b"out", "tmp/same": b"tmp", "result": b"precious", "log": b"theirs", "open": b""}
+    assert volume.published() == expected
+    cluster.cli("volume", "reload", point)
+    assert files_in(point) == expected
+
+
+def test_a_write_in_progress_continues(volume, hosts):
+    _, point = hosts
+    file = os.open(point / "log", os.O_WRONLY | os.O_APPEND)
+    os.write(file, b" mine")
+    (point / "out").mkdir()
+    (point / "out/task").touch()
+    wait_for(lambda: "out/task" in volume.published())
+    os.close(file)
+    sync(point)
+    assert volume.published()["log"] == b"old mine"
