@@ -40,7 +40,7 @@ package final class MountedFiles: Sendable {
         names = Names(calls: calls, inodes: inodes, policy: policy, writer: writer, closes: closes)
         attributes = Attributes(calls: calls, inodes: inodes, writer: writer, closes: closes, hiddenNames: hidden, options: options)
         xattrs = ExtendedAttributes(calls: calls, inodes: inodes)
-        ranges = FileRanges(calls: calls, inodes: inodes, writer: writer)
+        ranges = FileRanges(calls: calls, inodes: inodes, kernel: kernel, writer: writer)
         opens = OpenFiles(
             calls: calls, inodes: inodes, kernel: kernel, policy: policy, names: names,
             reader: FileReader(calls, inodes, writer, closes, policy.locks, chunks: chunks, options: options), writer: writer,

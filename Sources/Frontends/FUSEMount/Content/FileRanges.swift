@@ -5,10 +5,13 @@ import Primitives
 struct FileRanges: Sendable {
     let calls: SessionCalls
     let inodes: Inodes
+    let kernel: KernelCache
     let writer: FileWriter
 
     /// lseek(2) with SEEK_DATA or SEEK_HOLE.
     func seek(_ number: UInt64, from offset: UInt64, hole: Bool) async throws(FileFailure) -> UInt64 {
+        // The kernel writes dirty mapped pages before it drops them. They may lie in a hole.
+        if inodes[number]?.mayHaveDirtyPages == true { await kernel.invalidate(number, .content) }
         try await writer.flush(number)
         do throws(FileFailure) {
             guard case .position(let found) = try await calls.perform(on: number, { .seek(path: $0, offset: offset, hole: hole) }) else {

@@ -141,6 +141,9 @@ struct Node {
         guard var visible = attributes else { return nil }
         if type == .file { visible.size = size }
         if let pending { (visible.modified, visible.changed) = (pending.time, max(visible.changed, pending.time)) }
+        // Archivers take a file without blocks for one hole, and do not read it.
+        let unflushed = max(pending?.bytes ?? 0, mayHaveDirtyPages && visible.allocated == 0 ? 1 : 0)
+        visible.allocated = max(visible.allocated, min(size, visible.allocated + unflushed))
         if hidden != nil, visible.links > 0 { visible.links -= 1 }
         return visible
     }
@@ -174,6 +177,8 @@ struct Node {
     var failure: FileFailure? { uses.isEmpty ? nil : uses[0].failure }
     var hidden: FilePath? { uses.isEmpty ? nil : uses[0].hidden }
     var overlay: WriteOverlay? { uses.isEmpty ? nil : uses[0].overlay }
+    /// A program may have stored through a shared mapping, which the mount learns only at the writeback.
+    var mayHaveDirtyPages: Bool { writer != nil && uses[0].readers > 0 }
 
     /// When the attributes of an open file were last checked. Nil if this mount has changed it since, other than by pending writes.
     var lastCheck: ContinuousClock.Instant? {

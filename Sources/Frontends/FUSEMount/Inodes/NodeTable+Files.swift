@@ -102,6 +102,8 @@ extension NodeTable {
             node.use.writers += 1
             if node.writer == nil { node.use.writer = handle } else { effects.append(.abandon(handle)) }
         }
+        // The kernel may have cached that the file has no blocks (`Node.visibleAttributes`).
+        if access.reads, access.writes, node.size > 0, node.attributes?.allocated == 0 { node.staleness = max(node.staleness, .attributes) }
         update(number) { $0 = node }
         defer { opens.next += 1 }
         opens.files[opens.next] = OpenFile(node: number, access: access, reader: access.writes ? nil : handle, size: node.newest?.size ?? 0)
