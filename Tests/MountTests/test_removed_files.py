@@ -132,3 +132,14 @@ def test_an_open_that_races_with_its_removal_never_fails_with_estale(volume, cha
     if change == "removed":
         del results[0]["ENOENT"]
     assert set(sum(results, collections.Counter())) == {"ok"}, results
+
+
+def test_unmount_warns_of_a_write_error_that_only_close_has_returned(cluster, create):
+    share = create("nfs")
+    point, other = share.mount(), share.mount()
+    file = os.open(point / "file", os.O_WRONLY | os.O_CREAT)
+    os.write(file, b"lost")
+    (other / "file").unlink()
+    with pytest.raises(OSError):
+        os.close(file)
+    assert "warning: a write failed" in cluster.cli("unmount", point).stderr

@@ -295,16 +295,16 @@ package struct MountRun: Sendable {
         return attributes.inode
     }
 
+    /// `atoll unmount` repeats a line of the log that begins with this.
+    static let writeWarning = "warning: a write failed, and its program may not have noticed: "
+
     /// The last commit. What it cannot publish stays in the journal, and the record says so.
     private func finish(_ served: Served) async throws {
         let (endpoint, record) = (served.endpoint, served.record)
         if served.mount.files.commits.hasWork { record.finishes() }
         do {
             let receipt = try await Self.within(Self.lastCommit) {
-                try await served.mount.files.commits.end { failure in
-                    Terminal.error(
-                        "warning: a write failed, and its program may not have noticed: \(Terminal.escaped(failure.description))")
-                }
+                try await served.mount.files.commits.end { Terminal.error(Self.writeWarning + Terminal.escaped($0.description)) }
             }
             if let conflicts = receipt?.conflicts, !conflicts.isEmpty {
                 Terminal.error("\(conflicts.count) conflicts: see `atoll volume conflicts`")

@@ -15,6 +15,9 @@ package enum Unmount {
     package static func run(_ point: MountPoint, lazy: Bool) async throws {
         let record = MountRecord.read(point)
         KilledMount.release(record)
+        // The mount removes its log when it ends.
+        let log = record == nil ? nil : FileHandle(forReadingAtPath: MountRecord.base(point) + ".log")
+        defer { repeatWriteWarning(from: log) }
         guard let there = point.mounted else {
             // The mount's process may be on its way out, and what it has to say is not to be lost.
             guard let record else {
@@ -43,6 +46,13 @@ package enum Unmount {
                 hint: "run `atoll unmount` as its user, in its mount namespace and at its original path, which `atoll doctor` shows")
         }
         try await finish(point, record, lazy: lazy)
+    }
+
+    private static func repeatWriteWarning(from log: FileHandle?) {
+        guard let log, let end = try? log.seekToEnd() else { return }
+        try? log.seek(toOffset: end - min(end, 64 << 10))
+        let lines = String(decoding: (try? log.readToEnd()) ?? Data(), as: UTF8.self).split(separator: "\n")
+        if let line = lines.last(where: { $0.hasPrefix(MountRun.writeWarning) }) { Terminal.error(String(line)) }
     }
 
     /// What is waited for, and what becomes of it for whoever does not want to.
