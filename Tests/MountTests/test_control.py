@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from mounts import MANUAL, files_in
+from mounts import LOCAL, MANUAL, files_in
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mount namespaces and other users need root")
 
@@ -96,3 +96,13 @@ def test_the_mounter_reloads_a_read_only_mount(volume, in_container):
     assert files_in(point) == {"file": b"old"}
     assert served(in_container("reload", point, bind="ro"))["session"]["version"] == latest
     assert files_in(point) == {"file": b"newer"}
+
+
+@pytest.mark.parametrize("command", ["commit", "reload"])
+def test_the_timeout_bounds_a_request_to_a_mount(cluster, volume, faults, command):
+    point = volume.mount(*MANUAL)
+    if command == "commit":
+        (point / "file").write_text("staged")
+    faults.isolate(LOCAL)
+    result = subprocess.run([cluster.program, "volume", command, point, "--timeout", "1"], env=cluster.variables, timeout=25, check=False)
+    assert result.returncode == 1

@@ -24,10 +24,14 @@ extension FileOperation: JSONEncodable {
         "mount",
     ]
 
-    package func write(to writer: inout JSONWriter) {
+    package func write(to writer: inout JSONWriter) { write(to: &writer, timeout: nil) }
+
+    /// Only a mount reads `timeout` from the document.
+    package func write(to writer: inout JSONWriter, timeout: Duration?) {
         writer.object { writer in
             writer.field("op", word)
             writeFields(to: &writer)
+            if let timeout { writer.field("timeout_ms", UInt64(timeout / .milliseconds(1))) }
         }
     }
 

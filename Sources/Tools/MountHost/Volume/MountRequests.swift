@@ -85,7 +85,8 @@ struct MountRequestHandler: Sendable {
                 return MountReply(volume: volume, result: .success(try await tag(try json.string("name")))).bytes
             }
             let operation = try FileOperation(json: json)
-            result = .success(try await perform(operation))
+            let limit = json["timeout_ms"]?.uint64.map { Duration.milliseconds(min($0, 600_000)) }
+            result = .success(try await perform(operation, within: limit))
             let node = nodes.node(endpoint.link.node.address)
             // It may have been renamed since it was mounted.
             if case .success(.session) = result { current = (try? await node.probe.filesystem(volume.id)) ?? volume }
@@ -122,11 +123,11 @@ struct MountRequestHandler: Sendable {
         return .receipt(receipt)
     }
 
-    private func perform(_ operation: FileOperation) async throws(FileFailure) -> FileValue {
+    private func perform(_ operation: FileOperation, within limit: Duration? = nil) async throws(FileFailure) -> FileValue {
         switch operation {
         case .commit(var options):
             options.leavesOutOpenFiles = false
-            guard let receipt = try await files.commits.commit(options, within: .seconds(120)) else {
+            guard let receipt = try await files.commits.commit(options, within: limit ?? .seconds(120)) else {
                 throw FileFailure(.readOnly, operation: "commit", object: "session", cause: "the mount is read-only")
             }
             return .receipt(receipt)
@@ -136,8 +137,8 @@ struct MountRequestHandler: Sendable {
                 cause: "it follows \(settings.followedTag ?? "new versions") by itself",
                 hint: "mount it without --follow to choose when it moves")
         case .reload(let mode, let discard):
-            return .session(try await files.commits.reload(mode, discard: discard, within: APILimits.timeout))
-        case .sessionStatus: return .session(try await files.commits.sessionStatus(within: APILimits.timeout))
+            return .session(try await files.commits.reload(mode, discard: discard, within: limit ?? APILimits.timeout))
+        case .sessionStatus: return .session(try await files.commits.sessionStatus(within: limit ?? APILimits.timeout))
         default: throw FileFailure(.notSupported, operation: operation.name, object: "mount", cause: "a mount does not accept this request")
         }
     }
@@ -145,8 +146,8 @@ struct MountRequestHandler: Sendable {
 
 extension MountPoint {
     /// Sends a request to the volume that is mounted here. Nil if there is none, or if its process is of a version that takes no requests.
-    func request(_ operation: FileOperation, for command: String) throws -> MountReply? {
-        try request(for: command, flushes: operation != .sessionStatus) { operation.write(to: &$0) }
+    func request(_ operation: FileOperation, for command: String, within limit: Duration? = nil) throws -> MountReply? {
+        try request(for: command, flushes: operation != .sessionStatus) { operation.write(to: &$0, timeout: limit) }
     }
 
     /// `flushes` first writes dirty mapped pages.

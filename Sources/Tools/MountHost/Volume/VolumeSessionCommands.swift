@@ -14,7 +14,7 @@ package enum VolumeSessionCommands {
     package static func commit(_ name: String, _ target: ClientTarget, options: (String) throws -> CommitOptions, json: Bool) async throws {
         if name.contains("/") {
             let clock = ContinuousClock.now
-            if let reply = try MountPoint(name).request(.commit(try options("volume commit")), for: "volume commit") {
+            if let reply = try MountPoint(name).request(.commit(try options("volume commit")), for: "volume commit", within: target.limit) {
                 guard case .receipt(let receipt) = try await reply.value("volume commit") else { return }
                 return Receipts.show(receipt, since: clock, json: json)
             }
@@ -58,7 +58,7 @@ package enum VolumeSessionCommands {
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
-        if try await showFromMount(name, .reload(mode, discard: discard), "volume reload", json) { return }
+        if try await showFromMount(name, .reload(mode, discard: discard), "volume reload", target, json) { return }
         let mount = try MountedVolume(name, "volume reload")?.settled("volume reload")
         let verb = FilesystemVerb(kind: .volume, verb: "reload", target: try mount?.target(target, "volume reload") ?? target)
         try await verb.run { connection in
@@ -77,7 +77,7 @@ package enum VolumeSessionCommands {
     }
 
     package static func status(_ name: String, _ target: ClientTarget, json: Bool) async throws {
-        if try await showFromMount(name, .sessionStatus, "volume status", json) { return }
+        if try await showFromMount(name, .sessionStatus, "volume status", target, json) { return }
         let mount = try MountedVolume(name, "volume status")
         let verb = FilesystemVerb(kind: .volume, verb: "status", target: try mount?.target(target, "volume status") ?? target)
         try await verb.run { connection in
@@ -97,8 +97,12 @@ package enum VolumeSessionCommands {
     }
 
     /// False if `name` is not the mount point of a volume whose process takes requests.
-    private static func showFromMount(_ name: String, _ operation: FileOperation, _ command: String, _ json: Bool) async throws -> Bool {
-        guard name.contains("/"), let reply = try MountPoint(name).request(operation, for: command) else { return false }
+    private static func showFromMount(_ name: String, _ operation: FileOperation, _ command: String, _ target: ClientTarget, _ json: Bool)
+        async throws -> Bool
+    {
+        guard name.contains("/"), let reply = try MountPoint(name).request(operation, for: command, within: target.limit) else {
+            return false
+        }
         guard case .session(let status) = try await reply.value(command) else { return true }
         if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
         show(status, reply.volume, usage: try? reply.usage?.get(), json)
