@@ -62,6 +62,7 @@ import Testing
         .sequenced(.mount(.keepingOrphan(.remove(path: odd, recursive: false))), mark), .sequenced(.mount(.dropOrphan(InodeID(7))), mark),
         .mount(.reclaimLock(HandleID(6), range, exclusive: true, former: [LockOwner(node: NodeID(1), session: SessionID(2), owner: 3)])),
         .mount(.receipt(SessionPredecessor(node: NodeID(.max), session: SessionID(.max)), mark)),
+        .mount(.ifNamed([NameCondition(directory: .root, name: [97], isDirectory: true, owner: 4)], .exchange(.root, .root))),
         .batch(
             ChangeBatch(
                 id: 2,

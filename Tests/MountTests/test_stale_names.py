@@ -7,6 +7,7 @@ import os
 import sqlite3
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -190,3 +191,47 @@ def test_an_open_of_a_removed_link_does_not_vouch_for_the_other_links(hosts):
     (second / "log").write_text("newest")
     for host in hosts:
         assert [(host / name).read_text() for name in ("log.1", "log")] == ["old", "newest"]
+
+
+@pytest.mark.parametrize("make", [Path.mkdir, Path.touch], ids=["directory", "file"])
+def test_a_renamed_name_leads_to_the_object_that_has_moved(hosts, make):
+    first, second = hosts
+    make(first / "inbox")
+    (second / "inbox").stat()
+    (first / "inbox").rename(first / "theirs")
+    make(first / "inbox")
+    (second / "inbox").rename(second / "mine")
+    assert (second / "mine").stat().st_ino == (first / "mine").stat().st_ino != (first / "theirs").stat().st_ino
+
+
+def test_a_removal_checks_the_type_that_the_name_has_now(hosts):
+    first, second = hosts
+    (first / "a").mkdir()
+    (first / "b").touch()
+    for name in "ab":
+        (second / name).stat()
+    (first / "a").rmdir()
+    (first / "a").write_text("kept")
+    (first / "b").unlink()
+    (first / "b").mkdir()
+    with pytest.raises(NotADirectoryError):
+        (second / "a").rmdir()
+    with pytest.raises(IsADirectoryError):
+        (second / "b").unlink()
+    assert sorted(os.listdir(first)) == ["a", "b"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="other users need root")
+def test_a_removal_in_a_sticky_directory_checks_the_owner_that_the_name_has_now(hosts):
+    first, second = hosts
+    first.chmod(0o1777)
+    (first / "file").touch()
+    os.chown(first / "file", 54321, 54321)
+    os.listdir(second)
+    os.chmod(second, 0o1777)
+    (second / "file").stat()
+    (first / "draft").write_text("kept")
+    (first / "draft").rename(first / "file")
+    result = subprocess.run(["unlink", "file"], cwd=second, user=54321, capture_output=True, text=True)
+    assert "not permitted" in result.stderr
+    assert (first / "file").read_text() == "kept"

@@ -22,10 +22,14 @@ enum MessageSamples {
                 .write(StageKey(session: SessionID(7), handle: HandleID(8)), offset: 3, length: 4, overwrites: true),
                 .setAttributes(InodeID(9), AttributeChanges(mode: 0o600, size: 10)), .endSession,
                 .reclaimLock(InodeID(2), range: LockRange(start: 1, length: 2), exclusive: true, owner: 6, former: [owner]),
-                .marked(mark), .receipt(NodeID(1), SessionID(2), mark),
+                .marked(mark), .receipt(NodeID(1), SessionID(2), mark), .ifNamed(conditions),
             ])
     }
 
+    static let conditions = [
+        NameCondition(directory: .root, name: [97], isDirectory: true, inode: InodeID(2)),
+        NameCondition(directory: InodeID(3), name: [98, 99], isDirectory: false, owner: 4),
+    ]
     static let mark = SequenceMark(number: 9, floor: 7, time: WallTime(nanoseconds: 5))
 
     static var messages: [Message] {
@@ -77,6 +81,7 @@ enum MessageSamples {
                 FilesCommand(
                     stamp: stamp, at: WallTime(nanoseconds: 9), body: $0, origin: LoggedSession(node: owner.node, session: owner.session),
                     mark: mark),
+                FilesCommand(stamp: stamp, at: WallTime(nanoseconds: 10), body: $0, conditions: conditions),
             ]
         }
     }

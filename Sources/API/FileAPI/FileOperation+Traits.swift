@@ -80,6 +80,7 @@ extension FileOperation {
         case .mount(.dropOrphan): ("mount", [.change, .idempotent, .volume])
         case .mount(.reclaimLock): ("lock", .idempotent)
         case .mount(.receipt): ("mount", .query)
+        case .mount(.ifNamed(_, let inner)): inner.row
         case .checked(let inner, _, _), .asClient(let inner, _): (inner.name, inner.row.traits.intersection([.change, .query]))
         }
     }

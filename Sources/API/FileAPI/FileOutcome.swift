@@ -290,6 +290,8 @@ package struct SessionStatus: Hashable, Sendable {
     package var acceptsMountSteps = false
     /// Network file systems: whether the cluster supports sequenced changes and `MountStep.receipt`.
     package var keepsReceipts = false
+    /// Network file systems: whether the cluster supports `MountStep.ifNamed`.
+    package var checksNames = false
     package init(
         session: SessionID, filesystem: FilesystemID, version: VersionID, latest: VersionID, staged: UInt64, openFiles: UInt32,
         readOnly: Bool, lag: [RegionLag] = []

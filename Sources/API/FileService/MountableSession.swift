@@ -10,6 +10,8 @@ package struct SessionSnapshot: Sendable {
     package var view: UInt64 = 0
     /// Whether the cluster supports `MountStep`.
     package var acceptsMountSteps = false
+    /// Network file systems: whether the cluster supports `MountStep.ifNamed`.
+    package var checksNames = false
     /// Whether the node reports reloads and accepts batches. Older nodes do neither.
     package var acceptsBatches = false
     /// How often a failover has lost staged changes or the snapshot.

@@ -231,6 +231,9 @@ extension FileRequest: XDRCodable {
             writer.write(node)
             writer.write(session)
             writer.write(mark)
+        case .ifNamed(let conditions):
+            writer.write(UInt32(48))
+            writer.write(conditions)
         case .asClient(let number):
             writer.write(UInt32(40))
             writer.write(number)
@@ -335,6 +338,7 @@ extension FileRequest: XDRCodable {
         case 44: self = .ifLocked(try reader.value(), owner: try reader.uint64())
         case 46: self = .marked(try reader.value())
         case 47: self = .receipt(try reader.value(), try reader.value(), try reader.value())
+        case 48: self = .ifNamed(try reader.array(limit: NameCondition.limit))
         case 40: self = .asClient(try reader.uint64())
         case 39: self = .extents(try reader.value(), offset: try reader.uint64(), limit: try reader.uint32())
         case 37: self = .copyRange(source: try reader.value(), target: try reader.value(), try reader.value())

@@ -68,6 +68,8 @@ package enum FileRequest: Hashable, Sendable {
     /// Last in a compound, or before `ifLocked`, and without a result: the log keeps a receipt for the compound's change. Requires feature
     /// level 12.
     case marked(SequenceMark)
+    /// Directly after a change, and without a result: the change fails unless the conditions hold. Requires feature level 13.
+    case ifNamed([NameCondition])
     /// Answered with the result of that session's marked change. Requires feature level 12.
     case receipt(NodeID, SessionID, SequenceMark)
     /// Ends the locks and stages of a session.

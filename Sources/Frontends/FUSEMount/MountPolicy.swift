@@ -26,7 +26,7 @@ protocol MountPolicy: Sendable {
     func willLink(_ number: UInt64, as name: [UInt8]) throws(FileFailure)
     func didCreate(_ place: Place)
     /// Removes the name `place`, or renames `source` over it. A file that is in use stays usable.
-    func unlink(_ place: Place, replacingBy source: Place?) async throws(FileFailure)
+    func unlink(_ place: Place, replacingBy source: Place?, if known: NameConditions) async throws(FileFailure)
 
     func willOpen(_ number: UInt64) async throws(FileFailure)
     /// `place` is the name by which the kernel found the file, and `thread` the caller.

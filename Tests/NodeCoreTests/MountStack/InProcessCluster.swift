@@ -203,6 +203,7 @@ final class InProcessCluster: @unchecked Sendable {
                 }
                 var plain = operation
                 if case .sequenced(let inner, _) = operation { plain = inner }
+                if case .mount(.ifNamed(_, let inner)) = plain { plain = inner }
                 var call = Call(
                     node: node, id: RequestID(host.nextRequest), fault: plain.flatMap { choose($0, &generator) }, caller: caller)
                 host.nextRequest += 1
@@ -231,6 +232,7 @@ final class InProcessCluster: @unchecked Sendable {
         let filesystem = filesystem ?? volume
         var options = SessionOptions(readOnly: readOnly, idleLimit: .seconds(86_400))
         (options.keepsNumbers, options.keepsSnapshot) = (true, filesystem.kind == .volume)
+        if filesystem.kind == .nfs { (options.attributeCache, options.asksOnce) = (.zero, true) }
         let indices = node < nearNodes ? (0..<nearNodes).map { (node + $0) % nearNodes } : [node]
         let nodes = Nodes(region: "test", candidates: indices.map { Node(cluster: self, index: $0) })
         let first = nodes.candidates[0]

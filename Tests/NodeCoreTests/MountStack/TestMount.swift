@@ -122,13 +122,23 @@ struct TestMount: Sendable {
     }
 
     func rename(_ name: String, to other: String) async throws(FileFailure) {
-        let root = NodeTable.root
-        try await files.names.rename(
-            Place(parent: root, name: Array(name.utf8)), to: Place(parent: root, name: Array(other.utf8)), flags: 0)
+        let (from, to) = (Place(parent: NodeTable.root, name: Array(name.utf8)), Place(parent: NodeTable.root, name: Array(other.utf8)))
+        try await retrying(name) { () async throws(FileFailure) in try await files.names.rename(from, to: to, flags: 0) }
     }
 
     func remove(_ name: String) async throws(FileFailure) {
-        try await files.names.remove(Place(parent: NodeTable.root, name: Array(name.utf8)))
+        let place = Place(parent: NodeTable.root, name: Array(name.utf8))
+        try await retrying(name) { () async throws(FileFailure) in try await files.names.remove(place) }
+    }
+
+    /// As the kernel does, it looks the name up after ESTALE.
+    private func retrying(_ name: String, _ change: () async throws(FileFailure) -> Void) async throws(FileFailure) {
+        do throws(FileFailure) { try await change() } catch {
+            guard error.code == .stale, files.calls.volume == nil else { throw error }
+            await files.policy.note(.stale, of: 0)
+            _ = try await lookUp(name)
+            try await change()
+        }
     }
 
     func names() async throws(FileFailure) -> [String] {

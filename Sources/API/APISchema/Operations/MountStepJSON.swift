@@ -42,6 +42,9 @@ extension MountStep {
             writer.field("node", identifier: sender.node.rawValue)
             writer.field("session", identifier: sender.session.rawValue)
             mark.writeFields(to: &writer)
+        case .ifNamed(let conditions, _):
+            writer.field("step", "if_named")
+            writer.field("value", bytes: list(conditions))
         }
         if let operation { writer.field("operation", operation) }
     }
@@ -74,6 +77,7 @@ extension MountStep {
         case "receipt":
             let sender = SessionPredecessor(node: NodeID(try json.identifier("node")), session: SessionID(try json.identifier("session")))
             self = .receipt(sender, try SequenceMark(json: json))
+        case "if_named": self = .ifNamed(try list(), try inner())
         default: throw JSON.invalid("step", "unknown step; see docs/formats/wire.md")
         }
     }

@@ -172,6 +172,7 @@ extension SessionStatus {
         wantsCheckpoint = try json.bool("wants_checkpoint")
         acceptsMountSteps = try json.bool("accepts_mount_steps")
         keepsReceipts = try json.bool("keeps_receipts")
+        checksNames = try json.bool("checks_names")
         hasRoom = try json.bool("has_room")
     }
 }

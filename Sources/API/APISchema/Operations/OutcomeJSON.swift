@@ -221,6 +221,7 @@ extension SessionStatus: JSONEncodable {
         if wantsCheckpoint { writer.field("wants_checkpoint", true) }
         if acceptsMountSteps { writer.field("accepts_mount_steps", true) }
         if keepsReceipts { writer.field("keeps_receipts", true) }
+        if checksNames { writer.field("checks_names", true) }
     }
 }
 

@@ -23,6 +23,8 @@ package enum MountStep: Hashable, Sendable {
     /// Network file systems: the result of a sequenced change of that session. Fails with `noData` if the change has not been applied,
     /// which is final once the session has a successor. Requires feature level 12.
     case receipt(SessionPredecessor, SequenceMark)
+    /// Network file systems: a removal, rename or exchange that fails with `stale` unless the conditions hold. Requires feature level 13.
+    case ifNamed([NameCondition], FileOperation)
 
     /// The most objects or views in one request, and the most former owners.
     package static let (listLimit, ownerLimit) = (1_024, 16)
@@ -30,7 +32,8 @@ package enum MountStep: Hashable, Sendable {
     /// The operation that it wraps.
     package var operation: FileOperation? {
         switch self {
-        case .inView(_, let operation), .inEarlierView(_, let operation), .keepingOrphan(let operation): operation
+        case .inView(_, let operation), .inEarlierView(_, let operation), .keepingOrphan(let operation), .ifNamed(_, let operation):
+            operation
         case .keepViews, .compare, .identify, .dropOrphan, .reclaimLock, .receipt: nil
         }
     }
@@ -42,6 +45,9 @@ package enum MountStep: Hashable, Sendable {
             operation.readsView ? nil : "\(operation.name) is not a query of a view"
         case .keepingOrphan(.remove(_, recursive: false)), .keepingOrphan(.rename), .identify, .dropOrphan, .receipt: nil
         case .keepingOrphan(let operation): "\(operation.name) cannot leave an orphan"
+        case .ifNamed(let names, .remove(_, recursive: false)), .ifNamed(let names, .rename), .ifNamed(let names, .exchange):
+            names.count <= NameCondition.limit ? nil : "too many conditions"
+        case .ifNamed(_, let operation): "\(operation.name) cannot depend on names"
         case .keepViews(let views, _): views.count <= Self.listLimit ? nil : "too many views"
         case .compare(let objects, _): objects.count <= Self.listLimit ? nil : "too many objects"
         case .reclaimLock(_, _, _, let former): former.count <= Self.ownerLimit ? nil : "too many former owners"
@@ -90,7 +96,7 @@ extension FileOperation {
     package var hasReceipt: Bool {
         switch self {
         case .make, .makeDirectory, .makeNode, .symlink, .link, .remove, .rename, .exchange, .copy, .setAttributes, .setXattr, .removeXattr,
-            .zeroRange, .allocate, .copyRange, .flush, .sync, .close(_, abandon: false):
+            .zeroRange, .allocate, .copyRange, .flush, .sync, .close(_, abandon: false), .mount(.ifNamed):
             true
         default: false
         }

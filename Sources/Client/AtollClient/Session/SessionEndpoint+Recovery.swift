@@ -24,6 +24,7 @@ extension SessionEndpoint {
                 guard case .session(let status) = value else { return }
                 state.fencesPredecessors = !isVolume && status.acceptsMountSteps
                 state.sent.isSupported = status.keepsReceipts
+                if status.checksNames { state.checksNames = true }
                 guard isVolume, !state.volume.isMoving else { return }
                 state.volume.follow(status)
                 if status.wantsCheckpoint { state.volume.wantsCheckpoint = true }

@@ -86,6 +86,7 @@ package final class SessionEndpoint: MountableSession {
         var predecessors: [SessionPredecessor] = []
         /// Network file systems: the cluster refuses a session's late requests once it has a successor.
         var fencesPredecessors = false
+        var checksNames = false
         var sent = SentChanges()
         var volume = VolumeState()
     }
@@ -127,7 +128,7 @@ package final class SessionEndpoint: MountableSession {
         self.delegate = delegate
         var initial = State(link: link)
         initial.fencesPredecessors = filesystem.kind == .nfs && status.acceptsMountSteps
-        initial.sent.isSupported = status.keepsReceipts
+        (initial.sent.isSupported, initial.checksNames) = (status.keepsReceipts, status.checksNames)
         if filesystem.kind == .volume {
             initial.volume.follow(status)
             (initial.volume.isAdopted, initial.volume.hasStaged) = (status.staged > 0, status.staged > 0)
@@ -158,6 +159,7 @@ package final class SessionEndpoint: MountableSession {
     package var snapshot: SessionSnapshot {
         state.withLock { state in
             var snapshot = state.volume.snapshot
+            snapshot.checksNames = state.checksNames
             // A change without a caller may take effect at any moment.
             if state.volume.abandoned > 0 || state.volume.loss != nil || state.volume.lostView != nil { snapshot.acceptsBatches = false }
             (snapshot.hasStaged, snapshot.isRecovering) = (state.volume.hasStaged, state.isRecovering)
@@ -236,7 +238,7 @@ package final class SessionEndpoint: MountableSession {
                     if applied == nil { endChanges(&attempts) }
                     isUncertain = false
                 } else if isUncertain, !operation.mayBeRepeated {
-                    applied = try await settled(operation, object, link, end)
+                    applied = try await settled(isVolume ? operation : operation.unwrapped, object, link, end)
                 }
                 if let applied {
                     guard let value = note(operation, nil, applied, (nil, 0), link) else { continue }

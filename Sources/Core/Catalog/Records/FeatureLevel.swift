@@ -60,6 +60,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let heldContent = FeatureLevel(13)
     /// Volume commits whose renames leave the hard links that other commits have added.
     package static let mergedLinks = FeatureLevel(13)
+    /// Removals and renames that fail if another client has replaced what the caller's kernel knows by that name.
+    package static let nameConditions = FeatureLevel(13)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

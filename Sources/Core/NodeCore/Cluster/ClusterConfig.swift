@@ -88,6 +88,8 @@ package enum NodeMutant: Hashable, Sendable {
     case predecessorNotFenced
     /// The leader reports every change whose reply was lost as not applied.
     case receiptsIgnored
+    /// A removal or a rename is applied although its name has been given to another object.
+    case namesUnchecked
     /// Garbage collection ignores the chunks that only holds refer to.
     case heldContentUnmarked
     /// Replanning gives every region replicas of a restricted volume.

@@ -21,6 +21,10 @@ extension FilesCommand: XDRCodable {
             writer.write(UInt32(14))
             writer.write(fence)
         }
+        if !conditions.isEmpty {
+            writer.write(UInt32(21))
+            writer.write(conditions)
+        }
         Self.encode(body, to: &writer)
     }
 
@@ -119,7 +123,10 @@ extension FilesCommand: XDRCodable {
         if mark != nil { tag = try reader.uint32() }
         let fence: LockFence? = tag == 14 ? try reader.value(LockFence.self) : nil
         if fence != nil { tag = try reader.uint32() }
-        self.init(stamp: stamp, at: at, body: try Self.body(tagged: tag, from: &reader), fence: fence, origin: origin, mark: mark)
+        let conditions: [NameCondition] = tag == 21 ? try reader.array(limit: NameCondition.limit) : []
+        if !conditions.isEmpty { tag = try reader.uint32() }
+        let body = try Self.body(tagged: tag, from: &reader)
+        self.init(stamp: stamp, at: at, body: body, fence: fence, origin: origin, mark: mark, conditions: conditions)
     }
 
     private static func body(tagged tag: UInt32, from reader: inout XDRReader) throws(XDRError) -> Body {

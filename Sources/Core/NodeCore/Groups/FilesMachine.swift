@@ -53,9 +53,13 @@ package struct FilesCommand: Hashable, Sendable {
     package let origin: LoggedSession?
     /// The log keeps a receipt for the command under this mark of its `origin`. Requires feature level 12.
     package let mark: SequenceMark?
+    /// The command fails unless these hold. Requires feature level 13.
+    package let conditions: [NameCondition]
     package init(
-        stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil, origin: LoggedSession? = nil, mark: SequenceMark? = nil
+        stamp: ClientStamp?, at: WallTime, body: Body, fence: LockFence? = nil, origin: LoggedSession? = nil, mark: SequenceMark? = nil,
+        conditions: [NameCondition] = []
     ) {
+        self.conditions = conditions
         self.mark = origin == nil ? nil : mark
         self.fence = fence
         self.origin = origin
@@ -148,6 +152,7 @@ package struct FilesMachine: Sendable {
     mutating func perform(_ command: FilesCommand, adopting: inout [ChunkReference]) throws(UndecodableEntry) -> FilesResult {
         if let origin = command.origin, replaced.contains(origin) { return .failed(.replaced(origin.session)) }
         if let fence = command.fence, !fence.holds(in: locks) { return .failed(fence.failure) }
+        if let broken = command.conditions.first(where: { !satisfies($0) }) { return .failed(broken.failure) }
         if let inode = delegated(inTheWayOf: command.body) { return .failed(.delegated(inode)) }
         switch command.body {
         case .namespace(let change), .clientChange(_, let change):
@@ -196,6 +201,12 @@ package struct FilesMachine: Sendable {
             uploads.tick()
             return .done
         }
+    }
+
+    private func satisfies(_ condition: NameCondition) -> Bool {
+        guard let entry = namespace.tree.entry(condition.directory, condition.name) else { return true }
+        return (entry.type == .directory) == condition.isDirectory && (condition.inode ?? entry.inode) == entry.inode
+            && (condition.owner == nil || namespace.tree.inode(entry.inode)?.owner == condition.owner)
     }
 
     mutating func grantLock(_ inode: InodeID, _ range: LockRange, exclusive: Bool, _ owner: LockOwner) -> FilesResult {

@@ -32,7 +32,7 @@ extension NodeState {
                 id: compound.session, filesystem: compound.filesystem, group: group,
                 options: SessionOptions(userID: compound.userID, groupID: compound.groupID)), stamp: stamp, groups: compound.enforcedGroups,
             client: compound.client, expectedFile: FileVersion(expectedBy: compound.requests), fence: compound.fence(from: node),
-            mark: compound.mark)
+            mark: compound.mark, conditions: compound.conditions)
         try awaitDelegations(for: compound.requests, of: group, &progress)
         // The log checks the fence of a change. A resent change must get its recorded result.
         if stamp == nil, let fence = session.fence, progress.compound.content(ofRead: 0) == nil,
@@ -40,7 +40,7 @@ extension NodeState {
         {
             throw .failure(fence.failure)
         }
-        let count = compound.requests.count - (session.fence == nil ? 0 : 1) - (session.mark == nil ? 0 : 1)
+        let count = compound.requests.count - [session.fence != nil, session.mark != nil, session.conditions != nil].count { $0 }
         while progress.compound.results.count < count {
             let number = progress.compound.results.count
             let result: FileResult
@@ -125,7 +125,7 @@ extension NodeState {
             var statistics = try served(session) { (tree) throws(FileFailure) in tree.fileStatistics }
             statistics.maximumBytes = groups[session.group]?.machine.files?.namespace.settings.maximumBytes
             return .statistics(statistics)
-        case .close, .enforce, .asClient, .ifLocked, .marked: return .done
+        case .close, .enforce, .asClient, .ifLocked, .marked, .ifNamed: return .done
         case .receipt(let node, let id, let mark): return try receipt(for: mark, from: LoggedSession(node: node, session: id), session)
         case .write(let key, let offset, let length, let overwrites):
             return try serveWrite(key, offset, length, overwrites: overwrites, number: number, session, payload, &progress)
@@ -321,7 +321,8 @@ extension NodeState {
                 // A mark proves the feature level, even if this node's catalog lags.
                 let origin = node.supports(.mountSteps) || session.mark != nil ? session.logged : nil
                 let command = FilesCommand(
-                    stamp: session.stamp, at: node.civil, body: body, fence: session.fence, origin: origin, mark: session.mark)
+                    stamp: session.stamp, at: node.civil, body: body, fence: session.fence, origin: origin, mark: session.mark,
+                    conditions: node.settings.mutant == .namesUnchecked ? [] : session.conditions ?? [])
                 node.call(session.group, .propose(envelope: command.xdrBytes), fixed: node.settings.id, token: token)
             }
         } catch {

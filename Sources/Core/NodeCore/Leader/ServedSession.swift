@@ -20,6 +20,8 @@ struct ServedSession {
     let fence: LockFence?
     /// The log keeps a receipt for the compound's change under this mark.
     let mark: SequenceMark?
+    /// The names on which the compound's change is conditional.
+    let conditions: [NameCondition]?
 
     var logged: LoggedSession { LoggedSession(node: node, session: id) }
 }
@@ -34,6 +36,11 @@ extension Compound {
 
     var mark: SequenceMark? {
         for case .marked(let mark) in requests.suffix(2) { return mark }
+        return nil
+    }
+
+    var conditions: [NameCondition]? {
+        for case .ifNamed(let conditions) in requests.suffix(3) { return conditions }
         return nil
     }
 

@@ -52,6 +52,7 @@ extension NodeState {
                 filesystem: session.filesystem, session: session.id, userID: checked?.user.user ?? session.options.userID,
                 groupID: checked?.user.group ?? session.options.groupID,
                 requests: client + (checked?.around(requests) ?? requests))
+            if change, !session.conditions.isEmpty { compound.requests.append(.ifNamed(session.conditions)) }
             if change, let mark = session.mark { compound.requests.append(.marked(mark)) }
             if let fence { compound.requests.append(.ifLocked(fence.inode, owner: fence.owner.owner)) }
             let stamp = change ? node.makeStamp(session.group) : nil
@@ -216,6 +217,12 @@ extension NodeState {
         case .mount(.reclaimLock(let handle, let range, let exclusive, let former)):
             return try nfsReclaimLock(handle, range, exclusive: exclusive, former: former, session, operation, &progress)
         case .mount(.receipt(let sender, let mark)): return try nfsReceipt(for: mark, from: sender, session, operation, &progress)
+        case .mount(.ifNamed(let conditions, let change)):
+            // Transient, because this node's catalog may lag behind that of the client's previous node.
+            guard supports(.nameConditions) else { throw refusal(.unavailable, operation, "conditions on names need feature level 13") }
+            var session = session
+            session.conditions = conditions
+            return try nfsNameOperation(change, session, &progress)
         case .unlock(let handle, let range): return try nfsUnlock(handle, range, session, operation, &progress)
         case .testLock(let handle, let range, let exclusive):
             let open = try nfsHandle(handle, session, operation)
@@ -251,7 +258,7 @@ extension NodeState {
                 session: session.id, filesystem: session.filesystem, version: VersionID(0), latest: VersionID(0), staged: 0,
                 openFiles: UInt32(sessions[session.id]?.nfs?.handles.count ?? 0), readOnly: session.options.readOnly)
             (status.acceptsBatches, status.acceptsMountSteps) = (acceptsBatches(session), supports(.mountSteps))
-            status.keepsReceipts = supports(.receipts)
+            (status.keepsReceipts, status.checksNames) = (supports(.receipts), supports(.nameConditions))
             return .session(status)
         case .batch(let batch): return try nfsBatch(batch, payload, session, operation, &progress)
         case .readFiles(let paths): return try nfsReadFiles(paths, session, operation, &progress)

@@ -41,6 +41,8 @@ struct SessionContext {
     var asker: Credentials?
     /// Of one sequenced change.
     var mark: SequenceMark?
+    /// Of one removal or rename on a network file system.
+    var conditions: [NameCondition] = []
     /// Of one query in an earlier view: the tree that it reads.
     var view: NamespaceTree?
 }

@@ -123,25 +123,27 @@ struct Names: Sendable {
     // MARK: Removing and renaming
 
     func remove(_ place: Place) async throws(FileFailure) {
+        let known = try NameConditions(moving: [], removing: place, calls, inodes)
         try await policy.hiddenNames.requireUnused(place, "remove")
-        try await policy.unlink(place, replacingBy: nil)
+        try await policy.unlink(place, replacingBy: nil, if: known)
         inodes.with { $0.drop(place) }
     }
 
     func rename(_ from: Place, to: Place, flags: UInt32) async throws(FileFailure) {
         let (noReplace, exchange): (UInt32, UInt32) = (1, 2)
         guard flags == 0 || flags == noReplace || flags == exchange else { throw .refused(.invalid, "rename", "unsupported flag") }
+        let known = try NameConditions(moving: flags == exchange ? [from, to] : [from], removing: flags == 0 ? to : nil, calls, inodes)
         for place in [from, to] { try await policy.hiddenNames.requireUnused(place, "rename") }
         let moved = inodes.with { $0.node(at: from) }
         // A program that has exited without close(2) leaves the flush to the kernel, which does not wait for it.
         if let moved { try? await writer.flush(moved.number) }
         if flags == 0 {
-            try await policy.unlink(to, replacingBy: from)
+            try await policy.unlink(to, replacingBy: from, if: known)
         } else {
             await closes.awaitWriters()
             try await calls.perform(on: [from.parent, to.parent], object: moved?.inode) { nodes in
                 let (source, target) = (nodes[0].path.appending(from.name), nodes[1].path.appending(to.name))
-                return flags == exchange ? .exchange(source, target) : .rename(from: source, to: target, noReplace: true)
+                return known.guarding(flags == exchange ? .exchange(source, target) : .rename(from: source, to: target, noReplace: true))
             }
         }
         inodes.with { $0.didRename(from, to: to, exchanges: flags == exchange) }

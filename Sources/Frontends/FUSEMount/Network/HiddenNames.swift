@@ -37,7 +37,7 @@ final class HiddenNames: Sendable {
     }
 
     /// Removes the name `place`, or renames `source` over it.
-    func unlink(_ place: Place, replacingBy source: Place?) async throws(FileFailure) {
+    func unlink(_ place: Place, replacingBy source: Place?, if known: NameConditions) async throws(FileFailure) {
         if source == nil, let directory = inodes.with({ $0.node(at: place) }), directory.isDirectory {
             _ = try await awaitCloses("remove") { hasHiddenNames(in: directory.inode) }
         }
@@ -48,7 +48,7 @@ final class HiddenNames: Sendable {
             guard error.code == .notFound, source != nil else { throw error }
         }
         guard let open, source == nil || open.inode != object else {
-            do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object) } catch {
+            do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding) } catch {
                 // The last close was quicker to remove it.
                 guard error.code == .notFound, source == nil, place.name.starts(with: Self.prefix) else { throw error }
             }
@@ -57,7 +57,7 @@ final class HiddenNames: Sendable {
         let directory = try await calls.resolved(place.parent).path
         let hidden = directory.appending(Self.newName())
         guard source != nil else {
-            try await calls.ask(.rename(from: directory.appending(place.name), to: hidden, noReplace: true), of: object)
+            try await calls.ask(known.guarding(.rename(from: directory.appending(place.name), to: hidden, noReplace: true)), of: object)
             return await hide(open.number, as: hidden)
         }
         // A link, so that the name is never without a file.
@@ -66,7 +66,7 @@ final class HiddenNames: Sendable {
             throw error
         }
         await hide(open.number, as: hidden)
-        do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object) } catch {
+        do throws(FileFailure) { try await calls.unlink(place, replacingBy: source, object: object, wrap: known.guarding) } catch {
             if let hidden = inodes.with({ $0.unhide(open.number) }) { await remove(hidden) }
             throw error
         }

@@ -33,8 +33,8 @@ final class NetworkPolicy: MountPolicy {
     func willLink(_ number: UInt64, as name: [UInt8]) {}
     func didCreate(_ place: Place) {}
 
-    func unlink(_ place: Place, replacingBy source: Place?) async throws(FileFailure) {
-        try await hiddenNames.unlink(place, replacingBy: source)
+    func unlink(_ place: Place, replacingBy source: Place?, if known: NameConditions) async throws(FileFailure) {
+        try await hiddenNames.unlink(place, replacingBy: source, if: known)
     }
 
     // MARK: Opening

@@ -32,9 +32,9 @@ struct VolumePolicy: MountPolicy {
     func didCreate(_ place: Place) { renewal?.didCreate(place) }
 
     /// The session keeps the file until the kernel forgets it, because an open may already be on its way.
-    func unlink(_ place: Place, replacingBy source: Place?) async throws(FileFailure) {
+    func unlink(_ place: Place, replacingBy source: Place?, if known: NameConditions) async throws(FileFailure) {
         await closes.awaitWriters()
-        guard calls.session.snapshot.acceptsMountSteps else { return try await hiddenNames.unlink(place, replacingBy: source) }
+        guard calls.session.snapshot.acceptsMountSteps else { return try await hiddenNames.unlink(place, replacingBy: source, if: known) }
         var victim = inodes.with { $0.node(at: place) }
         if let number = victim?.number { victim = try await calls.resolved(number) }
         guard let victim, !victim.isDirectory, !victim.isRetired else {

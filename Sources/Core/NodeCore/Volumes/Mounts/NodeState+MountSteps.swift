@@ -38,6 +38,7 @@ extension NodeState {
             return try stageOrphanStep(step, session, &progress)
         case .reclaimLock: throw refusal(.notSupported, operation, "volumes do not support locks across hosts")
         case .receipt: throw refusal(.notSupported, operation, "volumes keep no receipts")
+        case .ifNamed: throw refusal(.notSupported, operation, "no other client changes the names of a volume's session")
         }
     }
 

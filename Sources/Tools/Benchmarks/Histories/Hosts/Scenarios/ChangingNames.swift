@@ -1,8 +1,8 @@
 import Foundation
 
-/// One host of a network file system links, renames, replaces and removes files. Another opens them by names that its kernel has cached.
+/// One host of a network file system links, renames, replaces and removes files. Another uses them by names that its kernel has cached.
 ///
-/// Each open must reach the file that has the name at that time, whatever the same thread has looked up or failed to open before.
+/// Each open or rename must reach the file that has the name at that time, whatever the same thread has looked up or failed to open before.
 struct ChangingNames {
     private static let names = (0..<6).map { "name-\($0)" }
     private static let steps = 100
@@ -40,7 +40,8 @@ struct ChangingNames {
                 let name = random.pick(Self.names)
                 switch random.below(10) {
                 case 0..<5: try change(name)
-                case 5..<8: try look(at: name)
+                case 5..<7: try look(at: name)
+                case 7: if random.oneIn(2) { try borrow(name) } else { try look(at: name) }
                 default: try open(name, reader)
                 }
                 run.count()
@@ -84,6 +85,21 @@ struct ChangingNames {
             history.append("access \(name)")
             _ = access(opener[directory + name], F_OK)
         }
+    }
+
+    /// Renames a file and renames it back. Meanwhile `stat` of the new name must show the file that has moved.
+    private mutating func borrow(_ name: String) throws {
+        history.append("borrow \(name)")
+        let (path, borrowed) = (opener[directory + name], opener[directory + "borrowed"])
+        do { try HostFile.move(path, to: borrowed) } catch let failure as SystemCallFailure {
+            guard failure.code == ENOENT && files[name] == nil || failure.code == ESTALE && run.faultInterval != nil else { throw failure }
+            return
+        }
+        var (seen, moved) = (stat(), stat())
+        try SystemCallFailure.require("stat", borrowed) { stat(borrowed, &seen) }
+        try HostFile.move(borrowed, to: path)
+        try SystemCallFailure.require("stat", name) { stat(changer[directory + name], &moved) }
+        guard seen.st_ino == moved.st_ino else { throw MountViolation("\(borrowed) is not the file that was renamed to it") }
     }
 
     private mutating func open(_ name: String, _ reader: HostReader) throws {
