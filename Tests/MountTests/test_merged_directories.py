@@ -50,3 +50,20 @@ def test_a_write_in_progress_continues(volume, hosts):
     os.close(file)
     sync(point)
     assert volume.published()["log"] == b"old mine"
+
+
+@pytest.mark.parametrize("removes", [False, True])
+def test_a_reload_shows_each_directory_under_its_own_number(cluster, volume, hosts, removes):
+    other, point = hosts
+    (point / "out").mkdir()
+    sync(point)
+    if removes:
+        (point / "out").rmdir()
+        sync(point)
+    (point / "tmp/data").write_bytes(b"data")
+    sync(point)
+    for mount in hosts:
+        cluster.cli("volume", "reload", mount)
+    assert files_in(point) == {"out/old": b"old", "tmp/data": b"data", "result": b"old", "log": b"theirs"}
+    for name in ("out", "tmp"):
+        assert (point / name).stat().st_ino == (other / name).stat().st_ino

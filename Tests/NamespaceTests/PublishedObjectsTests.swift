@@ -97,6 +97,11 @@ import Testing
             let kept = conflicts.compactMap(\.losing).flatMap { NamespaceMergeTests.tokens(before.tree, below: $0.id) }
             let lost = NamespaceMergeTests.tokens(before.tree).filter { !after.contains($0) && !seen.contains($0) && !kept.contains($0) }
             #expect(lost == [], "round \(round)")
+            // After a reload, the volume's objects would be shown under these numbers. None may be another's own.
+            for entry in sessions[index].published.renumbering(into: volume.tree) where seed >= 200 {
+                let shown = InodeID(entry.provisional.rawValue & ~(1 << 63))
+                #expect(shown == entry.real || volume.tree.inode(shown) == nil, "round \(round)")
+            }
         }
     }
 

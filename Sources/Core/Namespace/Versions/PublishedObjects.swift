@@ -63,6 +63,16 @@ package struct PublishedObjects: Sendable {
         return all.sorted { $0.provisional < $1.provisional }
     }
 
+    /// The part of `renumbering` that stays valid in `latest`. Where directories were merged (`record`), one number would otherwise stand
+    /// for two directories, or two for one. Those directories take the volume's numbers instead.
+    package func renumbering(into latest: NamespaceTree) -> [VolumeCommit.Renumbering] {
+        renumbering.filter { entry in
+            guard objects[entry.provisional.rawValue] != nil, snapshot?.inode(entry.provisional)?.isDirectory == true else { return true }
+            guard entry.provisional.isProvisional, snapshot?.inode(entry.real) == nil else { return false }
+            return entry.provisional.stableNumber.map { $0 == entry.real || latest.inode($0) == nil } ?? true
+        }
+    }
+
     /// The volume's number of an object; its provisional one if it is not published yet.
     private func volumeID(_ id: InodeID) -> InodeID {
         if let object = objects[id.rawValue] { return object.id }

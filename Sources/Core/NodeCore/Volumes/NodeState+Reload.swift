@@ -112,7 +112,7 @@ extension VolumeSession {
     {
         let before = staged.tree
         if let numbers { earlier.add(EarlierViews.View(tree: before, numbers: numbers), as: reloads) }
-        let renumbering = published.renumbering + renumbering
+        let renumbering = published.renumbering(into: state.tree) + renumbering
         moveHandles(renumbering, before: before)
         numbers?.rename(renumbering)
         reloads += 1
