@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import random
+import shutil
 import subprocess
 import sys
 import time
@@ -115,3 +116,24 @@ def test_a_mount_that_is_killed_while_it_writes_mapped_pages_is_released(cluster
         cluster.cli("unmount", point, check=False)
         process.wait(10)
     assert volume.published()["synced"] == b"synced"
+
+
+def test_unmount_finds_the_journal_of_a_mount_that_had_another_directory(cluster, volume, records, tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setenv("ATOLL_MOUNT_JOURNALS", str(tmp_path / "elsewhere"))
+        point = volume.mount(*MANUAL)
+    write_synced(point / "file", b"synced")
+    kill_with_session(volume, records)
+    cluster.cli("unmount", point)
+    assert volume.published() == {"file": b"synced"}
+
+
+@pytest.mark.parametrize("command", ["mount", "unmount"])
+def test_a_missing_journal_is_reported(cluster, volume, records, command):
+    point = volume.mount(*MANUAL)
+    write_synced(point / "file", b"synced")
+    kill_with_session(volume, records)
+    shutil.rmtree(records / "journals")
+    source = [f"volume/{volume.name}"] if command == "mount" else []
+    result = cluster.cli(command, *source, point, check=False)
+    assert "is missing" in result.stderr and result.returncode == (0 if command == "mount" else 1)

@@ -106,7 +106,7 @@ package enum Unmount {
 
     /// `record` is that of the last mount here, if it has left one.
     private static func publishLeftovers(at point: MountPoint, record: MountRecord?) async throws {
-        var losses: [String] = []
+        var losses = record.flatMap(MountJournals.absence).map { [$0] } ?? []
         for left in try Leftover.all(at: point, record: record, spoolLimit: .max) {
             if let loss = try await DeadMount(left: left, point: point).publish() { losses.append(loss) }
         }

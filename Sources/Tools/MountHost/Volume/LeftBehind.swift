@@ -37,6 +37,9 @@ extension MountRun {
                 "mount", point.path, "the previous mount here (process \(ending.owner.pid)) is still committing its changes",
                 hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them")
         }
+        if let last = MountRecord.read(point), last.filesystem == name, let absence = MountJournals.absence(of: last) {
+            Terminal.error("warning: the previous mount here has ended, and \(Terminal.escaped(absence))")
+        }
         for left in try Leftover.all(at: point, of: name, record: MountRecord.left(point, of: name), spoolLimit: limit) {
             if let inherited = try await inherit(left, options, nodes, connection) { return inherited }
         }

@@ -26,7 +26,7 @@ struct Leftover {
 
     /// Those of one mount point, oldest first. `record` is that of its last mount.
     static func all(at point: MountPoint, of filesystem: String? = nil, record: MountRecord?, spoolLimit: UInt64) throws -> [Leftover] {
-        let journaled = try MountJournals.claim(at: point, of: filesystem, spoolLimit: spoolLimit)
+        let journaled = try MountJournals.claim(at: point, of: filesystem, named: record?.journal, spoolLimit: spoolLimit)
         guard let record, record.journal == nil, record.readOnly != true, record.source.hasPrefix("volume/") else { return journaled }
         return journaled + [Leftover(record: record, journal: nil)]
     }
