@@ -20,7 +20,7 @@ def hosts(volume):
 
 @pytest.mark.parametrize("fails_over", [False, True])
 def test_published_changes_are_not_published_again(cluster, volume, hosts, faults, fails_over):
-    other, point = hosts
+    _, point = hosts
     with open(point / "open", "wb"):
         (point / "out").mkdir()
         (point / "out/task").write_bytes(b"task")
