@@ -126,8 +126,8 @@ def test_a_commit_names_the_file_whose_mapped_stores_were_dropped(cluster, volum
     assert volume.published() == {"mapped": NEW["larger"]}
 
 
-def test_a_sync_that_moves_the_mount_returns(volume):
-    """The kernel holds the root's lock during its fsync, and needs that lock to invalidate the name `old`."""
+def test_a_sync_that_merges_directories_returns(cluster, volume):
+    """The kernel holds the root's lock during its fsync, and would need that lock to invalidate the name `old`."""
     hosts = Hosts(volume, {"old/file": OLD})
     point, process = volume.mount_in_foreground(*MANUAL, region=HOME)
     assert files_in(point) == {"old/file": OLD}
@@ -143,7 +143,10 @@ def test_a_sync_that_moves_the_mount_returns(volume):
             run("umount", "--force", "--lazy", point)
             process.kill()
             raise
-    wait_for(lambda: outcome(files_in, point) == {"new/file": OLD, "new/mine": b"mine"})
+    assert volume.published() == {"new/file": OLD, "new/mine": b"mine"}
+    assert files_in(point) == {"old/file": OLD, "new/mine": b"mine"}
+    cluster.cli("volume", "reload", point)
+    assert files_in(point) == {"new/file": OLD, "new/mine": b"mine"}
 
 
 def test_a_write_only_descriptor_continues_on_the_new_version(volume):
