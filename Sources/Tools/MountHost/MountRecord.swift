@@ -7,7 +7,7 @@ import Primitives
 /// What is known of a mount outside of its process: a file in a directory of the machine's running state, by the mount
 /// point. It is there from the attempt on; a mount that ended well takes it away, one that was killed leaves it.
 package struct MountRecord: Codable, Sendable {
-    package struct Owner: Codable, Sendable {
+    package struct Owner: Codable, Equatable, Sendable {
         package var pid: Int32
         var startTime: UInt64
         var boot: String
@@ -51,6 +51,9 @@ package struct MountRecord: Codable, Sendable {
 
     package var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
 
+    /// Whether a recovery may find staged changes once its process has ended.
+    var mayHaveChanges: Bool { source.hasPrefix("volume/") && readOnly != true && isFinal != true }
+
     static func own() -> Owner {
         let process = NodeProcess.current()
         return Owner(pid: process.pid, startTime: process.startTime, boot: process.boot)
@@ -67,12 +70,17 @@ package struct MountRecord: Codable, Sendable {
     /// The variable that moves the records, so that they can outlast a container.
     package static let folderVariable = "ATOLL_MOUNT_RECORDS"
 
-    private static var machine: String {
+    static var machine: String {
         if let chosen = ProcessInfo.processInfo.environment[folderVariable], chosen.hasPrefix("/") { return chosen }
         if geteuid() == 0 { return "/run/atoll/mounts" }
         // "All paths … must be absolute", and others are as none (XDG Base Directory Specification); so is an empty one.
         if let own = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"], own.hasPrefix("/") { return own + "/atoll/mounts" }
         return "/tmp/atoll-\(geteuid())/mounts"
+    }
+
+    static var runFolders: [String] {
+        ((try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []).filter { $0.hasPrefix("run-") }.sorted()
+            .map { machine + "/" + $0 }
     }
 
     static func base(_ point: MountPoint) -> String { folder + "/" + name(point) }
@@ -105,9 +113,7 @@ package struct MountRecord: Codable, Sendable {
     /// program may have lost ATOLL_RUN, so the device number decides.
     package static func serving(_ point: MountPoint) -> MountRecord? {
         let device = point.mounted?.device
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []
-        let runs: [String] = names.filter { $0.hasPrefix("run-") }.map { machine + "/" + $0 }
-        for place in [folder, machine] + runs {
+        for place in [folder, machine] + runFolders {
             guard let record = read("\(place)/\(name(point)).json"), record.process.state != .gone else { continue }
             if let recorded = record.device {
                 if recorded == device { return record }
@@ -123,11 +129,10 @@ package struct MountRecord: Codable, Sendable {
     static func left(_ point: MountPoint, of filesystem: String) -> MountRecord? {
         func isLeft(_ record: MountRecord) -> Bool { record.filesystem == filesystem && record.process.state == .gone }
         if let own = read(point) { return isLeft(own) ? own : nil }
-        let folders = (try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []
-        for folder in folders.sorted() where folder.hasPrefix("run-") {
-            let file = "\(machine)/\(folder)/\(name(point)).json"
+        for folder in runFolders {
+            let file = "\(folder)/\(name(point)).json"
             guard let record = read(file), isLeft(record), rename(file, base(point) + ".json") == 0 else { continue }
-            rmdir("\(machine)/\(folder)")
+            rmdir(folder)
             return record
         }
         return nil
@@ -139,7 +144,19 @@ package struct MountRecord: Codable, Sendable {
         return Array(try encoder.encode(self))
     }
 
-    func write(_ point: MountPoint) throws { try LocalFiles.write(try encoded(), to: Self.base(point) + ".json", secret: true) }
+    /// Where it is once another mount has taken the mount point.
+    func displacedFile(_ point: MountPoint) -> String { "\(Self.machine)/\(Self.name(point))-\(owner.pid)-\(owner.startTime).json" }
+
+    /// It never overwrites the record of another mount that may have changes.
+    func write(_ point: MountPoint) throws {
+        let file = Self.base(point) + ".json"
+        if let other = Self.read(file), other.owner != owner, other.mayHaveChanges, rename(file, other.displacedFile(point)) != 0,
+            errno != ENOENT
+        {
+            throw CommandFailure("mount", file, "cannot keep the record of the previous mount: \(MountPoint.words)")
+        }
+        try LocalFiles.write(try encoded(), to: file, secret: true)
+    }
 
     package static func remove(_ point: MountPoint) {
         for end in [".json", ".log"] { unlink(base(point) + end) }

@@ -84,7 +84,7 @@ package struct MountRun: Sendable {
         Allocator.configure()
         let delegate = MountSessionDelegate()
         let tag = try await followedTag(found, connection)
-        let (endpoint, nodes, version, journal) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
+        let (endpoint, nodes, version, journal, inherited) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
         discardJournal.set { journal?.remove() }
         /// What the previous mount had staged stays for the next attempt.
         func abort() async {
@@ -145,8 +145,9 @@ package struct MountRun: Sendable {
         let over = reader(mount)
         do {
             try description.get()
-            warnAboutAbandonedJournals(of: found.id)
+            warnAboutLeftovers(of: found.id, except: inherited)
             try record.write()
+            inherited?.removeRecords()
         } catch {
             _ = point.unmount(lazily: true)
             await abort()
@@ -211,11 +212,11 @@ package struct MountRun: Sendable {
         }
     }
 
-    /// The session, the nodes that can take it over, and the version that it shows.
+    /// The session, the nodes that can take it over, the version that it shows, its journal, and what it has inherited.
     private func endpoint(
         _ found: FilesystemReport, _ connection: Connection, _ delegate: MountSessionDelegate, startingAt start: VersionID?
     ) async throws
-        -> (SessionEndpoint, RegionNodes, VersionID, JournalFile?)
+        -> (SessionEndpoint, RegionNodes, VersionID, JournalFile?, Leftover?)
     {
         var options = Self.sessionOptions(found.id.kind)
         options.version = try await connection.client.resolve(optional: settings.version(), in: found.id)
@@ -233,12 +234,12 @@ package struct MountRun: Sendable {
                 throw CommandFailure("mount", point.path, "the node did not report the session's status")
             }
             let stages = found.id.kind == .volume && !begun.readOnly
-            let journal = left?.journal ?? (stages ? MountJournals.create(for: point, spoolLimit: settings.cache.spoolLimit) : nil)
+            let journal = left?.leftover.journal ?? (stages ? MountJournals.create(for: point, spoolLimit: settings.cache.spoolLimit) : nil)
             let endpoint = SessionEndpoint(
                 nodes, found.id, options, link: link, status: begun, timeoutPolicy: settings.timeoutPolicy, spool: journal?.spool,
                 journalFile: journal, delegate: delegate)
             if found.id.kind == .volume { await endpoint.maintainCheckpoint() }
-            return (endpoint, nodes, begun.version, journal)
+            return (endpoint, nodes, begun.version, journal, left?.leftover)
         } catch {
             await nodes.shutdown()
             throw error

@@ -1,4 +1,5 @@
 import AtollClient
+import Console
 import FileAPI
 import Foundation
 import Primitives
@@ -40,8 +41,15 @@ final class SharedRecord: Sendable {
             body(&record)
             return record
         }
-        if isOwn { try? now.write(point) }
+        if LocalFiles.exists(now.displacedFile(point)) {
+            try? LocalFiles.write(now.encoded(), to: now.displacedFile(point), secret: true)
+        } else if isOwn {
+            try? now.write(point)
+        }
     }
 
-    func remove() { if isOwn { MountRecord.remove(point) } }
+    func remove() {
+        if isOwn { MountRecord.remove(point) }
+        unlink(record.withLock { $0.displacedFile(point) })
+    }
 }

@@ -21,7 +21,7 @@ package enum Unmount {
         guard let there = point.mounted else {
             // The mount's process may be on its way out, and what it has to say is not to be lost.
             guard let record else {
-                if MountJournals.hasLeftovers(at: point) { return try await publishLeftovers(at: point, record: nil) }
+                if Leftover.exists(at: point) { return try await publishLeftovers(at: point, record: nil) }
                 throw CommandFailure("unmount", point.path, "nothing is mounted there", hint: "see `findmnt -t fuse.atoll`")
             }
             return try await finish(point, record, lazy: lazy)
@@ -39,7 +39,7 @@ package enum Unmount {
         }
         if isStale { Terminal.error("removed a stale mount of \(there.source) at \(point.path): its process had exited") }
         guard let record else {
-            if MountJournals.hasLeftovers(at: point) { return try await publishLeftovers(at: point, record: nil) }
+            if Leftover.exists(at: point) { return try await publishLeftovers(at: point, record: nil) }
             guard isStale, there.source.hasPrefix("volume/"), !there.isReadOnly else { return }
             throw CommandFailure(
                 "unmount", point.path, "unmounted, but this user has no record of the mount here, so its staged changes are uncommitted",
@@ -106,16 +106,18 @@ package enum Unmount {
 
     /// `record` is that of the last mount here, if it has left one.
     private static func publishLeftovers(at point: MountPoint, record: MountRecord?) async throws {
-        var losses = record.flatMap(MountJournals.absence).map { [$0] } ?? []
-        for left in try Leftover.all(at: point, record: record, spoolLimit: .max) {
-            if let loss = try await DeadMount(left: left, point: point).publish() { losses.append(loss) }
+        var losses = EndedRecord.takeLosses(at: point)
+        // The error has room for one cause.
+        defer { for loss in losses { Terminal.error("warning: an earlier mount here has ended, and \(Terminal.escaped(loss))") } }
+        for left in try Leftover.all(at: point, spoolLimit: .max) {
+            if let loss = try await DeadMount(left: left).publish() { losses.append(loss) }
         }
         // That of a network file system stays, so that the next mount here ends its locks.
         if record?.source.hasPrefix("volume/") == true { MountRecord.remove(point) }
         losses += MountJournals.unidentified(at: point).map {
             "its changes in \($0) cannot be recovered: \(MountJournals.recordName) is damaged"
         }
-        guard let loss = losses.first else { return }
+        guard let loss = losses.popLast() else { return }
         throw CommandFailure(
             "unmount", point.path, "unmounted, but the mount process had exited and \(loss)",
             hint: "see `atoll volume history` for its last commit")

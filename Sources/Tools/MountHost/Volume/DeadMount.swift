@@ -9,7 +9,6 @@ import Primitives
 /// Publishes what a volume's mount has left.
 struct DeadMount {
     let left: Leftover
-    let point: MountPoint
 
     private struct Outcome: Sendable {
         var receipt: CommitReceipt?
@@ -35,8 +34,8 @@ struct DeadMount {
                 if hasReachedCommit { break }
             }
         }
-        guard let outcome else { throw failure ?? CommandFailure("unmount", point.path, "its record names no node") }
-        left.journal?.remove()
+        guard let outcome else { throw failure ?? CommandFailure("unmount", left.point.path, "its record names no node") }
+        left.remove()
         if let receipt = outcome.receipt, receipt.changes > 0 {
             Terminal.error("committed what the mount process had staged before it exited, as \(receipt.version)")
             if !receipt.conflicts.isEmpty { Terminal.error("\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`") }
@@ -55,7 +54,7 @@ struct DeadMount {
         }
         let place = left.journal.map { "in \($0.path)" } ?? "on the node at \(left.record.address)"
         return CommandFailure(
-            "unmount", point.path,
+            "unmount", left.point.path,
             "unmounted, but the mount process had exited, and its staged changes \(state) \(place): \(failure.cause)",
             hint: hint)
     }
@@ -94,7 +93,7 @@ struct DeadMount {
         do throws(FileFailure) {
             let value = try await endpoint.perform(.commit(CommitOptions(message: "unmount")), within: MountRun.lastCommit)
             // Before the hold is released, which has the commit's outcome.
-            left.journal?.remove()
+            left.remove()
             await endpoint.end()
             if case .receipt(let receipt) = value { return receipt }
             return nil

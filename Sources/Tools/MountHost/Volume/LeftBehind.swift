@@ -12,7 +12,7 @@ extension MountRun {
     struct Inherited {
         let session: SessionID
         let node: RegionNodes.Node
-        let journal: JournalFile?
+        let leftover: Leftover
     }
 
     /// Nil if nothing is left. It fails if something may be, and cannot be recovered now.
@@ -37,17 +37,22 @@ extension MountRun {
                 "mount", point.path, "the previous mount here (process \(ending.owner.pid)) is still committing its changes",
                 hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them")
         }
-        if let last = MountRecord.read(point), last.filesystem == name, let absence = MountJournals.absence(of: last) {
-            Terminal.error("warning: the previous mount here has ended, and \(Terminal.escaped(absence))")
-        }
-        for left in try Leftover.all(at: point, of: name, record: MountRecord.left(point, of: name), spoolLimit: limit) {
+        for left in try Leftover.all(at: point, of: name, spoolLimit: limit) {
             if let inherited = try await inherit(left, options, nodes, connection) { return inherited }
         }
         return nil
     }
 
-    /// Call once this mount has described its own journal.
-    func warnAboutAbandonedJournals(of filesystem: FilesystemID) {
+    /// Call once this mount has described its own journal. `inherited` is what it has taken over.
+    func warnAboutLeftovers(of filesystem: FilesystemID, except inherited: Leftover?) {
+        for loss in EndedRecord.takeLosses(at: point) {
+            Terminal.error("warning: an earlier mount here has ended, and \(Terminal.escaped(loss))")
+        }
+        for ended in EndedRecord.all(at: point) where ended.record.journal == nil && ended.record.owner != inherited?.record.owner {
+            Terminal.error(
+                "warning: an earlier mount of \(Terminal.escaped(ended.record.source)) here may have left uncommitted changes on its node; "
+                    + "`atoll unmount` of this mount point publishes them within 15 minutes of its end")
+        }
         for path in MountJournals.unidentified(at: point) {
             Terminal.error("warning: cannot recover the changes in \(Terminal.escaped(path)): \(MountJournals.recordName) is damaged")
         }
@@ -92,7 +97,7 @@ extension MountRun {
                     + (left.journal == nil ? "any uncommitted changes are lost" : "the changes after its last sync are lost"))
         }
         guard let (node, status) = recovered.session else {
-            left.journal?.remove()
+            left.remove()
             return nil
         }
         let changes = "\(status.staged) staged \(status.staged == 1 ? "change" : "changes")"
@@ -103,7 +108,7 @@ extension MountRun {
                 hint: "--region \(left.record.region) recovers them; use another mount point to start without them")
         }
         Terminal.error("recovered \(changes) that the previous mount here had not committed")
-        return Inherited(session: status.session, node: node, journal: left.journal)
+        return Inherited(session: status.session, node: node, leftover: left)
     }
 
     /// The address of the previous mount's node. Nil if this mount uses HTTPS and that node has no known HTTPS address.

@@ -20,15 +20,38 @@ struct Leftover {
         var hasLoss = false
     }
 
+    let point: MountPoint
     let record: MountRecord
     /// Nil if an earlier version made the mount, or if it could not create a journal.
     let journal: JournalFile?
+    /// Only without a journal, which has its own lock.
+    let lock: EndedRecord.Lock?
 
-    /// Those of one mount point, oldest first. `record` is that of its last mount.
-    static func all(at point: MountPoint, of filesystem: String? = nil, record: MountRecord?, spoolLimit: UInt64) throws -> [Leftover] {
-        let journaled = try MountJournals.claim(at: point, of: filesystem, named: record?.journal, spoolLimit: spoolLimit)
-        guard let record, record.journal == nil, record.readOnly != true, record.source.hasPrefix("volume/") else { return journaled }
-        return journaled + [Leftover(record: record, journal: nil)]
+    /// Those of one mount point. The ones with journals come first, and then the oldest.
+    static func all(at point: MountPoint, of filesystem: String? = nil, spoolLimit: UInt64) throws -> [Leftover] {
+        let unjournaled = EndedRecord.all(at: point).compactMap { ended -> Leftover? in
+            guard ended.record.journal == nil, filesystem == nil || ended.record.filesystem == filesystem else { return nil }
+            return ended.lock().map { Leftover(point: point, record: ended.record, journal: nil, lock: $0) }
+        }
+        return try MountJournals.claim(at: point, of: filesystem, spoolLimit: spoolLimit) + unjournaled
+    }
+
+    static func exists(at point: MountPoint) -> Bool {
+        !EndedRecord.all(at: point).isEmpty || !MountJournals.abandoned(at: point).isEmpty || !MountJournals.unidentified(at: point).isEmpty
+    }
+
+    /// Call once another record leads to its changes.
+    func removeRecords() {
+        for ended in EndedRecord.all(at: point) where journal.map({ ended.names(journal: $0.path) }) ?? (ended.record.owner == record.owner)
+        {
+            ended.remove()
+        }
+    }
+
+    /// Call once nothing is left to recover.
+    func remove() {
+        removeRecords()
+        journal?.remove()
     }
 
     /// Finds or rebuilds the session, and closes its files. `former` is the mount's last node, and `near` one that responds.

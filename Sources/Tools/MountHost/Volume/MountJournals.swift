@@ -73,14 +73,13 @@ package enum MountJournals {
         }
     }
 
-    /// The journals at `point` whose mounts have ended, oldest first. The caller owns them until it releases them. `named` is the
-    /// journal of the last mount there, which may have had another ATOLL_MOUNT_JOURNALS.
-    static func claim(at point: MountPoint, of filesystem: String? = nil, named: String?, spoolLimit: UInt64) throws -> [Leftover] {
-        try ended(at: point, beside: named).filter { filesystem == nil || $0.record.filesystem == filesystem }.compactMap { path, record in
+    /// The journals at `point` whose mounts have ended, oldest first. The caller owns them until it releases them.
+    static func claim(at point: MountPoint, of filesystem: String?, spoolLimit: UInt64) throws -> [Leftover] {
+        try ended(at: point).filter { filesystem == nil || $0.record.filesystem == filesystem }.compactMap { path, record in
             // A killed process closes its files a moment after it is gone.
             for _ in 0..<50 where LocalFiles.exists(path) {
                 if let journal = try JournalFile(at: path, spoolLimit: spoolLimit, checksum: CRC64.checksum) {
-                    return Leftover(record: record, journal: journal)
+                    return Leftover(point: point, record: record, journal: journal, lock: nil)
                 }
                 usleep(10_000)
             }
@@ -104,18 +103,11 @@ package enum MountJournals {
         }
     }
 
-    static func hasLeftovers(at point: MountPoint) -> Bool { !abandoned(at: point).isEmpty || !unidentified(at: point).isEmpty }
-
-    /// Why the synced changes of an ended mount cannot be recovered, if its journal has been removed.
-    static func absence(of record: MountRecord) -> String? {
-        guard let path = record.journal, record.isFinal != true, record.process.state == .gone, !LocalFiles.exists(path) else { return nil }
-        return "its journal \(path) is missing: any uncommitted changes are lost"
-    }
-
-    private static func paths(at point: MountPoint?, beside journal: String? = nil) -> [String] {
-        let other = journal.map { ($0 as NSString).deletingLastPathComponent }
-        let isKnown = other.map { other in folders.contains { resolved($0) == resolved(other) } } ?? true
-        return (folders + (isKnown ? [] : [other].compactMap(\.self))).filter(isUsable).flatMap { folder in
+    /// An ended mount may have had another ATOLL_MOUNT_JOURNALS, which its record names.
+    private static func paths(at point: MountPoint?) -> [String] {
+        let named = EndedRecord.all(at: point).compactMap { $0.record.journal.map { ($0 as NSString).deletingLastPathComponent } }
+        var seen: Set<String> = []
+        return (folders + named).filter { seen.insert(resolved($0)).inserted && isUsable($0) }.flatMap { folder in
             ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [])
                 .filter { $0.hasPrefix(point.map(MountRecord.name) ?? "") }.sorted().map { folder + "/" + $0 }
         }
@@ -123,8 +115,8 @@ package enum MountJournals {
 
     private static func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
 
-    private static func ended(at point: MountPoint?, beside journal: String? = nil) -> [(path: String, record: MountRecord)] {
-        paths(at: point, beside: journal).compactMap { path in MountRecord.read(path + "/" + recordName).map { (path: path, record: $0) } }
+    private static func ended(at point: MountPoint?) -> [(path: String, record: MountRecord)] {
+        paths(at: point).compactMap { path in MountRecord.read(path + "/" + recordName).map { (path: path, record: $0) } }
             .filter { $0.record.process.state == .gone }.sorted { (modified($0.path), $0.path) < (modified($1.path), $1.path) }
     }
 
@@ -132,8 +124,7 @@ package enum MountJournals {
         for (path, _) in ended(at: nil) where time(nil) - modified(path) > emptyLifetime && JournalFile.changes(at: path) == (false, false)
         {
             // While a mount's record names it, its absence would count as a loss.
-            let name = (path as NSString).lastPathComponent.prefix { $0 != "-" }
-            guard MountRecord.read("\(MountRecord.folder)/\(name).json")?.journal != path else { continue }
+            guard !EndedRecord.all(at: nil).contains(where: { $0.names(journal: path) }) else { continue }
             (try? JournalFile(at: path, spoolLimit: 0, checksum: CRC64.checksum))?.remove()
         }
     }
