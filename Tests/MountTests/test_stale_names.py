@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import fcntl
 import itertools
 import os
 import sqlite3
@@ -235,3 +236,12 @@ def test_a_removal_in_a_sticky_directory_checks_the_owner_that_the_name_has_now(
     result = subprocess.run(["unlink", "file"], cwd=second, user=54321, capture_output=True, text=True)
     assert "not permitted" in result.stderr
     assert (first / "file").read_text() == "kept"
+
+
+@pytest.mark.parametrize("name", ["db-shm", "db-wal"])
+@pytest.mark.parametrize("lock", [fcntl.flock, fcntl.lockf])
+def test_a_lock_of_a_whole_file_does_not_conflict_with_the_mounts_own(hosts, name, lock):
+    with open(hosts[0] / "db", "wb"), open(hosts[0] / name, "wb") as file, open(hosts[0] / name, "wb") as other:
+        lock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        with pytest.raises(BlockingIOError):
+            fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -28,12 +28,13 @@ final class NetworkLocks: FileLocks {
         var mayConvert = owners.withLock { $0[request.key] != nil }
         let (number, handle) = (request.key.node, try await handle(for: request))
         if mayConvert, !request.exclusive { try await storeWrites(to: number) }
+        let range = memory.lockable(request.range, of: number)
         var pause = LockHandles.firstPause
         while true {
             let (asked, began) = (inodes.tick(), ContinuousClock.now)
             let granted: FileValue
             do throws(FileFailure) {
-                granted = try await calls.ask(.lock(handle: handle, range: request.range, exclusive: request.exclusive, wait: false))
+                granted = try await calls.ask(.lock(handle: handle, range: range, exclusive: request.exclusive, wait: false))
             } catch {
                 guard error.code == .wouldBlock, let interruption else { throw error }
                 // flock(2) gives up a shared lock before it waits, so two conversions cannot deadlock.
@@ -108,8 +109,9 @@ final class NetworkLocks: FileLocks {
     }
 
     func test(_ request: LockRequest) async throws(FileFailure) -> (lock: RangeLock, process: Int32)? {
+        let range = memory.lockable(request.range, of: request.key.node)
         // The holder may be a process of another machine, so it has no id here.
-        try await handles.test(try await handle(for: request), request.range, exclusive: request.exclusive).map { ($0, 0) }
+        return try await handles.test(try await handle(for: request), range, exclusive: request.exclusive).map { ($0, 0) }
     }
 
     func release(_ key: LockKey) async {

@@ -35,6 +35,15 @@ final class SharedMemory: Sendable {
 
     init(_ handles: LockHandles, _ inodes: Inodes) { (self.handles, self.inodes) = (handles, inodes) }
 
+    /// The range to lock for a program. A lock of the whole file ends before the byte of a claim, or the program would wait for its own mount.
+    func lockable(_ range: LockRange, of number: UInt64) -> LockRange {
+        let suffix = inodes[number]?.place.map { String(decoding: $0.name.suffix(4), as: UTF8.self) }
+        guard suffix == "-shm" || suffix == "-wal" || claims.withLock({ $0[number] != nil }), range.start < Self.range.start else {
+            return range
+        }
+        return LockRange(start: range.start, length: min(range.length, Self.range.start - range.start))
+    }
+
     /// Whether no other host can write the file.
     func isHeld(_ number: UInt64) -> Bool { if case .held(_, exclusive: true) = claims.withLock({ $0[number] }) { true } else { false } }
 
