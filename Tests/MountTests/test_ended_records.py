@@ -2,13 +2,16 @@
 
 import contextlib
 import json
+import mmap
+import random
 import shutil
 import subprocess
+from signal import SIGKILL, SIGTERM
 
 import pytest
 
 from clusters import wait_for
-from mounts import LOCAL, MANUAL, run
+from mounts import LOCAL, MANUAL, MIB, files_in, prepared, run
 
 
 @pytest.fixture(autouse=True)
@@ -103,3 +106,43 @@ def test_a_journal_in_another_directory_outlasts_another_mount(cluster, volume, 
     volume.mount("--read-only", point=point)
     cluster.cli("unmount", point)
     assert volume.published() == {"file": b"synced\n"}
+
+
+def lose_with_node(cluster, volume, point, faults):
+    # More than the 128 MiB that the journal holds in memory.
+    (point / "file").write_bytes(random.randbytes(MIB) * 136)
+    faults.restart_node()
+    assert files_in(point) == {"file": b"old"}
+
+
+def lose_mapped_stores(cluster, volume, point, faults):
+    with prepared(cluster, f"volume reload {point}") as reload, contextlib.suppress(OSError), open(point / "file", "r+b", 0) as file:
+        mapping = mmap.mmap(file.fileno(), 0)
+        file.close()
+        volume.put({"file": b"newer"})
+        reload()
+        mapping[:3] = b"own"
+        mapping.close()
+
+
+@pytest.mark.parametrize(
+    "lose, ending, recovery",
+    [
+        (lose_mapped_stores, SIGKILL, "unmount"),
+        (lose_mapped_stores, SIGKILL, "mount"),
+        (lose_mapped_stores, SIGTERM, "mount"),
+        (lose_with_node, SIGKILL, "unmount"),
+    ],
+)
+def test_a_recovery_reports_a_loss_that_the_mount_had_not(cluster, volume, records, faults, lose, ending, recovery):
+    volume.put({"file": b"old"})
+    point, process = volume.mount_in_foreground(*MANUAL, "--spool-size", 0)
+    lose(cluster, volume, point, faults)
+    wait_for(lambda: any('"loss"' in path.read_text() for path in records.glob("*.json")))
+    process.send_signal(ending)
+    process.wait()
+    if recovery == "mount":
+        assert "warning: the previous mount here" in cluster.cli("mount", f"volume/{volume.name}", point, "--region", LOCAL).stderr
+    else:
+        result = cluster.cli("unmount", point, check=False)
+        assert result.returncode == 1 and "had lost changes" in result.stderr, result

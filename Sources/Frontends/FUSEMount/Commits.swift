@@ -126,6 +126,12 @@ package struct Commits: Sendable {
     /// Why acknowledged bytes were dropped, if no commit has reported that. For a mount whose last commit has failed.
     package func takeWriteError() -> FileFailure? { inodes.with { $0.takeLoss() }?.failure }
 
+    /// Why acknowledged changes were dropped before they reached the session, while no program has received that error.
+    package var unreportedLoss: String? {
+        let write = inodes.with { table in table.opens.losses.filter { !$0.value.wasReturned }.min { $0.key < $1.key }?.value.failure }
+        return files.calls.volume?.queueLoss?.cause ?? write.map { "a write to \($0.object) failed: \($0.cause)" }
+    }
+
     private var hasStaged: Bool { stages && (session.snapshot.hasStaged || session.snapshot.hasLoss) }
 
     /// The closes in progress that still have something to write or to remove. The others need nothing from an unreachable region.

@@ -26,6 +26,8 @@ package struct MountRecord: Codable, Sendable {
     package var state: String
     /// Why it failed, or what could not be published at its end.
     var failure: String?
+    /// Why acknowledged changes were lost, until a program has received that error. A recovery reports it.
+    var loss: String?
     /// No retry can commit the changes, as when the volume has been deleted.
     package var isFinal: Bool?
     /// `atoll unmount` has shown `failure`.

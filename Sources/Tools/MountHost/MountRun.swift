@@ -138,6 +138,7 @@ package struct MountRun: Sendable {
                 node: endpoint.link.nodeID.rawValue, journal: journal?.path, neighbours: nodes.candidates.map(\.address)), at: point,
             journal: journal)
         delegate.onMove.set { record.moved(to: $0) }
+        delegate.onLoss.set { record.setLoss($0) }
         let warning = LockWarning(source: options.source, point: point, record: record)
         files.onFirstLock { warning.show(lockedBy: $0) }
         // Before any request is served: a recovery could not identify a journal that has synced changes and no description.
@@ -158,6 +159,7 @@ package struct MountRun: Sendable {
         }
         if let device = point.mounted?.device { mount.whenMoved { MountPoint.path(ofDevice: device) } }
         var tasks = [Task { await endpoint.keepAlive() }, Task { await files.maintain() }] + background(files, found.id.kind)
+        if found.id.kind == .volume, !options.readOnly { tasks.append(Task { await record.trackLosses(of: endpoint, files.commits) }) }
         if settings.follows {
             let path = settings.subPath.flatMap { FilePath($0) }
             let follower = Follower(volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes)

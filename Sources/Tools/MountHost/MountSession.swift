@@ -9,7 +9,9 @@ struct MountSessionDelegate: SessionDelegate {
     let role = "mount"
     /// Set after the session is open, because the mount is built on the session.
     let onMove = Hook<@Sendable (SessionEndpoint.Link) -> Void>()
+    let onLoss = Hook<@Sendable (String) -> Void>()
 
+    func willLoseChanges(_ cause: String) { onLoss.function?(cause) }
     func moved(to link: SessionEndpoint.Link) { onMove.function?(link) }
     func log(_ message: String) { Terminal.error(Terminal.escaped(message)) }
 

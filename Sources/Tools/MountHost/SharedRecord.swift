@@ -1,6 +1,8 @@
 import AtollClient
 import Console
+import FUSEMount
 import FileAPI
+import FileService
 import Foundation
 import Primitives
 import Synchronization
@@ -10,6 +12,8 @@ final class SharedRecord: Sendable {
     private let record: Mutex<MountRecord>
     private let point: MountPoint
     private let journal: JournalFile?
+    /// A late change must not write it again.
+    private let isRemoved = Atomic(false)
 
     init(_ record: MountRecord, at point: MountPoint, journal: JournalFile?) {
         self.journal = journal
@@ -30,6 +34,22 @@ final class SharedRecord: Sendable {
         try? describeJournal()
     }
 
+    func setLoss(_ cause: String?) {
+        guard record.withLock({ $0.loss }) != cause else { return }
+        change { $0.loss = cause }
+        try? describeJournal()
+    }
+
+    /// Keeps the record's loss equal to the mount's, so that a kill cannot hide one.
+    func trackLosses(of endpoint: SessionEndpoint, _ commits: Commits) async {
+        while (try? await Task.sleep(for: .milliseconds(100))) != nil {
+            // A failover records its loss before the session has it.
+            let isRecovering = endpoint.snapshot.isRecovering
+            let cause = endpoint.loss?.cause ?? commits.unreportedLoss
+            if cause != nil || !isRecovering { setLoss(cause) }
+        }
+    }
+
     func finishes() { change { $0.state = "finishing" } }
 
     func warn(_ text: String) { change { $0.warning = text } }
@@ -37,19 +57,22 @@ final class SharedRecord: Sendable {
     func failed(_ words: String, isFinal: Bool) { change { ($0.state, $0.failure, $0.isFinal) = ("failed", words, isFinal) } }
 
     private func change(_ body: (inout MountRecord) -> Void) {
-        let now = record.withLock { record in
+        record.withLock { record in
+            guard !isRemoved.load(ordering: .relaxed) else { return }
             body(&record)
-            return record
-        }
-        if LocalFiles.exists(now.displacedFile(point)) {
-            try? LocalFiles.write(now.encoded(), to: now.displacedFile(point), secret: true)
-        } else if isOwn {
-            try? now.write(point)
+            if LocalFiles.exists(record.displacedFile(point)) {
+                try? LocalFiles.write(record.encoded(), to: record.displacedFile(point), secret: true)
+            } else if isOwn {
+                try? record.write(point)
+            }
         }
     }
 
     func remove() {
-        if isOwn { MountRecord.remove(point) }
-        unlink(record.withLock { $0.displacedFile(point) })
+        record.withLock { record in
+            isRemoved.store(true, ordering: .relaxed)
+            if isOwn { MountRecord.remove(point) }
+            unlink(record.displacedFile(point))
+        }
     }
 }

@@ -108,7 +108,7 @@ package enum Unmount {
     private static func publishLeftovers(at point: MountPoint, record: MountRecord?) async throws {
         var losses = EndedRecord.takeLosses(at: point)
         // The error has room for one cause.
-        defer { for loss in losses { Terminal.error("warning: an earlier mount here has ended, and \(Terminal.escaped(loss))") } }
+        defer { for loss in losses { Terminal.error("warning: an earlier mount process here had exited and \(Terminal.escaped(loss))") } }
         for left in try Leftover.all(at: point, spoolLimit: .max) {
             if let loss = try await DeadMount(left: left).publish() { losses.append(loss) }
         }

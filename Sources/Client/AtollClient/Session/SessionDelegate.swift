@@ -7,6 +7,8 @@ package protocol SessionDelegate: Sendable {
 
     /// Another node has taken the session over. Called before any operation is sent there.
     func moved(to link: SessionEndpoint.Link)
+    /// The session that is about to take over lacks staged changes. Called before `moved`.
+    func willLoseChanges(_ cause: String)
     /// One line for a log. It may contain control characters.
     func log(_ message: String)
 
@@ -18,6 +20,7 @@ package protocol SessionDelegate: Sendable {
 
 extension SessionDelegate {
     package func moved(to link: SessionEndpoint.Link) {}
+    package func willLoseChanges(_ cause: String) {}
     package func log(_ message: String) {}
     package func completed(_ operation: FileOperation, _ outcome: FileOutcome, node: String) {}
     package func refused(_ operation: FileOperation, _ failure: FileFailure, node: String) {}

@@ -182,6 +182,9 @@ package final class CachingSession: MountableSession {
 
     var hasQueuedChanges: Bool { state.withLock { !$0.queue.isEmpty } }
 
+    /// Why queued changes were dropped, until that has been reported.
+    var queueLoss: FileFailure? { state.withLock { $0.sender.loss } }
+
     package var snapshot: SessionSnapshot {
         var snapshot = inner.snapshot
         let (isQueued, hasLoss) = state.withLock { (!$0.queue.isEmpty, $0.sender.loss != nil) }

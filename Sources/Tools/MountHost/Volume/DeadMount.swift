@@ -19,7 +19,7 @@ struct DeadMount {
     /// Commits the staged changes and removes the journal. If they may still be recoverable, it stays for another attempt.
     /// Returns what has been lost, if anything.
     func publish() async throws -> String? {
-        let record = left.record
+        let (record, earlierLoss) = (left.record, left.unreportedLoss)
         if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
         let tokenFile = record.tokenFile.flatMap { MountedVolume.isReadableFile($0) ? $0 : nil }
         var (outcome, failure) = (Outcome?.none, CommandFailure?.none)
@@ -40,7 +40,7 @@ struct DeadMount {
             Terminal.error("committed what the mount process had staged before it exited, as \(receipt.version)")
             if !receipt.conflicts.isEmpty { Terminal.error("\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`") }
         }
-        return outcome.loss
+        return outcome.loss ?? earlierLoss.map { "had lost changes before that: \($0)" }
     }
 
     private func failure(_ error: any Error, hasReachedCommit: Bool) -> CommandFailure {

@@ -19,8 +19,18 @@ extension MountRun {
     func leftBehind(_ found: FilesystemReport, _ options: SessionOptions, _ nodes: RegionNodes, _ connection: Connection) async throws
         -> Inherited?
     {
+        let takesOver = found.id.kind == .volume && settings.at == nil && !settings.readOnly
+        let (name, limit) = (found.id.description, settings.cache.spoolLimit)
+        if takesOver, let ending = MountRecord.read(point), ending.filesystem == name, ending.state == "finishing",
+            await !ending.process.waitUntilGone(.seconds(5))
+        {
+            throw CommandFailure(
+                "mount", point.path, "the previous mount here (process \(ending.owner.pid)) is still committing its changes",
+                hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them")
+        }
+        warnAboutFailure()
         guard found.id.kind == .volume else {
-            if let left = MountRecord.left(point, of: found.id.description), let number = UInt64(left.session),
+            if let left = MountRecord.left(point, of: name), let number = UInt64(left.session),
                 let address = try await address(of: left, connection)
             {
                 // A node that does not respond ends the session by itself, once it is idle for long enough.
@@ -28,19 +38,17 @@ extension MountRun {
             }
             return nil
         }
-        guard settings.at == nil, !settings.readOnly else { return nil }
-        let (name, limit) = (found.id.description, settings.cache.spoolLimit)
-        if let ending = MountRecord.read(point), ending.filesystem == name, ending.state == "finishing",
-            await !ending.process.waitUntilGone(.seconds(5))
-        {
-            throw CommandFailure(
-                "mount", point.path, "the previous mount here (process \(ending.owner.pid)) is still committing its changes",
-                hint: "wait for it with `atoll unmount \(point.path)`, or use another mount point to start without them")
-        }
+        guard takesOver else { return nil }
         for left in try Leftover.all(at: point, of: name, spoolLimit: limit) {
             if let inherited = try await inherit(left, options, nodes, connection) { return inherited }
         }
         return nil
+    }
+
+    /// Only `atoll unmount` would show how a mount in the background has ended, and it cannot once this mount is there.
+    private func warnAboutFailure() {
+        guard let last = MountRecord.read(point), let failure = last.failure, last.wasReported != true else { return }
+        Terminal.error("warning: the previous mount here ended with an error: \(Terminal.escaped(failure))")
     }
 
     /// Call once this mount has described its own journal. `inherited` is what it has taken over.
@@ -96,6 +104,7 @@ extension MountRun {
                 "warning: the node at \(address) no longer has the session of the previous mount here; "
                     + (left.journal == nil ? "any uncommitted changes are lost" : "the changes after its last sync are lost"))
         }
+        if let loss = left.unreportedLoss { Terminal.error("warning: the previous mount here had lost changes: \(Terminal.escaped(loss))") }
         guard let (node, status) = recovered.session else {
             left.remove()
             return nil

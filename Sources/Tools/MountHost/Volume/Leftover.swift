@@ -40,6 +40,14 @@ struct Leftover {
         !EndedRecord.all(at: point).isEmpty || !MountJournals.abandoned(at: point).isEmpty || !MountJournals.unidentified(at: point).isEmpty
     }
 
+    /// A loss that the mount knew of and had not reported. A failure at its end includes that, and is reported by itself.
+    var unreportedLoss: String? {
+        // The journal's copy of the record can be older, if its disk was full.
+        let latest = EndedRecord.all(at: point).first { $0.record.owner == record.owner }?.record
+        guard let latest else { return record.loss }
+        return latest.failure == nil ? latest.loss : nil
+    }
+
     /// Call once another record leads to its changes.
     func removeRecords() {
         for ended in EndedRecord.all(at: point) where journal.map({ ended.names(journal: $0.path) }) ?? (ended.record.owner == record.owner)

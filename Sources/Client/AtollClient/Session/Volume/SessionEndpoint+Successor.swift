@@ -12,6 +12,12 @@ extension SessionEndpoint {
         case changes(cause: String)
         /// The successor is on the newest version, which callers see only after a reload.
         case view(cause: String)
+
+        var description: String {
+            switch self {
+            case .changes(let cause), .view(let cause): "changes staged since the last commit were lost with their node: \(cause)"
+            }
+        }
     }
 
     /// Throws if this node cannot take over now. Returns the new session, and the change of state that puts it in use.
@@ -38,6 +44,7 @@ extension SessionEndpoint {
                 replay = attempt
                 try await rebuild(volume, files, after: loss, &attempt, isRestored: &isRestored)
                 let status = try await node.status(of: session, within: .seconds(10))
+                if let loss, volume.hasStaged || volume.journal.attempt != nil { delegate.willLoseChanges(loss.description) }
                 return (session, { [attempt, loss] in self.adopt(attempt, status, after: loss, &$0) })
             } catch {
                 if let replay { await node.close(replay.session) }
@@ -92,10 +99,8 @@ extension SessionEndpoint {
         case nil:
             let count = state.volume.journal.entries.count
             if state.volume.journal.hasChanges { delegate.log("restaged \(count) \(count == 1 ? "change" : "changes")") }
-        case .changes(let cause), .view(let cause):
-            failure = FileFailure(
-                .ioError, operation: "commit", object: delegate.role,
-                cause: "changes staged since the last commit were lost with their node: \(cause)", hint: "write them again")
+        case let loss?:
+            failure = FileFailure(.ioError, operation: "commit", object: delegate.role, cause: loss.description, hint: "write them again")
             if state.volume.hasStaged || state.volume.journal.attempt != nil {
                 state.volume.loss = failure
                 delegate.log(failure.description)
