@@ -137,3 +137,21 @@ def test_a_missing_journal_is_reported(cluster, volume, records, command):
     source = [f"volume/{volume.name}"] if command == "mount" else []
     result = cluster.cli(command, *source, point, check=False)
     assert "is missing" in result.stderr and result.returncode == (0 if command == "mount" else 1)
+
+
+@pytest.mark.parametrize("flag", [os.O_SYNC, os.O_DSYNC])
+@pytest.mark.parametrize("change", ["copy", "fallocate"])
+def test_a_synchronous_descriptor_syncs_every_change(cluster, volume, records, flag, change):
+    volume.put({"source": b"new", "target": b"old"})
+    point = volume.mount(*MANUAL)
+    source, target = os.open(point / "source", os.O_RDONLY), os.open(point / "target", os.O_WRONLY | flag)
+    if change == "copy":
+        assert os.copy_file_range(source, target, 3) == 3
+    else:
+        os.posix_fallocate(target, 0, 5)
+    kill_with_session(volume, records)
+    for descriptor in (source, target):
+        with contextlib.suppress(OSError):
+            os.close(descriptor)
+    cluster.cli("unmount", point)
+    assert volume.published()["target"] == (b"new" if change == "copy" else b"old\0\0")

@@ -107,6 +107,11 @@ struct OpenFiles: Sendable {
         try await calls.session.persist()
     }
 
+    /// For a change through a file with O_DSYNC. The kernel sends an fsync after a write, but not after a copy or an allocation.
+    func synchronizeIfRequired(by open: UInt64) async throws(FileFailure) {
+        if let file = inodes.with({ $0.opens.files[open] }), file.access.syncs { try await synchronize(file.node) }
+    }
+
     /// fsync(2) of a directory.
     func synchronizeNames() async throws(FileFailure) {
         try await calls.volume?.sendQueuedChanges()

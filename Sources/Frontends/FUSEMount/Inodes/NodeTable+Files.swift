@@ -9,8 +9,10 @@ import Primitives
 struct Access {
     let reads: Bool
     private(set) var writes: Bool
+    /// O_DSYNC, which O_SYNC includes.
+    let syncs: Bool
 
-    init(flags: Int32) { (reads, writes) = (flags & O_ACCMODE != O_WRONLY, flags & O_ACCMODE != O_RDONLY) }
+    init(flags: Int32) { (reads, writes, syncs) = (flags & O_ACCMODE != O_WRONLY, flags & O_ACCMODE != O_RDONLY, flags & O_DSYNC != 0) }
 
     var writing: Access {
         var access = self

@@ -95,19 +95,24 @@ extension FUSEOperations {
                 asked.reply(place: try await asked.session.files.ranges.seek(UInt64(number), from: UInt64(offset), hole: whence == 4))
             }
         }
-        table.fallocate = { request, number, mode, offset, length, _ in
+        table.fallocate = { request, number, mode, offset, length, info in
+            let handle = info!.pointee.fh
             FUSESession.of(request!).carryOut(request!, .init(.fallocate, UInt64(number))) { asked throws(FileFailure) in
                 try await asked.session.files.ranges.allocate(UInt64(number), mode: mode, offset: UInt64(offset), length: UInt64(length))
+                try await asked.session.files.opens.synchronizeIfRequired(by: handle)
                 asked.done()
             }
         }
-        table.copy_file_range = { request, source, offset, _, target, place, _, length, _ in
+        table.copy_file_range = { request, source, offset, _, target, place, info, length, _ in
+            let handle = info!.pointee.fh
             // The answer has 32 bits.
             let copy = RangeCopy(source: UInt64(max(0, offset)), target: UInt64(max(0, place)), length: UInt64(min(length, 1 << 30)))
             let subject = RequestSubject(.copy, UInt64(target), detail: .copies(UInt64(source), copy))
             FUSESession.of(request!).carryOut(request!, subject) { asked throws(FileFailure) in
                 guard offset >= 0, place >= 0 else { throw .refused(.invalid, "copy", "negative offset") }
-                asked.reply(copied: try await asked.session.files.ranges.copy(UInt64(source), to: UInt64(target), copy))
+                let copied = try await asked.session.files.ranges.copy(UInt64(source), to: UInt64(target), copy)
+                try await asked.session.files.opens.synchronizeIfRequired(by: handle)
+                asked.reply(copied: copied)
             }
         }
     }
