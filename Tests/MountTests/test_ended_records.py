@@ -1,8 +1,10 @@
 """The record of a killed mount stays until its changes are recovered or reported, whatever is mounted at its path next."""
 
 import contextlib
+import hashlib
 import json
 import mmap
+import os
 import random
 import shutil
 import subprocess
@@ -11,7 +13,7 @@ from signal import SIGKILL, SIGTERM
 import pytest
 
 from clusters import wait_for
-from mounts import LOCAL, MANUAL, MIB, files_in, prepared, run
+from mounts import LOCAL, MANUAL, MIB, files_in, is_mounted, prepared, run
 
 
 @pytest.fixture(autouse=True)
@@ -146,3 +148,19 @@ def test_a_recovery_reports_a_loss_that_the_mount_had_not(cluster, volume, recor
     else:
         result = cluster.cli("unmount", point, check=False)
         assert result.returncode == 1 and "had lost changes" in result.stderr, result
+
+
+def test_a_signal_ends_a_mount_that_is_still_reading_records(create, records):
+    """A FIFO among the records holds the mount there, while it already serves programs."""
+    share = create("nfs")
+    point = share.directory / f"{share.name}-0"
+    records.mkdir(mode=0o700)
+    fifo = records / (hashlib.sha256(bytes(point)).hexdigest()[:32] + "-0-0.json")
+    os.mkfifo(fifo)
+    _, process = share.mount_in_foreground()
+    (point / "file").write_bytes(b"written")
+    with open(fifo, "wb"):
+        process.send_signal(SIGTERM)
+        fifo.unlink()
+    assert process.wait(30) == 0 and not is_mounted(point)
+    assert share.published() == {"file": b"written"}

@@ -33,11 +33,7 @@ package struct MountRun: Sendable {
         let files = FilesystemVerb(kind: settings.kind, verb: "mount", target: settings.target, requireLocal: settings.requireLocal)
         try await Connection.run(settings.target.cluster, .region(settings.target.region), "mount") { connection in
             let found = try await files.find(settings.name, connection)
-            let served = try await begin(found, connection, isGuarded: false)
-            Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
-                if !served.mount.hasEnded { _ = point.unmount(lazily: true) }
-                served.over.leave()
-            }
+            let served = try await begin(found, connection, isRun: false)
             if Terminal.errorIsTerminal { Terminal.error("\(settings.source) is mounted at \(point.path); Ctrl-C unmounts it") }
             try await end(served)
         }
@@ -57,7 +53,7 @@ package struct MountRun: Sendable {
     func run<Result: Sendable>(while body: () async throws -> Result) async throws -> Result {
         let files = FilesystemVerb(kind: settings.kind, verb: "run", target: settings.target, requireLocal: settings.requireLocal)
         return try await Connection.run(settings.target.cluster, .region(settings.target.region), "run") { connection in
-            let served = try await begin(try await files.find(settings.name, connection), connection, isGuarded: true)
+            let served = try await begin(try await files.find(settings.name, connection), connection, isRun: true)
             let result: Swift.Result<Result, any Error>
             do { result = .success(try await body()) } catch { result = .failure(error) }
             // If the program has unmounted it, the guard is on top and must stay.
@@ -79,8 +75,8 @@ package struct MountRun: Sendable {
         let tasks: [Task<Void, Never>]
     }
 
-    /// `isGuarded` puts a `MountGuard` under the mount.
-    private func begin(_ found: FilesystemReport, _ connection: Connection, isGuarded: Bool) async throws -> Served {
+    /// The mount of an `atoll run` has a `MountGuard` under it, and leaves signals to the run.
+    private func begin(_ found: FilesystemReport, _ connection: Connection, isRun: Bool) async throws -> Served {
         Allocator.configure()
         let delegate = MountSessionDelegate()
         let tag = try await followedTag(found, connection)
@@ -123,11 +119,14 @@ package struct MountRun: Sendable {
             let handler = MountRequestHandler(files: files, endpoint: endpoint, nodes: nodes, volume: found, settings: settings)
             mount.control.handler.set { await handler.reply(to: $0) }
         }
-        if let refusal = attach(mount, isGuarded: isGuarded) {
+        if let refusal = attach(mount, isGuarded: isRun) {
             await abort()
             if let path = settings.record { unlink(LocalFiles.absolute(path)) }
             throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
+        let over = MountEnd()
+        // Before any request is served, or a signal would kill a mount that has acknowledged changes.
+        if !isRun { unmountOnSignals(mount, over) }
         point.readAhead(kibibytes: options.kernelReadahead >> 10)
         let record = SharedRecord(
             MountRecord(
@@ -143,7 +142,7 @@ package struct MountRun: Sendable {
         files.onFirstLock { warning.show(lockedBy: $0) }
         // Before any request is served: a recovery could not identify a journal that has synced changes and no description.
         let description = Result { try record.describeJournal() }
-        let over = reader(mount)
+        startReader(mount, over)
         do {
             try description.get()
             warnAboutLeftovers(of: found.id, except: inherited)
@@ -254,15 +253,20 @@ package struct MountRun: Sendable {
         return [Task { await files.commits.commitInBackground(every: .seconds(Int64(seconds))) }]
     }
 
-    private func reader(_ mount: FUSESession) -> MountEnd {
-        let end = MountEnd()
+    private func unmountOnSignals(_ mount: FUSESession, _ end: MountEnd) {
+        Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
+            if !mount.hasEnded { _ = point.unmount(lazily: true) }
+            end.leave()
+        }
+    }
+
+    private func startReader(_ mount: FUSESession, _ end: MountEnd) {
         let thread = Thread {
             mount.serve()
             end.over()
         }
         thread.name = "atoll-mount"
         thread.start()
-        return end
     }
 
     /// Apart from `endpoint`: the optimiser of Swift 6.3.1 fails on both in one.
