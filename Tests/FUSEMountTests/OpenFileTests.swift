@@ -9,6 +9,8 @@ import Testing
 
 /// What becomes of open files whose writes are refused, and of those that are removed.
 @Suite struct OpenFileTests {
+    private final class Flag: Sendable { let isSet = Mutex(false) }
+
     private let file = FileOfBytes(Array("kept".utf8))
     private let mount: MountedFiles
 
@@ -83,6 +85,21 @@ import Testing
         try await mount.synchronize(fresh)
         for handle in [writer, reader, reopened] { await mount.release(handle) }
         #expect(content == "kept, on")
+    }
+
+    /// The kernel would serve the next read from its pages, without asking the mount.
+    @Test(.timeLimit(.minutes(1)), arguments: [true, false]) func thePagesAreGoneWhenTheErrorIsReturned(bySync: Bool) async throws {
+        let (number, writer) = try await open()
+        file.state.withLock { $0.quota = 10 }
+        try await write(writer, " and far too much", at: 4)
+        let invalidated = Flag()
+        mount.kernel.notify.set { _, what in
+            try? await Task.sleep(for: .milliseconds(200))
+            if what == .content { invalidated.isSet.withLock { $0 = true } }
+        }
+        let refusal = await failure { if bySync { try await mount.synchronize(number) } else { try await mount.close(writer, owner: 0) } }
+        #expect(refusal == .quotaExceeded)
+        #expect(invalidated.isSet.withLock { $0 })
     }
 
     /// A service that never syncs learns of the loss from its next write.

@@ -100,11 +100,19 @@ struct OpenFiles: Sendable {
         await closes.awaitWriters()
         try await calls.resolved(number)
         try await writer.flush(number, syncs: true)
-        try inodes.with { table throws(FileFailure) in
-            table.didReturnFailure(of: number, bySync: true)
-            try table.requireIntact(number)
-        }
+        try await returnFailure(of: number, bySync: true)
         try await calls.session.persist()
+    }
+
+    /// Throws the node's failure, if it has one. The kernel's pages go first, so that the program's next read fails too.
+    private func returnFailure(of number: UInt64, bySync: Bool) async throws(FileFailure) {
+        let node = inodes.with { table in
+            table.didReturnFailure(of: number, bySync: bySync)
+            return table[number]
+        }
+        guard let node, let failure = node.failure else { return }
+        if !node.use.isMapped { await kernel.invalidate(number, .content) }
+        throw failure
     }
 
     /// For a change through a file with O_DSYNC. The kernel sends an fsync after a write, but not after a copy or an allocation.
@@ -126,10 +134,7 @@ struct OpenFiles: Sendable {
         if file.access.writes {
             do throws(FileFailure) {
                 try await writer.flush(file.node)
-                try inodes.with { table throws(FileFailure) in
-                    table.didReturnFailure(of: file.node)
-                    try table.requireIntact(file.node)
-                }
+                try await returnFailure(of: file.node, bySync: false)
             } catch { failure = error }
         }
         await policy.locks.release(LockKey(node: file.node, kind: .process, owner: owner))
