@@ -143,4 +143,53 @@ import Testing
         for index in 100..<120 { try cluster.put(ClusterDriver.bytes(9_000, seed: UInt64(index)), as: "f\(index)", session, on: 5) }
         #expect(try cluster.commit(session, on: 5).changes == 20)
     }
+
+    // MARK: Copies that are given up
+
+    private var ids: [ChunkID] { files.map { SHA256.hash($0) } }
+
+    private func intactCopies(on nodes: some Collection<Int>) -> Set<Int> {
+        Set(ids.map { id in nodes.count { cluster.hosts[$0].chunks[id] != nil && !cluster.hosts[$0].corrupt.contains(id) } })
+    }
+
+    private func corrupt(_ nodes: some Collection<Int>) {
+        for node in nodes { cluster.hosts[node].corrupt = Set(cluster.hosts[node].chunks.keys) }
+    }
+
+    @Test func anExcludedRegionFreesNothingForCorruptCopies() throws {
+        let id = try start(scope(["us", "eu"]))
+        try #require(cluster.run(for: .seconds(600)) { stored(on: 0...7) == 160 })
+        corrupt(0...4)
+        try move(id, to: "us")
+        #expect(cluster.run(for: .seconds(900)) { stored(on: 5...7) == 0 })
+        #expect(intactCopies(on: 0...4) == [2])
+    }
+
+    /// Node 5 is the writer. No holder reads a chunk while the surplus copy is within its grace period.
+    @Test func aSurplusCopyStaysUntilTheHoldersHaveVerifiedTheirs() throws {
+        _ = try start(scope(["us"], ["eu"]))
+        corrupt(0...4)
+        cluster.run(for: .seconds(30))
+        #expect(cluster.hosts.allSatisfy { $0.verified == 0 })
+        #expect(cluster.run(for: .seconds(900)) { stored(on: 5...7) == 0 })
+        #expect(intactCopies(on: 0...4) == [2])
+    }
+
+    @Test func aDrainEndsOnlyWithVerifiedCopies() throws {
+        _ = try start(scope(["eu"]), home: "eu")
+        try #require(cluster.run(for: .seconds(600)) { stored(on: 5...7) == 80 })
+        cluster.hosts[5].corrupt = Set(ids.filter { cluster.hosts[5].chunks[$0] != nil })
+        _ = try cluster.change(.drainNode(NodeID(8)), on: 0).get()
+        cluster.run(for: .seconds(120))
+        #expect(intactCopies(on: 5...6) == [2])
+    }
+
+    @Test func aJoinRereadsOnlyWhatMoves() throws {
+        _ = try start(scope(["us", "eu"]))
+        try #require(cluster.run(for: .seconds(600)) { stored(on: 0...7) == 160 })
+        for host in cluster.hosts { host.verified = 0 }
+        _ = cluster.join("us")
+        cluster.run(for: .seconds(200))
+        #expect((5...7).allSatisfy { cluster.hosts[$0].verified == 0 })
+    }
 }

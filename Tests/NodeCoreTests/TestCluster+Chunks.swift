@@ -62,6 +62,12 @@ extension TestCluster {
         case .claim(let chunks, let token):
             for chunk in chunks where host.chunks[chunk.id] != nil { host.touched[chunk.id] = now }
             post(.chunks(.audited(token, missing: chunks.filter { host.chunks[$0.id] == nil })), to: node, after: .milliseconds(1))
+        case .verify(let chunks, let token):
+            for chunk in chunks { host.quarantineIfCorrupt(chunk.id) }
+            host.verified += chunks.count
+            perform(.claim(chunks, token), node)
+        case .findTouched(let chunks, let idle, let token):
+            post(.chunks(.audited(token, missing: chunks.filter { !isIdle($0.id, idle, host) })), to: node, after: .milliseconds(1))
         case .audit(let chunks, let token):
             post(.chunks(.audited(token, missing: chunks.filter { host.chunks[$0.id] == nil })), to: node, after: .milliseconds(1))
         case .listIdle(let after, let limit, let idle, let token):

@@ -17,9 +17,17 @@ final class TestCluster {
         var isUp = true
         /// Chunks that are durable here.
         var chunks: [ChunkID: [UInt8]] = [:]
+        /// Stored chunks whose corruption nobody has noticed.
+        var corrupt: Set<ChunkID> = []
+        /// The number of chunks that it has read for other nodes to verify them.
+        var verified = 0
         /// The read cache.
         var cached: [ChunkID: (group: GroupID, bytes: [UInt8])] = [:]
-        func readable(_ id: ChunkID) -> [UInt8]? { chunks[id] ?? cached[id]?.bytes }
+        func quarantineIfCorrupt(_ id: ChunkID) { if corrupt.remove(id) != nil { chunks[id] = nil } }
+        func readable(_ id: ChunkID) -> [UInt8]? {
+            quarantineIfCorrupt(id)
+            return chunks[id] ?? cached[id]?.bytes
+        }
         /// When each was stored here, or vouched for, last.
         var touched: [ChunkID: Instant] = [:]
         var stages: [StageID: [(offset: UInt64, bytes: [UInt8])]] = [:]

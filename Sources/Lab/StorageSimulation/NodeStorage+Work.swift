@@ -86,6 +86,8 @@ extension NodeStorage {
     package func holds(_ chunks: [ChunkID]) -> [Bool]? { try? self.chunks?.has(chunks) }
     package func touch(_ chunks: [ChunkID]) { self.chunks?.touch(chunks) }
 
+    package func isIdle(_ chunk: ChunkID, for span: Duration) -> Bool { chunks?.areIdle([chunk], for: span) == [true] }
+
     package func idle(after: ChunkID?, limit: Int, for span: Duration) -> (ids: [ChunkID], next: ChunkID?)? {
         try? chunks?.listIdle(after: after, limit: limit, idle: span)
     }

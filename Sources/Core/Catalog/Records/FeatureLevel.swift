@@ -62,6 +62,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let mergedLinks = FeatureLevel(13)
     /// Removals and renames that fail if another client has replaced what the caller's kernel knows by that name.
     package static let nameConditions = FeatureLevel(13)
+    /// Calls that have a node read and verify its copies before another node frees its own.
+    package static let verifiedCopies = FeatureLevel(13)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

@@ -11,8 +11,7 @@ struct BackgroundScratch {
     var isGateway = false
     /// The answer to a `ContentRequest`.
     var answer = Answer.done
-    /// Surplus copies that must stay.
-    var kept: [ChunkReference] = []
+    var surplus = SurplusCheck.Outcome()
 
     mutating func endFetch(unavailable: [ChunkID]) { unavailableChunks = unavailable }
 

@@ -206,6 +206,9 @@ struct ChunkUpkeep {
         if hasConfirmedCatalog { remote.beginRound(isRequested: isRequested) }
     }
 
+    /// This round's sweep spares the chunks that were touched within so long.
+    func sweepIdle(now: Instant) -> Duration { now - horizon }
+
     mutating func forbidSweep() { maySweep = false }
 
     /// Queues a group's chunks for marking and repair, and those of its state in the previous round for marking.

@@ -7,6 +7,10 @@ package enum ChunkWork: Sendable {
     case audit([ChunkReference], WaitToken)
     /// The same, and those that can be read are kept for another grace: somebody counts on them.
     case claim([ChunkReference], WaitToken)
+    /// As `claim`, but reads each chunk from the disk. A corrupt one is quarantined, and counts as missing.
+    case verify([ChunkReference], WaitToken)
+    /// Answers `audited`, with the chunks that were touched within `idle` as missing.
+    case findTouched([ChunkReference], idle: Duration, WaitToken)
     /// As `audit`, but a copy in the read cache counts too.
     case probe([ChunkReference], WaitToken)
     /// Empties the read cache of all volumes but these.

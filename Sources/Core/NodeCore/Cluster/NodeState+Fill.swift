@@ -66,6 +66,25 @@ extension NodeState {
         effects.append(.publish(.contentLost(filesystem, name: name, chunks: chunks, files: files)))
     }
 
+    /// How a fill has `node` fetch its share.
+    func fillCall(_ chunks: [ChunkReference], of group: GroupID, to node: NodeID) -> OutgoingCall.Body {
+        if supports(.verifiedCopies), fillReleasesCopies(of: group, relyingOn: node) { return .content(.chunks(.verifiedMove, chunks)) }
+        return isSpread(group) ? .content(.chunks(.move, chunks)) : .bring(chunks)
+    }
+
+    /// Whether copies will be freed because this fill has found them on `node`, without a check of surplus copies.
+    private func fillReleasesCopies(of group: GroupID, relyingOn node: NodeID) -> Bool {
+        guard let record = catalog.filesystem(of: group) else { return false }
+        // A node that loses its replica deletes the chunks.
+        guard record.kind == .volume else { return !record.isSettled && record.planRevision > 1 }
+        // The second round of a change of regions ends it.
+        let scope = record.policy.scope
+        if scope.isChanging, record.isSettled, !scope.former.isEmpty { return true }
+        // A drained node is removed. Its own region makes up for it, unless it was the last one there.
+        let draining = directory.values.filter { $0.state == .draining && scope.mayHold($0.region) }
+        return draining.contains { $0.region == region(of: node) || placement(of: group)?.copies(in: $0.region) == 0 }
+    }
+
     /// A node that is gone brings nothing: the round goes on without waiting for it.
     mutating func failBrings(to node: NodeID) {
         for (id, call) in calls.pending where call.fixed == node {
@@ -91,11 +110,13 @@ extension NodeState {
 
     /// Fetches those of these chunks that are not here; the data plane knows which are, and says at the end which it
     /// has for good: what has arrived can be read earlier than it is durable.
-    mutating func fetchMissing(_ chunks: [ChunkReference], of group: GroupID, isThrottled: Bool = false, _ progress: inout RequestProgress)
-        throws(Interrupt)
-    {
+    mutating func fetchMissing(
+        _ chunks: [ChunkReference], of group: GroupID, isThrottled: Bool = false, verifies: Bool = false, _ progress: inout RequestProgress
+    ) throws(Interrupt) {
         upkeep.touches.record(chunks, for: group, now: now)
-        let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.claim(chunks, token))) }
+        let value = try step(Step(.read), &progress) { node, token in
+            node.deferred.append(.chunks(verifies ? .verify(chunks, token) : .claim(chunks, token)))
+        }
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)
         let wanted = chunks.filter { gone.contains($0.id) }

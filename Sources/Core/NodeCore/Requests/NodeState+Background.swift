@@ -41,8 +41,9 @@ extension NodeState {
         case .admit(let token, let envelope): try performAdmission(token, envelope, &progress, into: &effects)
         case .tellCatalog(let action): try performTelling(action, &progress, into: &effects)
         case .bring(let group, let node, let chunks):
-            let body: OutgoingCall.Body = isSpread(group) ? .content(.chunks(.move, chunks)) : .bring(chunks)
-            let value = try step(Step(.fetch), &progress) { state, token in state.call(group, body, fixed: node, token: token) }
+            let value = try step(Step(.fetch), &progress) { state, token in
+                state.call(group, state.fillCall(chunks, of: group, to: node), fixed: node, token: token)
+            }
             if case .missing(let ids) = value { progress.background.endFetch(unavailable: ids) }
         case .brought(_, _, let group, let chunks): try fetchMissing(chunks, of: group, &progress)
         case .content(let node, _, let group, let request):
@@ -51,7 +52,7 @@ extension NodeState {
             _ = try step(Step(.fetch), &progress) { state, token in
                 state.call(relay.group, .bring(relay.chunks), fixed: relay.node, token: token)
             }
-        case .checkSurplus(let check): progress.background.kept = try unconfirmedSurplus(check, &progress)
+        case .checkSurplus(let check): try checkSurplus(check, &progress)
         case .listReferences(let scan):
             let request = ContentRequest.references(scan: scan.id, page: scan.page)
             _ = try step(Step(.call), &progress) { state, token in
@@ -91,7 +92,7 @@ extension NodeState {
         case .relay(let relay):
             let isStored = if case .done? = progress.result(of: Step(.fetch)) { true } else { false }
             pusher.pushed(relay.token, ok: isStored, now: now, &requests, into: &effects)
-        case .checkSurplus(let check): upkeep.endCheck(keeping: failure == nil ? progress.background.kept : check.chunks, of: check.group)
+        case .checkSurplus(let check): endSurplusCheck(check, failure == nil ? progress.background.surplus : nil, into: &effects)
         case .listReferences(let scan): endListing(scan, progress.result(of: Step(.call)), into: &effects)
         case .readAhead: fetcher.endReadahead()
         case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break

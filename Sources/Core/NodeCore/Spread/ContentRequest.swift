@@ -13,6 +13,10 @@ package enum ContentRequest: Sendable {
         case read
         /// The same, but no reader waits.
         case prefetch
+        /// As `confirm`, after reading each chunk from the disk. It requires `FeatureLevel.verifiedCopies`.
+        case verify
+        /// As `move`, and a stored copy counts only after it was read. It requires the same level, and serves both kinds of file system.
+        case verifiedMove
     }
 
     case chunks(Purpose, [ChunkReference])

@@ -51,12 +51,13 @@ extension NodeState {
 
     /// The chunks that some node has not confirmed as durable.
     mutating func unconfirmed(
-        _ shares: OrderedTable<NodeID, [ChunkReference]>, of group: GroupID, round: Int = 0, _ progress: inout RequestProgress
+        _ shares: OrderedTable<NodeID, [ChunkReference]>, of group: GroupID, by purpose: ContentRequest.Purpose = .confirm,
+        round: Int = 0, _ progress: inout RequestProgress
     ) throws(Interrupt) -> Set<ChunkID> {
         var (isWaiting, lacking) = (false, Set<ChunkID>())
         for (node, chunks) in shares {
             let isAlive = node == settings.id || swim.member(node)?.status == .alive
-            switch isAlive ? ask(node, .confirm, chunks, of: group, round: round, &progress) : .missing(chunks.map(\.id)) {
+            switch isAlive ? ask(node, purpose, chunks, of: group, round: round, &progress) : .missing(chunks.map(\.id)) {
             case nil: isWaiting = true
             case .done?: break
             case .missing(let ids)?: lacking.formUnion(ids)
@@ -73,9 +74,11 @@ extension NodeState {
         switch request {
         case .references(let scan, let page):
             return .references(try referencePage(page, ofScan: scan, group, for: node, &progress, into: &effects))
-        case .chunks(.confirm, let chunks):
+        case .chunks(let purpose, let chunks) where purpose == .confirm || purpose == .verify:
             upkeep.touches.record(chunks, for: group, now: now)
-            let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.claim(chunks, token))) }
+            let value = try step(Step(.read), &progress) { node, token in
+                node.deferred.append(.chunks(purpose == .verify ? .verify(chunks, token) : .claim(chunks, token)))
+            }
             guard case .missing(let absent) = value else { return .done }
             // Without a replica, this is how the node learns of a push that was lost.
             if !groups.contains(group), let wanted = targets(of: group), upkeep.adoptions.acceptsPrompt(for: group, now: now) {
@@ -83,8 +86,8 @@ extension NodeState {
                 adopt(chunks.filter { gone.contains($0.id) }, of: group, by: wanted)
             }
             return .lacking(absent)
-        case .chunks(.move, let chunks):
-            try fetchMissing(chunks, of: group, isThrottled: true, &progress)
+        case .chunks(let purpose, let chunks) where purpose == .move || purpose == .verifiedMove:
+            try fetchMissing(chunks, of: group, isThrottled: isSpread(group), verifies: purpose == .verifiedMove, &progress)
             return progress.background.unavailableChunks.isEmpty ? .done : .lacking(progress.background.unavailableChunks)
         case .chunks(let purpose, let chunks):
             progress.background.isGateway = true

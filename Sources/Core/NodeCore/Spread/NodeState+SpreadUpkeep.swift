@@ -95,18 +95,6 @@ extension NodeState {
         upkeep.mark(dropsSurplus ? mine : chunks, of: group)
         if !mine.isEmpty { upkeep.beginAudit(mine, of: group, token: requests.makeToken(), into: &effects) }
         guard dropsSurplus, !others.isEmpty else { return }
-        upkeep.beginCheck()
-        begin(
-            .background(.checkSurplus(SurplusCheck(group: group, placement: placement, chunks: others))), deadline: now + .seconds(10),
-            into: &effects)
-    }
-
-    /// A confirmation touches the holder's copy. Two nodes that each take the other for the holder therefore cannot both delete theirs.
-    mutating func unconfirmedSurplus(_ check: SurplusCheck, _ progress: inout RequestProgress) throws(Interrupt) -> [ChunkReference] {
-        let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.audit(check.chunks, token))) }
-        let absent: Set<ChunkID> = if case .missing(let ids) = value { Set(ids) } else { [] }
-        let (present, region) = (check.chunks.filter { !absent.contains($0.id) }, settings.region)
-        let lacking = try unconfirmed(present.byNode { check.placement.guarantors(of: $0, in: region) }, of: check.group, &progress)
-        return present.filter { lacking.contains($0.id) || check.placement.guarantors(of: $0.id, in: region).isEmpty }
+        beginSurplusCheck(SurplusCheck(group: group, placement: placement, chunks: others), into: &effects)
     }
 }

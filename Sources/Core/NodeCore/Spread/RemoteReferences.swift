@@ -11,13 +11,6 @@ struct RemoteScan {
     var page: UInt32 = 0
 }
 
-/// Referenced chunks that belong on other nodes.
-struct SurplusCheck {
-    let group: GroupID
-    let placement: ChunkPlacement
-    let chunks: [ChunkReference]
-}
-
 /// What maintenance knows of the volumes whose content this node stores without having a replica.
 struct RemoteReferences {
     /// The scans of this round that are ready for their next page.

@@ -21,6 +21,13 @@ extension World {
             if let storage = storage(node) { return report(audit(chunks, token, touches: true, storage), node) }
             for chunk in chunks where hosts[node].disk.holds(chunk.id) && mutant != .vouchIgnored { touch(chunk.id, node) }
             audit(chunks, token, node)
+        case .verify(let chunks, let token):
+            for chunk in chunks { _ = read(chunk.id, node) }
+            perform(.claim(chunks, token), node)
+        case .findTouched(let chunks, let idle, let token):
+            let storage = storage(node)
+            let touched = chunks.filter { !(storage?.isIdle($0.id, for: idle) ?? isIdle($0.id, idle, node)) }
+            report(.audited(token, missing: touched), node)
         case .listIdle(let after, let limit, let idle, let token):
             if after == nil { noteRound(node) }
             guard let page = listIdle(after: after, limit: limit, idle, node) else { return report(.failed(token), node) }

@@ -52,6 +52,7 @@ package protocol WorldStorage: AnyObject {
     /// Which of them the store takes for present, without reading them; nil where it cannot say.
     func holds(_ chunks: [ChunkID]) -> [Bool]?
     func touch(_ chunks: [ChunkID])
+    func isIdle(_ chunk: ChunkID, for span: Duration) -> Bool
     /// As `ChunkStore.listIdle`; nil where it fails.
     func idle(after: ChunkID?, limit: Int, for span: Duration) -> (ids: [ChunkID], next: ChunkID?)?
     /// As `ChunkStore.sweep`, and gives space back; nil where it fails.

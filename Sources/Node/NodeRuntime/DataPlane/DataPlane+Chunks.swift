@@ -25,6 +25,14 @@ extension DataPlane {
                 let have = try store.vouch(chunks.map(\.id))
                 return .audited(token, missing: zip(chunks, have).filter { !$0.1 }.map(\.0))
             }
+        case .verify(let chunks, let token):
+            answer(token, to: "verify chunks", on: bulkUpkeep) { [store] () throws(StorageError) in
+                .audited(token, missing: zip(chunks, try store.verify(chunks.map(\.id))).filter { !$0.1 }.map(\.0))
+            }
+        case .findTouched(let chunks, let idle, let token):
+            answer(token, to: "look for chunks") { [store] () throws(StorageError) in
+                .audited(token, missing: zip(chunks, store.areIdle(chunks.map(\.id), for: idle)).filter { !$0.1 }.map(\.0))
+            }
         case .listIdle(let after, let limit, let idle, let token):
             answer(token, to: "list chunks") { [store] () throws(StorageError) in
                 let page = try store.listIdle(after: after, limit: limit, idle: idle)
@@ -38,8 +46,11 @@ extension DataPlane {
         }
     }
 
-    private func answer(_ token: WaitToken, to purpose: String, _ body: @escaping @Sendable () throws(StorageError) -> ChunkReport) {
-        upkeep.run { [post, logger] in
+    private func answer(
+        _ token: WaitToken, to purpose: String, on executor: BoundedExecutor? = nil,
+        _ body: @escaping @Sendable () throws(StorageError) -> ChunkReport
+    ) {
+        (executor ?? upkeep).run { [post, logger] in
             do throws(StorageError) { post(.chunks(try body())) } catch {
                 logger.warning("chunk store maintenance failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
                 post(.chunks(.failed(token)))

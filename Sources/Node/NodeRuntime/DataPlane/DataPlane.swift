@@ -24,6 +24,8 @@ final class DataPlane: Sendable {
     private let coldReaders = BoundedExecutor(label: "atoll.cold", width: 16)
     /// Upkeep, one thing after the other, so that it never takes a reader's place.
     let upkeep = BoundedExecutor(label: "atoll.upkeep", width: 1)
+    /// Maintenance that reads or writes whole chunks, and so must not delay `upkeep`.
+    let bulkUpkeep = BoundedExecutor(label: "atoll.verify", width: 2)
     /// Stages by id; each has a queue of its own, so that its writes stay in order.
     private let stages = Mutex<[StageID: StageQueue]>([:])
     let exchange: ChunkExchange

@@ -20,6 +20,27 @@ extension ChunkStore {
         return try has(ids)
     }
 
+    /// As `vouch`, for a node that is about to free its own copies: a chunk counts only if it can be read from its pack.
+    package func verify(_ ids: [ChunkID]) throws(StorageError) -> [Bool] {
+        try zip(ids, try vouch(ids)).map { id, isStored throws(StorageError) in isStored ? try isIntact(id) : false }
+    }
+
+    private func isIntact(_ id: ChunkID) throws(StorageError) -> Bool {
+        do throws(StorageError) { _ = try load(id, isScan: true) } catch {
+            switch error {
+            case .corruptChunk, .missingChunk: return false
+            default: throw error
+            }
+        }
+        return true
+    }
+
+    /// Whether a sweep with this `idle` could delete each chunk.
+    package func areIdle(_ ids: [ChunkID], for idle: Duration) -> [Bool] {
+        let horizon = options.now() - idle
+        return touchGuard.withLock { ids.map { touches.isIdle($0, since: horizon) } }
+    }
+
     package func touch(_ ids: [ChunkID]) {
         let now = options.now()
         touchGuard.withLock { for id in ids { touches.touch(id, now: now) } }

@@ -1,0 +1,68 @@
+import Catalog
+import Placement
+import Primitives
+
+/// Referenced chunks that belong on other nodes (docs/internals/storage.md#surplus-copies).
+struct SurplusCheck {
+    /// Chunks that the holders read for one call.
+    static let batchSize = 64
+
+    struct Outcome {
+        /// Copies that too few holders have confirmed.
+        var unconfirmed: [ChunkReference] = []
+        /// Copies that this round cannot delete anyway, so that no holder has to read them yet.
+        var recent: [ChunkReference] = []
+        /// Copies for the next batch.
+        var remaining: [ChunkReference] = []
+    }
+
+    let group: GroupID
+    let placement: ChunkPlacement
+    let chunks: [ChunkReference]
+    /// An earlier batch has found that all of `chunks` are stored here and idle.
+    var isContinued = false
+}
+
+extension NodeState {
+    mutating func beginSurplusCheck(_ check: SurplusCheck, into effects: inout [Effect]) {
+        upkeep.beginCheck()
+        begin(.background(.checkSurplus(check)), deadline: now + .seconds(30), into: &effects)
+    }
+
+    /// A confirmation touches the holder's copy. Two nodes that each take the other for the holder therefore cannot both delete theirs.
+    mutating func checkSurplus(_ check: SurplusCheck, _ progress: inout RequestProgress) throws(Interrupt) {
+        var outcome = SurplusCheck.Outcome()
+        var candidates = check.chunks
+        if !check.isContinued {
+            let absent = try reportedMissing(Step(.read), &progress) { .audit(check.chunks, $0) }
+            let (present, idle) = (check.chunks.filter { !absent.contains($0.id) }, upkeep.sweepIdle(now: now))
+            let touched = present.isEmpty ? [] : try reportedMissing(Step(.read, 1), &progress) { .findTouched(present, idle: idle, $0) }
+            outcome.recent = present.filter { touched.contains($0.id) }
+            candidates = present.filter { !touched.contains($0.id) }
+        }
+        let (batch, region) = (Array(candidates.prefix(SurplusCheck.batchSize)), settings.region)
+        let shares = batch.byNode { check.placement.guarantors(of: $0, in: region) }
+        let lacking = try unconfirmed(shares, of: check.group, by: supports(.verifiedCopies) ? .verify : .confirm, &progress)
+        outcome.unconfirmed = batch.filter { lacking.contains($0.id) || check.placement.guarantors(of: $0.id, in: region).isEmpty }
+        outcome.remaining = Array(candidates.dropFirst(batch.count))
+        progress.background.surplus = outcome
+    }
+
+    /// Without an outcome, all of the check's copies stay.
+    mutating func endSurplusCheck(_ check: SurplusCheck, _ outcome: SurplusCheck.Outcome?, into effects: inout [Effect]) {
+        guard let outcome else { return upkeep.endCheck(keeping: check.chunks, of: check.group) }
+        upkeep.mark(outcome.recent, of: nil)
+        if !outcome.remaining.isEmpty {
+            let next = SurplusCheck(group: check.group, placement: check.placement, chunks: outcome.remaining, isContinued: true)
+            beginSurplusCheck(next, into: &effects)
+        }
+        upkeep.endCheck(keeping: outcome.unconfirmed, of: check.group)
+    }
+
+    private mutating func reportedMissing(_ place: Step, _ progress: inout RequestProgress, _ work: (WaitToken) -> ChunkWork)
+        throws(Interrupt) -> Set<ChunkID>
+    {
+        let value = try step(place, &progress) { node, token in node.deferred.append(.chunks(work(token))) }
+        return if case .missing(let ids) = value { Set(ids) } else { [] }
+    }
+}
