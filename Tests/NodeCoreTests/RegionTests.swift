@@ -192,4 +192,24 @@ import Testing
         cluster.run(for: .seconds(200))
         #expect((5...7).allSatisfy { cluster.hosts[$0].verified == 0 })
     }
+
+    private func cacheAll(of id: FilesystemID, on node: Int) throws {
+        let group = try #require(cluster.catalog.filesystems[id]).group
+        for (chunk, bytes) in zip(ids, files) { cluster.hosts[node].cached[chunk] = (group, bytes) }
+    }
+
+    /// The caching node has no replica. Its copies are freed once the replicated region is back, and has verified its own.
+    @Test func aCacheIsStoredWhileItMayHaveTheLastCopies() throws {
+        let id = try start(scope(["eu"], ["us"]), home: "eu")
+        let node = try #require((0...4).first { cluster.hosts[$0].state.namespace(of: id) == nil })
+        try cacheAll(of: id, on: node)
+        for node in 5...7 { cluster.fail(node) }
+        cluster.run(for: .seconds(250))
+        #expect(copies(on: [node]) == [1])
+
+        corrupt(5...7)
+        for node in 5...7 { cluster.restart(node) }
+        #expect(cluster.run(for: .seconds(900)) { stored(on: 0...4) == 0 })
+        #expect(intactCopies(on: 5...7).allSatisfy { $0 >= 2 })
+    }
 }

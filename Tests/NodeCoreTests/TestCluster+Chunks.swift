@@ -59,7 +59,9 @@ extension TestCluster {
         case .retainCached(let groups): host.cached = host.cached.filter { groups.contains($0.value.group) }
         case .probe(let chunks, let token):
             post(.chunks(.audited(token, missing: chunks.filter { host.readable($0.id) == nil })), to: node, after: .milliseconds(1))
+        case .storeCached(let groups): storeCached(host.cached.filter { groups.contains($0.value.group) }.map(\.key), host)
         case .claim(let chunks, let token):
+            storeCached(chunks.map(\.id), host)
             for chunk in chunks where host.chunks[chunk.id] != nil { host.touched[chunk.id] = now }
             post(.chunks(.audited(token, missing: chunks.filter { host.chunks[$0.id] == nil })), to: node, after: .milliseconds(1))
         case .verify(let chunks, let token):
@@ -84,6 +86,10 @@ extension TestCluster {
             }
             post(.chunks(.swept(token, chunks: count, bytes: count)), to: node, after: .milliseconds(1))
         }
+    }
+
+    private func storeCached(_ ids: [ChunkID], _ host: Host) {
+        for id in ids { if let entry = host.cached.removeValue(forKey: id) { (host.chunks[id], host.touched[id]) = (entry.bytes, now) } }
     }
 
     private func isIdle(_ id: ChunkID, _ idle: Duration, _ host: Host) -> Bool {

@@ -8,6 +8,7 @@ import pytest
 
 from clusters import wait_for
 from regional import MIB, Regions
+from runbooks import lose
 
 CACHE = 16 * MIB
 
@@ -94,6 +95,26 @@ def test_the_region_writes_but_never_counts_for_durability(volume):
     volume.node.kill()
     assert volume.home("GET", f"{volume.url}/files/file").content == data
     volume.home("PUT", f"{volume.url}/files/later", content=os.urandom(MIB), wait="all")
+
+
+def test_the_last_copy_in_a_cache_is_stored_after_a_recovery(tmp_path):
+    with Regions(tmp_path, ["edge", "other", "home"], cache_bytes=CACHE, read_cache_bytes=CACHE) as world:
+        (edge, other, home), data = map(world.api, world.nodes), os.urandom(4 * MIB)
+        url, evicting = (edge.create(region, replicate_to=[region], on_demand=["edge"]) for region in ("home", "other"))
+        home("PUT", f"{url}/files/f", content=data)
+        other("PUT", f"{evicting}/files/f", content=os.urandom(24 * MIB))
+        wait_for(lambda: all(edge.paths(f"{each}/tree/") for each in (url, evicting)))
+        world.cli("volume", "warm", "home")
+        lose(world, world.nodes[2])
+        world.cli("node", "recover", "node-3", "--yes")
+
+        wait_for(lambda: world.stored(world.nodes[:1]) == [len(data)])
+        edge("GET", f"{evicting}/files/f")
+        world.cli("gc", check=False)
+        world.cli("volume", "regions", "home", "--replicate-to", "edge", "--wait")
+        world.nodes[0].kill()
+        world.nodes[0].start()
+        wait_for(lambda: edge.http.get(f"{url}/files/f").content == data)
 
 
 @pytest.mark.long

@@ -74,6 +74,13 @@ package final class ReadCache: @unchecked Sendable {
 
     func remove(_ id: ChunkID) { monitor.withLock { for part in parts.indices { evict(id, part) } } }
 
+    func chunks(of groups: Set<GroupID>) -> [ChunkID] {
+        monitor.withLock {
+            groups.isDisjoint(with: bytesByGroup.keys)
+                ? [] : parts.flatMap { $0.entries.filter { groups.contains($0.value.group) }.map(\.key) }
+        }
+    }
+
     /// Evicts the chunks of all other volumes, and returns them.
     func retain(_ groups: Set<GroupID>) -> [ChunkID] {
         let victims: [ChunkID] = monitor.withLock {
@@ -135,6 +142,25 @@ extension ChunkStore {
     package func isInReadCache(_ id: ChunkID) -> Bool { options.readCache?.contains(id) == true }
 
     package func retainInReadCache(_ groups: [GroupID]) { for id in options.readCache?.retain(Set(groups)) ?? [] { cache.remove(id) } }
+
+    /// Returns how many chunks it has moved from the read cache to the packs.
+    package func storeCachedChunks(of groups: [GroupID]) -> Int { storeCached(options.readCache?.chunks(of: Set(groups)) ?? []).count }
+
+    /// Moves those of the chunks that are intact in the read cache to the packs, and returns them. On a full disk they stay cached.
+    func storeCached(_ ids: [ChunkID]) -> Set<ChunkID> {
+        guard let readCache = options.readCache else { return [] }
+        let cached = ids.filter(readCache.contains)
+        var stored: Set<ChunkID> = []
+        for start in stride(from: 0, to: cached.count, by: 32) {
+            let intact = cached[start...].prefix(32).compactMap(readCache.read).filter { (try? proved($0)) != nil }
+            guard (try? put(intact)) != nil else { break }
+            for id in intact.map(\.reference.id) {
+                readCache.remove(id)
+                stored.insert(id)
+            }
+        }
+        return stored
+    }
 
     /// As `load`, and also finds a chunk in the read cache.
     func loadForReading(_ id: ChunkID, isScan: Bool = false) throws(StorageError) -> [UInt8] {

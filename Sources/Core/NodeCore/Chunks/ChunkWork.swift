@@ -6,6 +6,7 @@ package enum ChunkWork: Sendable {
     /// Which of these cannot be read here: answers `audited`.
     case audit([ChunkReference], WaitToken)
     /// The same, and those that can be read are kept for another grace: somebody counts on them.
+    /// A chunk that is only in the read cache is stored first.
     case claim([ChunkReference], WaitToken)
     /// As `claim`, but reads each chunk from the disk. A corrupt one is quarantined, and counts as missing.
     case verify([ChunkReference], WaitToken)
@@ -15,6 +16,8 @@ package enum ChunkWork: Sendable {
     case probe([ChunkReference], WaitToken)
     /// Empties the read cache of all volumes but these.
     case retainCached([GroupID])
+    /// Moves these volumes' chunks from the read cache to the store.
+    case storeCached([GroupID])
     /// Nobody needs the rest of this fetch any more; no event about it is needed.
     case cancelFetch(WaitToken)
     /// Tells a peer that these are in use, so that it keeps them for another grace. Nothing is answered,

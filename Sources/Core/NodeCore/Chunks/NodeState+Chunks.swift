@@ -127,6 +127,10 @@ extension NodeState {
     }
 
     mutating func performRepair(_ group: GroupID, _ chunks: [ChunkReference], _ progress: inout RequestProgress) throws(Interrupt) {
-        try fetch(chunks, of: group, number: 0, isBackground: true, &progress)
+        // The only copy may be in the read cache, from a time when the chunk belonged elsewhere.
+        let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.claim(chunks, token))) }
+        guard case .missing(let ids) = value else { return }
+        let absent = Set(ids)
+        try fetch(chunks.filter { absent.contains($0.id) }, of: group, number: 0, isBackground: true, &progress)
     }
 }

@@ -103,6 +103,7 @@ extension NodeState {
             upkeep.addScan(names, of: group, state, placement: wanted)
         }
         if table.spreadsContent, upkeep.hasConfirmedCatalog { addRemoteScans(by: table, into: &effects) }
+        keepLastCopies(into: &effects)
         upkeep.keepMarked(states, now: now)
         for (_, session) in sessions {
             guard session.volume != nil, !session.isDeleted else { continue }
@@ -115,7 +116,7 @@ extension NodeState {
     }
 
     /// Who is away for a while only keeps its place.
-    private func tableForUpkeep() -> Catalog.RegionTable {
+    func tableForUpkeep() -> Catalog.RegionTable {
         var table = regionTable()
         for node in table.nodes where !node.isAlive {
             let since = upkeep.absentSince[node.id] ?? now

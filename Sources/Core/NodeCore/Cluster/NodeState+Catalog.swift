@@ -214,6 +214,7 @@ extension NodeState {
         let state = catalog
         if isWhole || touches.hasNodes {
             for (id, record) in state.nodes where directory[id] != record { directory[id] = record }
+            keepLastCopies(into: &effects)
         }
         let postponed = groupHost.takePostponedRemovals()
         if isWhole {

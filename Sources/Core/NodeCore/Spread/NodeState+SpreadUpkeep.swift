@@ -26,7 +26,6 @@ extension NodeState {
             }
         }
         for record in volumes where !local.contains(record.group) && settings.mutant != .remoteReferencesIgnored {
-            guard record.policy.scope.stores(here) || record.policy.scope.former.contains(here) else { continue }
             upkeep.remote.noteUnreplicated(record.group)
             let alive = record.plan.replicas.filter { $0.node != settings.id && swim.member($0.node)?.status == .alive }
             let near = alive.filter { $0.region == here }
@@ -39,6 +38,15 @@ extension NodeState {
             upkeep.addScan(
                 RemoteScan(id: id, group: record.group, replica: choices[Int(id % UInt64(choices.count))].node, placement: placement))
         }
+    }
+
+    /// Stores what the read cache has of volumes whose replicated regions have lost all their nodes: it may be the last copy.
+    func keepLastCopies(into effects: inout [Effect]) {
+        let cached = catalog.filesystems.values.filter { $0.isActive && $0.policy.scope.onDemand.contains(settings.region) }
+        guard !cached.isEmpty else { return }
+        let nodes = tableForUpkeep().nodes
+        let stranded = cached.filter { record in !nodes.contains { $0.isAlive && record.policy.scope.stores($0.region) } }
+        if !stranded.isEmpty { effects.append(.chunks(.storeCached(stranded.map(\.group)))) }
     }
 
     mutating func beginListings(into effects: inout [Effect]) {

@@ -17,7 +17,9 @@ extension World {
         case .probe(let chunks, let token):
             audit(chunks.filter { chunk in !hosts[node].cached.contains { $0.id == chunk.id } }, token, node)
         case .retainCached(let groups): hosts[node].cached.removeAll { !groups.contains($0.group) }
+        case .storeCached(let groups): storeCached(hosts[node].cached.filter { groups.contains($0.group) }.map(\.id), node)
         case .claim(let chunks, let token):
+            storeCached(chunks.map(\.id).filter { id in hosts[node].cached.contains { $0.id == id } }, node)
             if let storage = storage(node) { return report(audit(chunks, token, touches: true, storage), node) }
             for chunk in chunks where hosts[node].disk.holds(chunk.id) && mutant != .vouchIgnored { touch(chunk.id, node) }
             audit(chunks, token, node)
@@ -37,6 +39,20 @@ extension World {
             guard let step = sweep(ids, idle, node) else { return report(.failed(token), node) }
             report(.swept(token, chunks: step.chunks, bytes: step.bytes), node)
         }
+    }
+
+    private mutating func storeCached(_ ids: [ChunkID], _ node: Int) {
+        guard !ids.isEmpty, !hosts[node].disk.isFull else { return }
+        if let storage = storage(node) {
+            let work = WorldWork.chunks(ids.compactMap { id in contents[id].map { (id: id, bytes: $0.encoded) } }, areCopies: true)
+            storage.begin(work)
+            guard storage.finish(work).isDone else { return }
+        }
+        for id in ids {
+            hosts[node].disk.store(id)
+            touch(id, node)
+        }
+        hosts[node].cached.removeAll { ids.contains($0.id) }
     }
 
     private func listIdle(after: ChunkID?, limit: Int, _ idle: Duration, _ node: Int) -> (ids: [ChunkID], next: ChunkID?)? {

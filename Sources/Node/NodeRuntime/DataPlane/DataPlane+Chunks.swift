@@ -20,9 +20,14 @@ extension DataPlane {
                 .audited(token, missing: zip(chunks, try store.canRead(chunks.map(\.id))).filter { !$0.1 }.map(\.0))
             }
         case .retainCached(let groups): upkeep.run { [store] in store.retainInReadCache(groups) }
+        case .storeCached(let groups):
+            bulkUpkeep.run { [store, logger] in
+                let count = store.storeCachedChunks(of: groups)
+                if count > 0 { logger.notice("stored cached chunks, which may be the last copies", metadata: ["chunks": "\(count)"]) }
+            }
         case .claim(let chunks, let token):
             answer(token, to: "look for chunks") { [store] () throws(StorageError) in
-                let have = try store.vouch(chunks.map(\.id))
+                let have = try store.claim(chunks.map(\.id))
                 return .audited(token, missing: zip(chunks, have).filter { !$0.1 }.map(\.0))
             }
         case .verify(let chunks, let token):

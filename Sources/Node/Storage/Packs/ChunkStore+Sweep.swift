@@ -20,9 +20,17 @@ extension ChunkStore {
         return try has(ids)
     }
 
-    /// As `vouch`, for a node that is about to free its own copies: a chunk counts only if it can be read from its pack.
+    /// As `vouch`, and stores the chunks that are only in the read cache.
+    package func claim(_ ids: [ChunkID]) throws(StorageError) -> [Bool] { addingCached(ids, to: try vouch(ids)) }
+
+    /// As `claim`, for a node that is about to free its own copies: a chunk counts only if it can be read from its pack.
     package func verify(_ ids: [ChunkID]) throws(StorageError) -> [Bool] {
-        try zip(ids, try vouch(ids)).map { id, isStored throws(StorageError) in isStored ? try isIntact(id) : false }
+        addingCached(ids, to: try zip(ids, try vouch(ids)).map { id, isStored throws(StorageError) in isStored ? try isIntact(id) : false })
+    }
+
+    private func addingCached(_ ids: [ChunkID], to areStored: [Bool]) -> [Bool] {
+        let added = storeCached(zip(ids, areStored).filter { !$1 }.map(\.0))
+        return zip(ids, areStored).map { $1 || added.contains($0) }
     }
 
     private func isIntact(_ id: ChunkID) throws(StorageError) -> Bool {
