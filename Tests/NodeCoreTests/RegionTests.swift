@@ -212,4 +212,18 @@ import Testing
         #expect(cluster.run(for: .seconds(900)) { stored(on: 0...4) == 0 })
         #expect(intactCopies(on: 5...7).allSatisfy { $0 >= 2 })
     }
+
+    /// One of the two copies of some chunks has gone with the node.
+    @Test func aCommitDoesNotCountCopiesOnARemovedNode() throws {
+        let id = try start(scope(["us"], ["eu"]))
+        let (session, staged) = (try cluster.open(id, on: 5), (100..<120).map { ClusterDriver.bytes(9_000, seed: $0) })
+        for (index, bytes) in staged.enumerated() { try cluster.put(bytes, as: "g\(index)", session, on: 5) }
+        cluster.run(for: .seconds(1))
+        let removed = try #require((1...4).first { cluster.hosts[$0].state.namespace(of: id) == nil })
+        try #require(staged.contains { cluster.hosts[removed].chunks[SHA256.hash($0)] != nil })
+        _ = try cluster.change(.removeNode(cluster.hosts[removed].id, force: true), on: 5).get()
+        cluster.fail(removed)
+        _ = try cluster.commit(session, on: 5)
+        #expect(staged.allSatisfy { bytes in (0...4).count { $0 != removed && cluster.hosts[$0].chunks[SHA256.hash(bytes)] != nil } >= 2 })
+    }
 }

@@ -5,6 +5,7 @@ import errno
 import os
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -165,6 +166,27 @@ def is_right_or_fails(read, content):
     except OSError as error:
         print(error)
         return error.errno in (errno.EIO, errno.ESTALE, errno.ETIMEDOUT)
+
+
+@pytest.mark.parametrize("waiting", [False, True])
+@pytest.mark.long(waiting=False)
+def test_content_written_in_the_outage_is_committed_after_the_recovery(deployment, tmp_path, waiting):
+    survivor, *lost = deployment.nodes
+    point, content = tmp_path / "mnt", os.urandom(50_000).hex()
+    point.mkdir()
+    deployment.cli("mount", "volume/data", point, "--commit-every", 0, node=survivor)
+    try:
+        (point / "small").stat()
+        lose(deployment, *lost)
+        (point / "staged").write_text(content)
+        with ThreadPoolExecutor() as pool:
+            if waiting:
+                pool.submit(deployment.cli, "volume", "commit", point, check=False)
+            deployment.cli(*RECOVER, "--yes")
+            deployment.cli("volume", "commit", point)
+        check_stored(deployment, "volume", "data", FILES | {"/staged": content})
+    finally:
+        deployment.cli("unmount", point, "--lazy", check=False)
 
 
 @pytest.mark.long

@@ -33,6 +33,8 @@ struct ChunkPusher {
     /// Ends the step of `token` with the next push after which the placement is satisfied or has no pushes left.
     mutating func addWaiter(_ token: WaitToken, to id: UInt64) { _ = placements.update(id) { $0.waiting.append(token) } }
 
+    mutating func takeWaiters(of id: UInt64) -> [WaitToken] { placements.update(id) { exchange(&$0.waiting, with: []) } ?? [] }
+
     /// The placements that are older than ten minutes and that no step waits for.
     func idlePlacements(now: Instant) -> [UInt64] { placements.keys { $0.started + .seconds(600) < now && $0.waiting.isEmpty } }
 
@@ -52,12 +54,12 @@ struct ChunkPusher {
 
     /// Begins to copy chunks that are durable here. Returns the number of the placement.
     mutating func place(
-        _ chunks: [ChunkReference], of group: GroupID, on wanted: ChunkPlacement, now: Instant, _ requests: inout RequestScheduler,
-        into effects: inout [Effect]
+        _ chunks: [ChunkReference], of group: GroupID, on wanted: ChunkPlacement, _ layout: Placement.Layout, now: Instant,
+        _ requests: inout RequestScheduler, into effects: inout [Effect]
     ) -> UInt64 {
         let id = nextPlacement
         nextPlacement += 1
-        var entry = Placement(chunks: chunks, group: group, targets: wanted, home: region, now: now)
+        var entry = Placement(chunks: chunks, group: group, targets: wanted, layout: layout, home: region, now: now)
         var byNode = OrderedTable<NodeID, (region: RegionID, indices: [Int])>()
         let isRelayed = entry.relays(from: region)
         for (index, chunk) in chunks.enumerated() {

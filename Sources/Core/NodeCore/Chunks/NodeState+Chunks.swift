@@ -18,7 +18,28 @@ extension NodeState {
     mutating func place(_ chunks: [ChunkReference], of group: GroupID, into effects: inout [Effect]) -> UInt64? {
         guard !chunks.isEmpty, let wanted = placement(of: group) else { return nil }
         upkeep.touches.record(chunks, for: group, now: now)
-        return pusher.place(chunks, of: group, on: wanted, now: now, &requests, into: &effects)
+        return pusher.place(chunks, of: group, on: wanted, layout(of: group), now: now, &requests, into: &effects)
+    }
+
+    private func layout(of group: GroupID) -> Placement.Layout {
+        Placement.Layout(plan: withRecord(of: group) { $0.planRevision } ?? 0, nodes: catalog.nodesRevision)
+    }
+
+    /// Whether it was made for other nodes. It may count a copy on a node that has been removed since, or wait for one for ever.
+    private func isOutdated(_ placement: Placement) -> Bool { placement.layout != layout(of: placement.group) }
+
+    func areOutdated(_ placed: [UInt64]?) -> Bool {
+        placed?.contains { id in pusher.placements.with(id) { isOutdated($0) } == true } ?? false
+    }
+
+    /// Whether a commit may still count on a placement.
+    func isCurrent(_ placement: Placement, within age: Duration) -> Bool { placement.started + age > now && !isOutdated(placement) }
+
+    /// Lets the commits that wait for outdated placements make new ones.
+    mutating func wakeOutdatedPlacements() {
+        for id in pusher.placements.keys(where: { !$0.waiting.isEmpty && isOutdated($0) }) {
+            for token in pusher.takeWaiters(of: id) { resolve(token, .done) }
+        }
     }
 
     /// Sends again what failed a while ago, or what nobody has answered in time.
@@ -68,7 +89,8 @@ extension NodeState {
         let isFresh =
             !volume.placements.isEmpty
             && volume.placements.allSatisfy { id in pusher.placements[id].map { isCurrent($0, within: vouchInterval) } ?? false }
-        guard !isFresh, settings.mutant != .copiesTakenForFresh || volume.placements.isEmpty else { return volume.placements }
+        let isTrusted = settings.mutant == .copiesTakenForFresh && !volume.placements.isEmpty && !areOutdated(volume.placements)
+        guard !isFresh, !isTrusted else { return volume.placements }
         let chunks = volume.chunks(publishing: volume.staged.tree, latest: latestTree(session))
         guard let placement = place(chunks, of: session.group, into: &effects) else { return [] }
         _ = updateVolume(session.id) { $0.placements = [placement] }

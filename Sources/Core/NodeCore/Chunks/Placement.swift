@@ -5,10 +5,17 @@ import Primitives
 /// Copies of some chunks on their way to where placement wants them. A commit waits until every
 /// one of its placements satisfies the volume's rule; the rest goes on behind it.
 struct Placement {
+    /// The revisions of the plan and of the node table, which determine the targets and the rule.
+    struct Layout: Equatable {
+        let plan: UInt64
+        let nodes: UInt64
+    }
+
     let chunks: [ChunkReference]
     let group: GroupID
     /// The targets as they were chosen at the start.
     let targets: ChunkPlacement
+    let layout: Layout
     var rule: PlacementRule { targets.rule }
     /// The volume's regions as they are now.
     var scope: RegionScope
@@ -24,10 +31,11 @@ struct Placement {
     var waiting: [WaitToken] = []
     let started: Instant
 
-    init(chunks: [ChunkReference], group: GroupID, targets: ChunkPlacement, home: RegionID, now: Instant) {
+    init(chunks: [ChunkReference], group: GroupID, targets: ChunkPlacement, layout: Layout, home: RegionID, now: Instant) {
         self.chunks = chunks
         self.group = group
         self.targets = targets
+        self.layout = layout
         scope = targets.scope
         // The writer's copy does not count in an on-demand region.
         let own = scope.stores(home) ? [home] : []

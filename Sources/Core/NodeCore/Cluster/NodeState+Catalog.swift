@@ -216,6 +216,7 @@ extension NodeState {
             for (id, record) in state.nodes where directory[id] != record { directory[id] = record }
             keepLastCopies(into: &effects)
         }
+        if isWhole || touches.hasNodes || !touches.groups.isEmpty { wakeOutdatedPlacements() }
         let postponed = groupHost.takePostponedRemovals()
         if isWhole {
             for (_, record) in state.filesystems { follow(record, into: &effects) }

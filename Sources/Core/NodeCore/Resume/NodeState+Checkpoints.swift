@@ -35,6 +35,7 @@ extension NodeState {
         else { throw refusal(.busy, operation, "the previous commit has not been settled") }
         // The client drops its copy of the staged content, so the content must survive this node.
         if volume.changes > 0, !progress.hasBegun(.checkpoint) {
+            if areOutdated(progress.commit.placements) { progress.commit.forgetPlacements() }
             if progress.commit.placements == nil {
                 if progress.commit.offer.replaces == nil { try fetchRestoredContent(session, &progress) }
                 let placed = try commitPlacements(session, volume, &progress, into: &effects)

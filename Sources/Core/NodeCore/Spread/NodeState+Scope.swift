@@ -26,9 +26,4 @@ extension NodeState {
         guard !record.policy.scope.admits(settings.region), !groups.contains(record.group) else { return }
         for id in sessions.keys(where: { $0.group == record.group }) { closeSession(id, into: &effects) }
     }
-
-    /// Whether a commit may still count on a placement: it is younger than `age`, and was made for the volume's present regions.
-    func isCurrent(_ placement: Placement, within age: Duration) -> Bool {
-        placement.started + age > now && placement.targets.scope.target == scope(of: placement.group).target
-    }
 }

@@ -35,15 +35,16 @@ extension NodeState {
             // An earlier commit that this one settled is published whatever becomes of this one.
             if progress.commit.earlier == nil, volume.changes > 0 { try requireAllRegions(session) }
             try requireBoundedLag(session)
-            try waitForPlacement(placed, &progress) { $0.isSatisfied }
-            guard pusher.areSatisfied(placed) else {
+            let isOutdated = areOutdated(placed)
+            if !isOutdated { try waitForPlacement(placed, &progress) { $0.isSatisfied } }
+            guard isOutdated || pusher.areSatisfied(placed) else {
                 throw .failure(
                     FileFailure(
                         .unavailable, operation: operation.name, object: session.filesystem.description,
                         cause: "too few regions hold its data",
                         hint: "nothing was published; commit again when more regions are up"))
             }
-            if haveAged(placed) {
+            if isOutdated || haveAged(placed) {
                 progress.commit.forgetPlacements()
                 return try volumeCommit(options, session, operation, &progress, into: &effects)
             }
@@ -103,7 +104,7 @@ extension NodeState {
         _ pending: PendingCommit, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
         _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) {
-        if progress.commit.earlierPlacements == nil {
+        if progress.commit.earlierPlacements == nil || areOutdated(progress.commit.earlierPlacements) {
             let placed: [UInt64]
             if isLargeChange(from: volume.base, to: pending.tree) {
                 placed = try placeInSlices(pending.tree, session, volume, &progress, into: &effects)
