@@ -226,4 +226,17 @@ import Testing
         _ = try cluster.commit(session, on: 5)
         #expect(staged.allSatisfy { bytes in (0...4).count { $0 != removed && cluster.hosts[$0].chunks[SHA256.hash(bytes)] != nil } >= 2 })
     }
+
+    @Test func aMovePausesBeforeItFillsADisk() throws {
+        let id = try start(scope(["us"], ["eu"]))
+        for node in 8...10 { cluster.post(.disk(capacity: 10_000_000, free: 1_050_000), to: node, after: .zero) }
+        try move(id, to: "ap")
+        cluster.run(for: .seconds(200))
+        #expect((8...10).allSatisfy { stored(on: [$0]) * 9_000 <= 50_000 })
+        #expect(copies(on: 0...4) == [2])
+
+        for node in 8...10 { cluster.post(.disk(capacity: 10_000_000, free: 5_000_000), to: node, after: .zero) }
+        #expect(cluster.run(for: .seconds(900)) { stored(on: 0...7) == 0 })
+        #expect(copies(on: 8...10) == [2])
+    }
 }

@@ -9,7 +9,7 @@ import pytest
 
 from clusters import wait_for
 from deployments import atoll
-from regional import MIB, NumberedFiles, Regions
+from regional import MIB, NumberedFiles, Regions, found_on
 
 pytestmark = pytest.mark.long
 DISK = 256 * MIB
@@ -40,6 +40,32 @@ def test_a_volume_is_larger_than_any_three_disks(small_disks):
         world.cli("gc")
     world.collect_until(files.is_spread)
     files.verify(world.nodes[-1])
+
+
+@pytest.mark.timeout(600)
+def test_a_move_does_not_fill_a_small_region(tmp_path):
+    if os.geteuid() != 0:
+        pytest.skip("mounting a tmpfs needs root")
+    world = Regions(tmp_path, ["large", "other", "small"], disk_reserve_bytes=64 * MIB)
+    disk = world.nodes[2].config["data_dir"]
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", f"size={128 * MIB},mode=700", "none", disk], check=True)
+    try:
+        with world:
+            large, _, small = map(world.api, world.nodes)
+            large("PUT", large.create("big", replicate_to=["large"]) + "/files/f", content=os.urandom(100 * MIB))
+            local = small.create("local", replicate_to=["small"])
+            change = ("volume", "regions", "big", "--replicate-to", "large,small")
+            for node in world.nodes:
+                refused = world.cli(*change, node=node, check=False)
+                assert refused.returncode == 1 and "small has space for" in refused.stderr, refused
+            assert world.json("volume", "regions", "big")["replicate_to"] == ["large"]
+
+            world.cli(*change, "--force")
+            wait_for(lambda: found_on(world.nodes[2], {b"a change of regions is paused"}))
+            small("PUT", f"{local}/files/f", content=os.urandom(2 * MIB))
+            assert not world.json("volume", "regions", "big", "--replicate-to", "large", "--wait")["changing"]
+    finally:
+        subprocess.run(["umount", "--lazy", disk], check=True)
 
 
 def test_a_joining_node_takes_its_share(tmp_path):

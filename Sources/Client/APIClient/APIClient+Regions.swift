@@ -9,14 +9,15 @@ extension APIClient {
     }
 
     /// Nil keeps a value. It returns before the content has moved.
-    package func setRegions(of volume: FilesystemID, replicateTo: [String]?, onDemand: [String]?, home: String?) async throws(FileFailure)
-        -> VolumeRegionsReport
+    package func setRegions(of volume: FilesystemID, replicateTo: [String]?, onDemand: [String]?, home: String?, force: Bool = false)
+        async throws(FileFailure) -> VolumeRegionsReport
     {
         let call = Call(.PATCH, "/v1/filesystems/\(volume)/regions", object: volume.description).with { writer in
             writer.object {
                 if let replicateTo { $0.field("replicate_to", strings: replicateTo) }
                 if let onDemand { $0.field("on_demand", strings: onDemand) }
                 if let home { $0.field("home", home) }
+                if force { $0.field("force", true) }
             }
         }
         return try VolumeRegionsReport(json: try await json(call))

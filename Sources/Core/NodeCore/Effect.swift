@@ -85,6 +85,8 @@ package enum NodeNotice: Sendable, Hashable {
     /// Chunks that a file system names, and that no node has which could be asked: how many, and how many
     /// files of its live tree want them (0: past versions only). The node goes on.
     case contentLost(FilesystemID, name: String, chunks: Int, files: Int)
+    /// A change of this volume's regions waits for disk space on this node.
+    case movePaused(name: String)
     /// The leave has been told; the node may stop.
     case left
     /// The cluster has let this node in, or has said that it still belongs.

@@ -6,6 +6,12 @@ extension ChunkPlacement {
     /// Bytes of chunks for which there is room with every copy that shall be there: the fullest region is the bound. `free` tells what a node's
     /// disk still takes, where that is known; nil where it is of none.
     package func room(free: (NodeID) -> UInt64?) -> UInt64? { shares.compactMap { $0.room(free: free) }.min() }
+
+    /// The same for one region.
+    package func room(in region: RegionID, free: (NodeID) -> UInt64?) -> UInt64? { shares.first { $0.region == region }?.room(free: free) }
+
+    /// The part of a disk's free space that a change of regions may take. A tenth of the disk, at most 16 GiB, stays for writes.
+    package static func spaceForMoves(capacity: UInt64, free: UInt64) -> UInt64 { free - min(free, capacity / 10, 16 << 30) }
 }
 
 extension ChunkPlacement.Share {

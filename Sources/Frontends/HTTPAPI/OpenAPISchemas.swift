@@ -218,7 +218,7 @@ enum OpenAPISchemas {
             "cursor": {"type": ["integer", "null"]}}},
         "VolumeRegions": {"type": "object", "properties": {"home": {"type": "string"}, "changing": {"type": "boolean", "readOnly": true},
             "replicate_to": {"type": "array", "items": {"type": "string"}}, "on_demand": {"type": "array", "items": {"type": "string"}},
-            "regions": {"type": "array", "items": {"type": "object"}, "readOnly": true}}},
+            "regions": {"type": "array", "items": {"type": "object"}, "readOnly": true}, "force": {"type": "boolean", "writeOnly": true}}},
         "VolumeCache": {"type": "object", "properties": {"bytes": {"type": "integer"}, "capacity": {"type": "integer"}}},
         "Warmed": {"type": "object", "properties": {"version": {"type": "integer"}, "files": {"type": "integer"}, "bytes": {"type": "integer"},
             "cache_bytes": {"type": ["integer", "null"]}, "next_cursor": {"type": ["string", "null"]}}},

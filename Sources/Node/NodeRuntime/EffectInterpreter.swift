@@ -160,6 +160,10 @@ final class EffectInterpreter: Sendable {
                     "filesystem": "\(filesystem)", "name": "\(name)", "chunks": "\(chunks)", "files": "\(files)",
                     "hint": "bring back the nodes that stored it, or restore the files; `atoll node remove --force` does not wait for it",
                 ])
+        case .movePaused(let name):
+            logger.warning(
+                "a change of regions is paused: the disk is nearly full",
+                metadata: ["volume": "\(name)", "hint": "add a node to this region, free some space, or change the regions back"])
         case .joined(let node): logger.notice("joined the cluster", metadata: ["as": "\(node)"])
         case .joinDelayed(let why): logger.notice("waiting to join the cluster", metadata: ["reason": "\(why)"])
         case .handedOver: onHandedOver()

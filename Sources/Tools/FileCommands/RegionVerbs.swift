@@ -9,22 +9,24 @@ package import Primitives
 /// `volume regions` and `volume warm`.
 extension FilesystemVerb {
     /// Shows the regions, after changing those that are given. With `waits` it returns once the content has moved.
-    package func regions(_ name: String, replicateTo: [String]?, onDemand: [String]?, home: String?, waits: Bool, json: Bool) async throws {
+    package func regions(_ name: String, replicateTo: [String]?, onDemand: [String]?, home: String?, force: Bool, waits: Bool, json: Bool)
+        async throws
+    {
         let report = try await run { connection in
             let (found, client) = (try await find(name, connection), connection.client)
             return try await FailureNames(found, operation).run {
                 var report =
                     replicateTo == nil && onDemand == nil && home == nil
                     ? try await client.regions(of: found.id)
-                    : try await client.setRegions(of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home)
+                    : try await client.setRegions(of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home, force: force)
                 if waits, report.isChanging { Terminal.error("Waiting for the content to move. Ctrl-C stops waiting; the move continues.") }
                 var polls = 0
                 while waits, report.isChanging {
                     polls += 1
                     if polls == 120 {
                         Terminal.error(
-                            "Still moving. It cannot finish while a needed region is down or a version has lost content; see `atoll doctor`."
-                        )
+                            "Still moving. It cannot finish while a needed region is down or nearly full, or a version has lost content; "
+                                + "see `atoll doctor`.")
                     }
                     try await Task.sleep(for: .milliseconds(500))
                     report = try await client.regions(of: found.id)

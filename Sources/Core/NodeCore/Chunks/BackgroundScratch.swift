@@ -9,6 +9,8 @@ struct BackgroundScratch {
 
     /// The request serves as a gateway, and so asks no other.
     var isGateway = false
+    /// `MoveBudget` has admitted the fetch.
+    var hasSpace = false
     /// The answer to a `ContentRequest`.
     var answer = Answer.done
     var surplus = SurplusCheck.Outcome()

@@ -153,6 +153,8 @@ extension NodeState {
         let value = try step(Step(.read), &progress) { node, token in node.deferred.append(.chunks(.claim(chunks, token))) }
         guard case .missing(let ids) = value else { return }
         let absent = Set(ids)
-        try fetch(chunks.filter { absent.contains($0.id) }, of: group, number: 0, isBackground: true, &progress)
+        let wanted = chunks.filter { absent.contains($0.id) }
+        try requireSpaceToMove(wanted, of: group, &progress)
+        try fetch(wanted, of: group, number: 0, isBackground: true, &progress)
     }
 }

@@ -120,7 +120,10 @@ extension NodeState {
         guard case .missing(let absent) = value else { return }
         let gone = Set(absent)
         let wanted = chunks.filter { gone.contains($0.id) }
-        if isThrottled { try awaitRepairBandwidth(for: wanted, &progress) }
+        if isThrottled {
+            try awaitRepairBandwidth(for: wanted, &progress)
+            try requireSpaceToMove(wanted, of: group, &progress)
+        }
         let unavailable = try fetchEach(wanted, of: group, &progress)
         progress.background.endFetch(unavailable: unavailable)
         let nowhere = Set(unavailable)

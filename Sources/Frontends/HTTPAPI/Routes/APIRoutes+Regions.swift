@@ -62,7 +62,8 @@ extension APIRoutes {
     }
 
     private func setRegions(_ request: APIRequest) async throws -> Response {
-        let json = try await request.json(knownFields: ["replicate_to", "on_demand", "home"])
+        let json = try await request.json(knownFields: ["replicate_to", "on_demand", "home", "force"])
+        let isForced = try json.bool("force")
         let end = ContinuousClock.now + min(request.within, .seconds(10))
         while true {
             let table = PlanFilesystem.table(await service.freshCatalog(), await service.status())
@@ -76,8 +77,9 @@ extension APIRoutes {
             let planner = ReplicaPlanner(
                 group: record.group, purpose: .volume, policy: policy, table: table, keeping: record.plan, writers: record.writers)
             do {
-                _ = try await change(
-                    .setRegions(record.group, policy.scope, try planner.plan(home: home), expectedRevision: record.planRevision), request)
+                let plan = try planner.plan(home: home)
+                if !isForced { try await requireSpace(for: record, in: ChunkPlacement(plan: plan, policy: policy, table: table), request) }
+                _ = try await change(.setRegions(record.group, policy.scope, plan, expectedRevision: record.planRevision), request)
                 return .json(await regions(of: try await volumeRecord(request, manage: true), request))
             } catch let error as PlanError {
                 throw FileFailure(.unavailable, operation: "volume regions", object: "'\(record.label)'", cause: error.description)
@@ -85,6 +87,30 @@ extension APIRoutes {
                 // The plan has changed meanwhile, or the volume is new.
                 try await Task.sleep(for: .milliseconds(200))
             }
+        }
+    }
+
+    /// Refuses to replicate a volume to a region that is too small for it. If no replica reports the size, the nodes' own limit remains.
+    private func requireSpace(for record: FilesystemRecord, in placement: ChunkPlacement, _ request: APIRequest) async throws {
+        let added = placement.regions.filter { !record.policy.scope.stores($0) }
+        guard !added.isEmpty else { return }
+        let status = await service.status()
+        var space = await service.space(of: record.id)
+        let peers = Peers(connections: forwarder.client, for: request)
+        for member in status.liveMembers(among: record.plan.replicas.map(\.node)).prefix(2) where space == nil {
+            space = await peers.call(member, within: .seconds(10)) { try await $0.space(of: record.id, within: .seconds(10)) }
+        }
+        guard let needed = space.map({ $0.deduplicatedBytes + $0.historyBytes }) else { return }
+        for region in added {
+            let room = placement.room(in: region) { node in
+                guard let member = status.members.first(where: { $0.id == node }), let capacity = member.diskBytes else { return nil }
+                return member.freeBytes.map { ChunkPlacement.spaceForMoves(capacity: capacity, free: $0) }
+            }
+            guard let room, room < needed else { continue }
+            throw FileFailure(
+                .noSpace, operation: "volume regions", object: "'\(record.label)'",
+                cause: "it has \((needed + (1 << 20) - 1) >> 20) MiB before compression, and \(region) has space for \(room >> 20) MiB",
+                hint: "add a node there, or prune the volume; with `atoll volume regions --force`, the move pauses when space runs out")
         }
     }
 }

@@ -73,7 +73,7 @@ extension World {
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")
         // The process of a node that has said goodbye ends; where all is being healed, it is started again.
         case .left: after(1_000_000, isFrozen ? .ends(node: node, life: hosts[node].life) : .fault(.crash(node, isSudden: false)))
-        case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver: break
+        case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused: break
         }
     }
 

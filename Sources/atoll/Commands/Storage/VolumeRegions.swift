@@ -34,13 +34,14 @@ struct VolumeRegions: AsyncParsableCommand {
     @Argument(help: "Volume name.") var name: String
     @OptionGroup var regions: RegionOptions
     @Option(help: "New home region (default: the present one, or the nearest that remains).") var home: String?
+    @Flag(help: "Add a region even if it seems too small for the volume.") var force = false
     @Flag(help: "Wait until the content has moved.") var wait = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await target.subcommand(.volume, "regions")
-            .regions(name, replicateTo: regions.stored, onDemand: regions.cached, home: home, waits: wait, json: output.json)
+            .regions(name, replicateTo: regions.stored, onDemand: regions.cached, home: home, force: force, waits: wait, json: output.json)
     }
 }
 
