@@ -138,6 +138,26 @@ def test_backups_keep_the_regions(world, volume, tmp_path):
         volume.assert_copy(other.api(other.nodes[0]), restored)
 
 
+def test_an_exclusion_keeps_intact_content_and_leaves_no_trace(tmp_path):
+    with Regions(tmp_path, [*INSIDE, OUTSIDE], garbage_grace_s=4) as world:
+        (berlin, paris, _), api = world.nodes, world.api(world.nodes[0])
+        # The volume's chunks are less than 5 % of their pack.
+        api("PUT", api.create("large") + "/files/f", content=os.urandom(20_000_000), wait="all")
+        volume = Restricted(world)
+        volume.assert_resident()
+        marker = max(volume.files.values(), key=len)[:16]
+        [pack] = [path for path in berlin.directory.rglob("*.pack") if marker in path.read_bytes()]
+        with pack.open("r+b") as file:
+            file.seek(file.read().index(marker))
+            file.write(bytes(16))
+
+        report = world.json("volume", "regions", volume.name, "--replicate-to", "berlin", "--wait")
+        assert report["replicate_to"] == ["berlin"]
+        world.collect_until(lambda: not found_on(paris, volume.markers))
+        world.restart(berlin)
+        volume.assert_copy(api, catalog(world)[volume.name])
+
+
 def test_impossible_rules_change_nothing(world, volume):
     def state():
         return set(catalog(world)), world.json("volume", "regions", volume.name)

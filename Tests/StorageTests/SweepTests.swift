@@ -34,6 +34,23 @@ private final class TestClock: Sendable {
         }
     }
 
+    /// The first chunk is in a sealed pack, and the last one in the active pack.
+    @Test(arguments: [0, 149]) func erasingRewritesOnlyThePackWithADeadChunk(dead: Int) throws {
+        let scratch = try Scratch()
+        let store = try ChunkStore(scratch.path, options: options(packSize: 32 << 10))
+        let chunks = (0..<150).map { Sample.random($0, 500) }
+        let ids = try chunks.map { try store.put($0).id }
+        func compact(erases: Bool) throws -> (removed: Int, isOnDisk: Bool) {
+            let step = try store.compact(budget: 1 << 20, thoroughUpTo: store.newestPack, erases: erases)
+            return (step.removedPacks, try scratch.names("packs").contains { try scratch.bytes("packs/" + $0).contains(chunks[dead]) })
+        }
+        try store.delete([ids[dead]])
+        #expect(try compact(erases: false) == (0, true))
+        #expect(try compact(erases: true) == (1, false))
+        #expect(try compact(erases: true) == (0, false))
+        for index in ids.indices where index != dead { #expect(try store.get(ids[index]) == chunks[index]) }
+    }
+
     @Test func whatDiesAfterItWasMovedGivesItsSpaceBackToo() throws {
         let scratch = try Scratch()
         let store = try ChunkStore(scratch.path, options: options(packSize: 1 << 20))

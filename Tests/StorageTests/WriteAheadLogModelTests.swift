@@ -57,6 +57,7 @@ import Testing
             } else {
                 guard case .noSpace = error else { return #expect(Bool(false), "\(String(describing: error))") }
             }
+            if seed % 2 == 0, generator.below(10) == 0 { log.eraseRemovedGroups() }
             guard generator.below(12) == 0 else { continue }
             log.close()
             if generator.below(2) == 0 { try tearTail(scratch, &generator) }
@@ -65,6 +66,34 @@ import Testing
         }
         log.close()
         compare(try WriteAheadLog.open(scratch.path, identity: Sample.identity, options: options).groups, models)
+    }
+
+    @Test(arguments: [false, true]) func aRemovedGroupIsErased(afterRestart: Bool) throws {
+        let scratch = try Scratch()
+        func open() throws -> (log: WriteAheadLog, groups: [RecoveredGroup]) {
+            try WriteAheadLog.open(scratch.path, identity: Sample.identity, hasThread: false)
+        }
+        func isOnDisk(_ bytes: [UInt8]) throws -> Bool {
+            try scratch.names("").filter { $0.hasSuffix(".wal") }.contains { Data(try scratch.bytes($0)).range(of: Data(bytes)) != nil }
+        }
+        let (kept, removed) = (Sample.random(1, 64), Sample.random(2, 64))
+        var log = try open().log
+        log.append([LogRecord(GroupID(1), .entry(index: 1, term: 1, payload: kept)), LogRecord(GroupID(1), .hardState([7]))]) { _ in }
+        log.append([LogRecord(GroupID(2), .entry(index: 1, term: 1, payload: removed)), LogRecord(GroupID(2), .groupRemoved)]) { _ in }
+        while log.turn() {}
+        if afterRestart {
+            log.close()
+            log = try open().log
+        }
+        #expect(try isOnDisk(removed))
+        for _ in 0..<2 {
+            log.eraseRemovedGroups()
+            while log.turn() {}
+        }
+        #expect(try !isOnDisk(removed))
+        #expect(!log.isErasing && log.statistics().reclaimedSegments == 1)
+        log.close()
+        compare(try open().groups, [GroupID(1): Model(entries: [LogEntry(index: 1, term: 1, payload: kept)], hardState: [7])])
     }
 
     private func draw(_ generator: inout SeededGenerator, _ group: GroupID, _ model: inout Model, _ term: inout UInt64) -> [LogRecord] {

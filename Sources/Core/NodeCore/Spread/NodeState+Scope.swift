@@ -20,6 +20,12 @@ extension NodeState {
         return withRecord(of: group) { $0.options.origin == nil } == true || progress(of: group)?.applied != VersionID(0)
     }
 
+    /// Whether this node's packs may hold freed chunks of a volume that has left its region. The catalog does not record earlier
+    /// regions, so every volume counts that excludes this one and has had another plan.
+    package var mayHaveBeenExcluded: Bool {
+        catalog.filesystems.values.contains { $0.planRevision > 1 && !$0.policy.scope.admits(settings.region) }
+    }
+
     /// Stops the pushes to regions that a volume has left. If it has left this one, ends its sessions, which would keep its chunks.
     mutating func followScope(_ record: FilesystemRecord, into effects: inout [Effect]) {
         pusher.restrict(record.group, to: record.policy.scope)

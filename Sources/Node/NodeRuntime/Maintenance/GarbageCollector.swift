@@ -46,7 +46,7 @@ final class GarbageCollector: Sendable {
 
     var status: CollectionStatus { state.withLock { $0.status } }
 
-    func start(_ data: DataPlane) -> CollectionStatus {
+    func start(_ data: DataPlane, log: WriteAheadLog) -> CollectionStatus {
         let starts = state.withLock { state -> Bool in
             guard !state.isRunning else {
                 state.isRequestedAgain = true
@@ -57,11 +57,11 @@ final class GarbageCollector: Sendable {
             state.status.phase = .collecting
             return true
         }
-        if starts { Task { [self] in await run(data) } }
+        if starts { Task { [self] in await run(data, log) } }
         return status
     }
 
-    private func run(_ data: DataPlane) async {
+    private func run(_ data: DataPlane, _ log: WriteAheadLog) async {
         var baseline: ChunkStatistics?
         while true {
             var failure: String?
@@ -71,6 +71,7 @@ final class GarbageCollector: Sendable {
                 baseline = before
                 try await sweep(data)
                 try await compact(since: before)
+                try await eraseRemovedGroups(from: log)
             } catch {
                 failure = error.message
             }
@@ -177,9 +178,11 @@ final class GarbageCollector: Sendable {
     private func compact(since before: ChunkStatistics) async throws(Failure) {
         state.withLock { $0.status.phase = .compacting }
         let newest = try await onStore { store throws(StorageError) in store.newestPack }
-        let budget = Self.compactionBytes
+        let (budget, erases) = (Self.compactionBytes, await loop.read { $0.mayHaveBeenExcluded })
         while true {
-            let step = try await onStore { store throws(StorageError) in try store.compact(budget: budget, thoroughUpTo: newest) }
+            let step = try await onStore { store throws(StorageError) in
+                try store.compact(budget: budget, thoroughUpTo: newest, erases: erases)
+            }
             let now = try await onStore { store throws(StorageError) in try store.statistics() }
             let (freed, moved) = (now.freedBytes - before.freedBytes, now.movedBytes - before.movedBytes)
             let swept = now.sweptChunks - before.sweptChunks
@@ -203,6 +206,15 @@ final class GarbageCollector: Sendable {
         try await onStore { _ throws(StorageError) in try uploader.sealActive() }
         guard await !pollUntil(within: .seconds(30), { [store] in store.bucketStatistics?.pendingDeletions == 0 }) else { return }
         warn("some of the freed packs are still in the bucket; the node deletes them in the background")
+    }
+
+    /// The log holds names and small files of the replicas that have left this node.
+    private func eraseRemovedGroups(from log: WriteAheadLog) async throws(Failure) {
+        try await onStore { _ throws(StorageError) in log.eraseRemovedGroups() }
+        let isDone = await pollUntil(within: .seconds(60)) { [self] in
+            (try? await onStore { _ throws(StorageError) in log.isErasing }) == false
+        }
+        if !isDone { warn("the log still holds entries of removed file systems; the node rewrites it when the disk has space") }
     }
 
     /// Runs a blocking call of the store off the cooperative pool.

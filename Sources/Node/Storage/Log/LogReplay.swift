@@ -63,6 +63,8 @@ struct LogReplay {
     private(set) var recovered: [RecoveredGroup] = []
     private(set) var nextSequence: UInt64 = 1
     private(set) var batches = 0
+    /// The newest segment in which a group is removed; 0 if there is none.
+    private(set) var lastRemoval: UInt64 = 0
     private var replayed: [GroupID: Group] = [:]
     private let checksChecksums: Bool
 
@@ -164,7 +166,7 @@ struct LogReplay {
         case .truncateFrom(let index): replayed[record.group, default: Group()].truncate(from: index)
         case .compactedThrough(let index, let term):
             replayed[record.group, default: Group()].compact(through: index, term: term, segment: place.segment)
-        case .groupRemoved: replayed[record.group] = nil
+        case .groupRemoved: (replayed[record.group], lastRemoval) = (nil, place.segment)
         }
     }
 

@@ -21,6 +21,10 @@ final class LogWriter {
     private var nextSequence: UInt64
     /// Bytes of live entries by segment.
     private var live: [UInt64: UInt64] = [:]
+    /// The newest segment in which a group is removed. It and the earlier ones may hold that group's entries.
+    private var lastRemoval: UInt64
+    /// The segments up to this one go even if they are mostly live.
+    private var erasedThrough: UInt64 = 0
     var statistics = LogStatistics()
 
     /// Goes on where the replay ended; cuts a torn tail.
@@ -33,6 +37,7 @@ final class LogWriter {
         self.system = system
         groups = replay.groups
         nextSequence = replay.nextSequence
+        lastRemoval = replay.lastRemoval
         for (position, found) in replay.segments.enumerated() {
             let isLast = position == replay.segments.count - 1
             let file = try system.file(found.path, isLast ? .readWrite : .read)
@@ -150,7 +155,7 @@ final class LogWriter {
             case .truncateFrom(let index): dead = groups[record.group, default: LogGroup()].truncate(from: index)
             case .compactedThrough(let index, let term):
                 dead = groups[record.group, default: LogGroup()].compact(through: index, term: term, segment: segment)
-            case .groupRemoved: dead = groups.removeValue(forKey: record.group)?.places ?? []
+            case .groupRemoved: (dead, lastRemoval) = (groups.removeValue(forKey: record.group)?.places ?? [], segment)
             }
             for place in dead { live[place.segment, default: 0] -= UInt64(place.size) }
         }
@@ -161,10 +166,16 @@ final class LogWriter {
     var totalBytes: UInt64 { segments.reduce(0) { $0 + $1.tail } }
     var liveBytes: UInt64 { segments.reduce(0) { $0 + (live[$1.header.number] ?? 0) } }
 
+    var isErasing: Bool { segments[0].header.number <= erasedThrough }
+
+    /// Makes `reclaim` rewrite the segments that may hold entries of removed groups.
+    func beginErasing() { erasedThrough = lastRemoval }
+
     /// One bounded step towards fewer segments; false where there is nothing to do. The oldest segment goes
     /// when no entry in it is needed. Where slow groups hold old segments back, their entries are written
     /// again at the end, but only while most of the log is dead: each rewritten byte frees at least one.
     func reclaim() throws(StorageError) -> Bool {
+        if segments[segments.count - 1].header.number <= erasedThrough { try roll() }
         guard segments.count > 1, let oldest = segments.first else { return false }
         let number = oldest.header.number
         if live[number] ?? 0 == 0 {
@@ -178,11 +189,13 @@ final class LogWriter {
             statistics.reclaimedSegments += 1
             return true
         }
-        guard segments.count > options.maximumSegments, liveBytes * 2 <= totalBytes, (liveBytes + smallBytes) * 2 <= totalBytes else {
-            return false
-        }
+        guard isErasing || isMostlyDead else { return false }
         try rewrite(try liveEntries(in: oldest, limit: min(1 << 20, capacity / 2)))
         return true
+    }
+
+    private var isMostlyDead: Bool {
+        segments.count > options.maximumSegments && liveBytes * 2 <= totalBytes && (liveBytes + smallBytes) * 2 <= totalBytes
     }
 
     /// Bytes of the groups' small states: they are needed too, and come again with every turn of the segments. Without them

@@ -35,15 +35,16 @@ extension ChunkStore {
     /// can spare. Only packs below `fragmentationThreshold` are touched, so a byte is copied a bounded number of times.
     ///
     /// With `thoroughUpTo`, every pack up to that number is rewritten if 5% of it is dead. The bound lets the work end beside writers.
+    /// With `erases` too, one dead chunk is enough.
     ///
     /// Safe at any crash: a pack goes only when the copies are synced and the index that names them is
     /// durable; copies that the index does not know are dead bytes of the active pack.
-    package func compact(budget: Int, thoroughUpTo: UInt64? = nil) throws(StorageError) -> CompactionStep {
+    package func compact(budget: Int, thoroughUpTo: UInt64? = nil, erases: Bool = false) throws(StorageError) -> CompactionStep {
         compactor.lock()
         defer { compactor.unlock() }
         var step = CompactionStep()
         while step.copiedBytes < budget {
-            guard let number = try packToCompact(thoroughUpTo), let file = try reader(number) else {
+            guard let number = try packToCompact(thoroughUpTo, erases: erases), let file = try reader(number) else {
                 compaction = nil
                 step.isIdle = true
                 return step
@@ -74,10 +75,10 @@ extension ChunkStore {
     }
 
     /// The pack in progress, or else the most fragmented one.
-    private func packToCompact(_ thoroughUpTo: UInt64?) throws(StorageError) -> UInt64? {
+    private func packToCompact(_ thoroughUpTo: UInt64?, erases: Bool) throws(StorageError) -> UInt64? {
         if let compaction { return compaction.pack }
         try flush()
-        try sealHollow(thoroughUpTo)
+        try sealHollow(thoroughUpTo, erases: erases)
         let (current, next) = writer.withLock { (active?.number, nextPack) }
         var best: (number: UInt64, share: Double)?
         let sealed = try index.packs().filter { $0.number != current && $0.number < next }
@@ -86,7 +87,9 @@ extension ChunkStore {
             var isFragmented = share < options.fragmentationThreshold
             // A pack that was sealed for its age can be mostly header and footer, and so would its copy be.
             if bucket != nil, !Self.hasDeadBytes(row, length: row.length) { isFragmented = false }
-            if let thoroughUpTo { isFragmented = row.number <= thoroughUpTo && Self.hasDeadBytes(row, length: row.length) }
+            // A pack that was shrunk has no footer, so it can be shorter than needed and still hold a dead chunk.
+            let hasDead = erases ? row.length != Self.neededLength(row) : Self.hasDeadBytes(row, length: row.length)
+            if let thoroughUpTo { isFragmented = row.number <= thoroughUpTo && hasDead }
             if row.liveBytes == 0 || isFragmented, share < best?.share ?? .infinity { best = (row.number, share) }
         }
         return best?.number ?? (thoroughUpTo == nil ? smallPackToMerge(among: sealed) : nil)
@@ -102,19 +105,21 @@ extension ChunkStore {
     }
 
     /// Whether a thorough compaction rewrites the pack. The header and the footer do not count as dead.
-    private static func hasDeadBytes(_ row: PackRow, length: UInt64) -> Bool {
-        let needed = row.liveBytes + UInt64(PackHeader.size + PackFooter.size(entries: row.liveChunks))
-        return length > needed + length / thoroughDivisor
+    private static func hasDeadBytes(_ row: PackRow, length: UInt64) -> Bool { length > neededLength(row) + length / thoroughDivisor }
+
+    private static func neededLength(_ row: PackRow) -> UInt64 {
+        row.liveBytes + UInt64(PackHeader.size + PackFooter.size(entries: row.liveChunks))
     }
 
     /// Closes the pack that is being written where most of it is dead, so that its space comes back too.
-    private func sealHollow(_ thoroughUpTo: UInt64?) throws(StorageError) {
+    private func sealHollow(_ thoroughUpTo: UInt64?, erases: Bool) throws(StorageError) {
         guard let written = writer.withLock({ active }), let row = try index.packs().first(where: { $0.number == written.number })
         else { return }
         // The index's length leaves out what compaction has moved there last.
         let (number, length) = (written.number, max(row.length, state.withLock { written.syncedTail }))
         if let thoroughUpTo {
-            guard number <= thoroughUpTo, Self.hasDeadBytes(row, length: length) else { return }
+            let hasDead = erases ? length > row.liveBytes + UInt64(PackHeader.size) : Self.hasDeadBytes(row, length: length)
+            guard number <= thoroughUpTo, hasDead else { return }
         } else {
             guard length > row.liveBytes, length - row.liveBytes >= options.hollowBytes,
                 Double(row.liveBytes) / Double(length) < options.fragmentationThreshold
