@@ -131,11 +131,24 @@ def test_backups_keep_the_regions(world, volume, tmp_path):
 
     with Regions(tmp_path, ["oslo"]) as other:
         assert_refused(other.cli("restore", store, check=False), "berlin", "--replicate-to")
+        for options in (["--replicate-to", "oslo"], ["--replicate-to", "all"], ["--on-demand", "oslo"]):
+            assert_refused(other.cli("restore", store, *options, check=False), "stays restricted", f"{volume.name} --replicate-to")
         assert not catalog(other)
-        other.cli("restore", store, "--replicate-to", "oslo")
+        other.cli("restore", store, volume.name, "--replicate-to", "oslo")
         restored = catalog(other)[volume.name]
         assert restored["replicate_to"] == ["oslo"]
         volume.assert_copy(other.api(other.nodes[0]), restored)
+
+
+def test_a_restore_widens_no_volume_that_it_does_not_name(world, tmp_path):
+    volume, store = Restricted(world), tmp_path / "store"
+    world.cli("volume", "create", "free", "--on-demand", OUTSIDE)
+    world.cli("backup", store, volume.name, "free")
+    for name in (volume.name, "free"):
+        world.cli("volume", "delete", name, "--yes")
+    assert "stays restricted" in world.cli("restore", store, "--replicate-to", f"berlin,{OUTSIDE}").stderr
+    assert [catalog(world)[name]["replicate_to"] for name in (volume.name, "free")] == [INSIDE, ["berlin", OUTSIDE]]
+    volume.assert_resident()
 
 
 def test_an_exclusion_keeps_intact_content_and_leaves_no_trace(tmp_path):

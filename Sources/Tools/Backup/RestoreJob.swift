@@ -90,9 +90,7 @@ package struct RestoreJob: Sendable {
         }
         return try chosen.map { saved in
             var saved = saved
-            if saved.kind == .volume, replicateTo != nil || onDemand != nil {
-                (saved.settings.replicateTo, saved.settings.onDemand) = (replicateTo ?? saved.settings.replicateTo, onDemand ?? [])
-            }
+            if saved.kind == .volume { overrideRegions(of: &saved) }
             let regions = saved.settings.hasRegions ? " \(saved.settings.replicateTo) \(saved.settings.onDemand)" : ""
             let name = newName.map { QualifiedName($0, in: saved.name.environment) } ?? saved.name
             guard CatalogName.isValid(name.name) else {
@@ -105,6 +103,20 @@ package struct RestoreJob: Sendable {
             let staging = QualifiedName(environment: name.environment, name: Self.stagingPrefix + identity.hex.prefix(32))
             return Item(saved: saved, name: name, staging: staging)
         }
+    }
+
+    /// The options give a restricted volume further regions only if the command names it.
+    private func overrideRegions(of saved: inout SavedFilesystem) {
+        guard replicateTo != nil || onDemand != nil else { return }
+        func scope(_ stored: [String], _ cached: [String]) -> RegionScope {
+            RegionScope(stored: stored.map { RegionID($0) }, onDemand: cached.map { RegionID($0) })
+        }
+        let (stored, cached) = (replicateTo ?? saved.settings.replicateTo, onDemand ?? [])
+        let earlier = scope(saved.settings.replicateTo, saved.settings.onDemand)
+        guard !selection.names.isEmpty || scope(stored, cached).isWithin(earlier) else {
+            return Terminal.error("warning: '\(saved.name)' stays restricted to \(earlier.names); name it to give it other regions")
+        }
+        (saved.settings.replicateTo, saved.settings.onDemand) = (stored, cached)
     }
 
     private func restore(_ items: [Item], of backup: UInt64, _ store: any BackupStore, _ client: APIClient) async throws {
@@ -168,7 +180,9 @@ package struct RestoreJob: Sendable {
             let named = settings.replicateTo + settings.onDemand
             if let unknown = named.first(where: { !known.contains($0) }) {
                 throw CommandFailure(
-                    operation, "'\(item.name)'", "this cluster lacks its region \(unknown)", hint: "choose its regions with --replicate-to")
+                    operation, "'\(item.name)'", "this cluster lacks its region \(unknown)",
+                    hint: "choose its regions with `atoll restore \(directory) \(item.saved.name) --replicate-to REGIONS`, "
+                        + "and restore the others by name")
             }
             if !settings.replicateTo.isEmpty, !named.contains(try await client.status().region.name) {
                 throw CommandFailure(
