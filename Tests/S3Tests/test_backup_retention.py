@@ -193,6 +193,38 @@ def test_deletion_needs_confirmation_and_valid_input(files, store):
     assert store.verified() == [3]
 
 
+@pytest.mark.parametrize("number", [1, 2])
+@pytest.mark.long(number=1)
+def test_interrupted_forget_can_be_repeated(files, minio, proxy, number):
+    store = Bucket(minio)
+    store.fill(files, 2)
+    size = store.object_bytes()
+    proxy.hold = lambda method, path: method == "DELETE" and "/objects/" in path
+    command = [os.environ["ATOLL_BINARY"], "backup", store.location, "--forget", str(number), "--yes"]
+    with subprocess.Popen(command, env=os.environ | proxy.variables) as deleting:
+        try:
+            wait_for(proxy.holding.is_set)
+        finally:
+            deleting.kill()
+    assert store.verified() == [3 - number]
+    proxy.release()
+
+    assert store.json("--forget", number, "--yes")["forgotten"] == [number]
+    assert store.object_bytes() <= size - 256 * KIB
+    assert "deleting.json" not in store.listing()
+    assert f"no backup {number}" in store.cli("--forget", number, "--yes", check=False).stderr
+
+
+def test_a_number_is_not_reused_before_its_deletion_has_ended(files, tmp_path):
+    store = Directory(tmp_path / "backups")
+    store.fill(files, 2)
+    store.write("deleting.json", b"[2]")
+    store.delete("backups/2")
+    assert store.back_up(files)["id"] == 3
+    store.cli("--forget", 2, "--yes")
+    assert store.verified() == [1, 3]
+
+
 @pytest.mark.parametrize("where", ["here", "elsewhere"])
 @pytest.mark.long(where="elsewhere")
 def test_interrupted_deletion_blocks_other_machines_until_it_is_repeated(files, minio, machine, where):

@@ -66,7 +66,7 @@ package struct BackupJob: Sendable {
         let cluster = try await client.status().cluster
         let store = try await openStore(directory, writing: true, operation)
         let notice = try await DeletionNotice.beforeBackup(store, operation)
-        let id = (try await store.backups().last ?? 0) + 1
+        let id = ((try await store.backups() + store.unfinishedDeletions()).max() ?? 0) + 1
         let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e9))
         var manifest = Manifest(id: id, created: now, cluster: cluster, filesystems: [])
         var failures: [(name: QualifiedName, failure: CommandFailure)] = []

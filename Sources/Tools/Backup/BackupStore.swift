@@ -39,6 +39,8 @@ enum StoreKey: Hashable, Sendable {
     case manifest(UInt64)
     /// The `DeletionNotice` of a bucket.
     case deletionNotice
+    /// The numbers that an unfinished run is deleting.
+    case unfinishedDeletion
     case marker
 
     /// Parses the path of an object or a slice index.
@@ -55,6 +57,7 @@ enum StoreKey: Hashable, Sendable {
         case .slice(let digest): "slices/\(digest.hex.prefix(2))/\(digest.hex)"
         case .manifest(let number): "backups/\(number)"
         case .deletionNotice: "deletion.json"
+        case .unfinishedDeletion: "deleting.json"
         case .marker: StoreMarker.name
         }
     }
@@ -72,6 +75,12 @@ struct Damage: Error {
 }
 
 extension BackupStore {
+    /// The backups that an interrupted run had begun to delete. Their numbers stay valid for `--forget`, and are not reused.
+    func unfinishedDeletions() async throws -> [UInt64] {
+        guard let bytes = try await read(.unfinishedDeletion) else { return [] }
+        return String(decoding: bytes, as: UTF8.self).split { !$0.isNumber }.compactMap { UInt32($0) }.map { UInt64($0) }
+    }
+
     /// Reads an object and checks its SHA-256.
     func object(_ digest: Digest) async throws -> [UInt8] {
         let key = StoreKey.object(digest)

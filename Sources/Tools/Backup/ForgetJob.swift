@@ -37,8 +37,8 @@ package struct ForgetJob: Sendable {
     }
 
     private func choose(in store: any BackupStore) async throws -> [UInt64] {
-        let all = try await store.backups()
-        if let unknown = named.first(where: { !all.contains($0) }) {
+        let (all, unfinished) = (try await store.backups(), try await store.unfinishedDeletions())
+        if let unknown = named.first(where: { !all.contains($0) && !unfinished.contains($0) }) {
             throw CommandFailure(operation, directory, "it has no backup \(unknown)", hint: "see `atoll backup \(directory) --list`")
         }
         var forgotten = Set(named)
@@ -50,7 +50,7 @@ package struct ForgetJob: Sendable {
                 for name in names { newer[name, default: 0] += 1 }
             }
         }
-        guard forgotten.count < all.count else { throw noneWouldRemain }
+        guard !forgotten.isSuperset(of: all) else { throw noneWouldRemain }
         return forgotten.sorted()
     }
 
@@ -67,6 +67,11 @@ package struct ForgetJob: Sendable {
             try await reading(id, store) { try await needed.add($0) }
         }
         guard ids.contains(where: { !forgotten.contains($0) }) else { throw noneWouldRemain }
+        let deleting = Set(try await store.unfinishedDeletions() + forgotten).sorted()
+        if !forgotten.isEmpty {
+            let text = JSONWriter.text { writer in writer.array { for id in deleting { $0.value(id) } } }
+            try await store.write(Array(text.utf8), to: .unfinishedDeletion)
+        }
         for id in forgotten { try await store.delete(.manifest(id)) }
         let unused = contents.filter { !needed.keys.contains($0.key) }
         for start in stride(from: 0, to: unused.count, by: 256) {
@@ -74,6 +79,7 @@ package struct ForgetJob: Sendable {
             try await notice?.requireCurrent(in: store, operation)
             try await unused[start...].prefix(256).map(\.key).concurrentMap { try await store.delete($0) }
         }
+        if !deleting.isEmpty { try await store.delete(.unfinishedDeletion) }
         return unused.reduce(0) { $0 + $1.size }
     }
 
