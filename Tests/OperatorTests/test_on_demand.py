@@ -114,6 +114,7 @@ def test_the_last_copy_in_a_cache_is_stored_after_a_recovery(tmp_path):
         world.cli("volume", "regions", "home", "--replicate-to", "edge", "--wait")
         world.nodes[0].kill()
         world.nodes[0].start()
+        wait_for(world.nodes[0].is_ready)
         wait_for(lambda: edge.http.get(f"{url}/files/f").content == data)
 
 

@@ -98,7 +98,6 @@ struct ChunkUpkeep {
     private var audits = OrderedTable<WaitToken, GroupID>()
     var remote = RemoteReferences()
     var repairs = RepairQueue()
-    var moves = MoveBudget()
     private var foundMissing = false
     private var sweep = SweepCursor()
     /// States that were marked in the round before: requests under way may still read what they name.

@@ -10,7 +10,7 @@ extension NodeState {
     mutating func gossip(_ event: Event, into effects: inout [Effect]) {
         switch event {
         case .disk(let capacity, let free):
-            upkeep.moves.measured(capacity: capacity, free: free)
+            rebalancer.budget.measured(capacity: capacity, free: free)
             let told = swim.member(settings.id)?.facts
             if let facts = told?.withDisk(capacityBytes: capacity, freeBytes: free) { driveSWIM(.updateFacts(facts), into: &effects) }
         case .gossip(let from, let packet): driveSWIM(.packet(from: from, packet.value), into: &effects)

@@ -5,6 +5,7 @@ import Primitives
 /// The state with which leaders move replicas, chunks and leadership to where they belong.
 struct Rebalancer {
     var mover = Mover()
+    var budget = MoveBudget()
     /// The groups led here whose chunks are being copied.
     private(set) var fills = OrderedTable<GroupID, GroupFill>()
     /// The volumes led here that were written recently.
