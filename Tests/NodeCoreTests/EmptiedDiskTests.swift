@@ -20,6 +20,22 @@ import Testing
         cluster.hosts[node].isUp && cluster.hosts[node].state.view.groups.contains { $0.role == "leader" }
     }
 
+    /// The catalog's first entry lacks the directories of founders that its leader has not heard from.
+    @Test func aFounderHasNoReplicaUntilTheCatalogKnowsItsDirectory() throws {
+        var wasListedWithout = false
+        for seed in 1...6 as ClosedRange<UInt64> {
+            let cluster = TestCluster(["us", "eu", "ap"].map { .init(name: $0, nodes: 3) }, roundTrip: ClusterTests.roundTrip, seed: seed)
+            func unbound() -> [TestCluster.Host] { cluster.hosts.filter { $0.state.catalog.nodes[$0.id]?.store == 0 } }
+            try #require(cluster.run(for: .seconds(30)) { cluster.hosts[0].state.catalog.nodes.count == 9 })
+            if cluster.catalog.nodes.values.contains(where: { $0.store == 0 }) { wasListedWithout = true }
+            let id = try cluster.create(.volume, "v", region: "us", on: 0)
+            #expect(!cluster.run(for: .seconds(10)) { unbound().contains { $0.state.namespace(of: id) != nil } })
+            let plan = try #require(cluster.catalog.filesystems[id]).plan
+            #expect(cluster.hosts.allSatisfy { plan.contains($0.id) == ($0.state.namespace(of: id) != nil) })
+        }
+        #expect(wasListedWithout)
+    }
+
     /// `kept` and `lost` acknowledge something that `late` misses. Then `kept` is away, and `lost` comes back
     /// without its disk: with its vote `late` would lead, and what was acknowledged would be overwritten.
     @Test(arguments: [UInt64(1), 2, 3], [[0, 1, 2], [1, 2, 0], [2, 0, 1]])

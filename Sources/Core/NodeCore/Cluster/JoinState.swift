@@ -13,6 +13,7 @@ struct JoinState {
     /// The founders that are known to have started without data, and the ids of their data directories.
     private var newFounders = OrderedTable<NodeID, UInt64>()
     private var lastCheck: Instant?
+    private var lastBinding: Instant?
     /// Nodes that a recovery has declared lost. Their messages are dropped.
     private(set) var fenced: [NodeID] = []
 
@@ -47,6 +48,13 @@ struct JoinState {
 
     func store(ofNewFounder node: NodeID) -> UInt64? { newFounders[node] }
     mutating func noteNewFounder(_ node: NodeID, store: UInt64) { newFounders[node] = store }
+
+    /// Returns true at most once a second.
+    mutating func shouldBindDirectory(now: Instant) -> Bool {
+        if let lastBinding, lastBinding + .seconds(1) > now { return false }
+        lastBinding = now
+        return true
+    }
 
     func isCheckDue(now: Instant) -> Bool { lastCheck.map { $0 + .seconds(5) <= now } ?? true }
     mutating func noteCheck(now: Instant) { lastCheck = now }

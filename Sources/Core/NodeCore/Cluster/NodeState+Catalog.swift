@@ -210,10 +210,13 @@ extension NodeState {
         guard knowsCluster,
             let touches = groups.update(.catalog, { $0.machine.catalog.takeTouches() })
         else { return }
-        let isWhole = isWhole || touches.isOverfull
+        var isWhole = isWhole || touches.isOverfull
         let state = catalog
         if isWhole || touches.hasNodes {
+            let wasUnbound = isUnbound
             for (id, record) in state.nodes where directory[id] != record { directory[id] = record }
+            if wasUnbound, !isUnbound { isWhole = true }
+            bindDirectory(into: &effects)
             keepLastCopies(into: &effects)
         }
         if isWhole || touches.hasNodes || !touches.groups.isEmpty { wakeOutdatedPlacements() }
@@ -243,7 +246,7 @@ extension NodeState {
         // A replica that the plan no longer names stays until the group does without it: its vote, and what
         // only it holds, may be needed until then.
         let leaving = record.isActive && !record.isSettled && (running || groupHost.hasRestored(record.group))
-        if (planned || leaving) && !running { startGroup(record, into: &effects) }
+        if planned || leaving, !running, !isUnbound || groupHost.hasRestored(record.group) { startGroup(record, into: &effects) }
         // One that was found on the disk and never began goes too: nobody would hear of it otherwise.
         if !planned && !leaving && (running || groups.contains(record.group)) {
             if mayRemove(record) {
@@ -270,6 +273,7 @@ extension NodeState {
         // Medians of many samples move slowly; the first ones are what timers wait for.
         if seconds % 5 == 0 || clock.startedAt + .seconds(30) > now { shareRoundTrips(into: &effects) }
         presentMyself(into: &effects)
+        bindDirectory(into: &effects)
         followWriters(into: &effects)
         planMoves(into: &effects)
         // A halted catalog has outdated plans, which must not change any group's membership.

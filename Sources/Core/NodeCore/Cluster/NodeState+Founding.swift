@@ -73,6 +73,17 @@ extension NodeState {
                 + "start the nodes that still have their data")
     }
 
+    /// Whether the catalog lists this founder without a directory, because its first leader had not heard from it. The catalog would then
+    /// admit an empty directory in this one's place, so no replica of a file system may vote or acknowledge here yet.
+    var isUnbound: Bool { (settings.introduction?.store ?? 0) != 0 && directory.with(settings.id) { $0.store == 0 } == true }
+
+    mutating func bindDirectory(into effects: inout [Effect]) {
+        guard isUnbound, let introduction = settings.introduction, raft.leader(of: .catalog) != nil,
+            admission.shouldBindDirectory(now: now)
+        else { return }
+        tellCatalog(.registerNode(introduction, number: settings.id), into: &effects)
+    }
+
     /// The founders with the data directories that are known here, for the catalog.
     var foundersWithStores: [NodeIntroduction] {
         cluster.founders.enumerated().map { position, founder in
