@@ -102,6 +102,18 @@ import Testing
         #expect(invalidated.isSet.withLock { $0 })
     }
 
+    /// The kernel still knows the failed node by its name, with the size of the refused write.
+    @Test(arguments: [false, true]) func aFailedNodeIsNotOpenedAgain(isMapped: Bool) async throws {
+        let (number, writer) = try await open()
+        if isMapped { mount.inodes.with { $0.didWriteBack(number) } }
+        file.state.withLock { $0.quota = 10 }
+        try await write(writer, " and far too much", at: 4)
+        #expect(await failure { try await mount.synchronize(number) } == .quotaExceeded)
+        await mount.release(writer)
+        #expect(await failure { _ = try await mount.open(number, flags: O_RDONLY) } == .stale)
+        #expect(try await text(try await open().handle) == "kept")
+    }
+
     /// A service that never syncs learns of the loss from its next write.
     @Test(.timeLimit(.minutes(1))) func aLogThatStaysOpen() async throws {
         let (number, open) = try await open()

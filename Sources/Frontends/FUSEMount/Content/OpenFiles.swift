@@ -26,6 +26,8 @@ struct OpenFiles: Sendable {
         let access = Access(flags: flags)
         if access.writes { writer.budget.prepare() }
         try await policy.willOpen(number)
+        // A failure ends with the last close, which this open may have overtaken.
+        if inodes[number]?.failure != nil { for closing in closes.of(number) { await closing.isOver.wait() } }
         try inodes.with { table throws(FileFailure) in try table.beginUse(number, access) }
         let name = inodes[number]?.place
         await policy.hiddenNames.awaitRemoval(of: number)

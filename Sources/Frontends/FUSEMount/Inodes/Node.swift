@@ -116,6 +116,8 @@ struct Node {
     let type: FileType
     /// Lookups no longer return it. It serves its snapshot until the kernel forgets it, and accepts no change.
     var isRetired = false
+    /// It was retired because it has failed. It refuses opens even after its last close, so that the kernel looks its name up again.
+    var isWithdrawn = false
     /// Another host has changed it since the last open. A reply with the new attributes is not enough: the kernel drops a reply whose
     /// request is older than the last one it took (`attr_version` in fs/fuse/inode.c).
     var hasChangedElsewhere = false

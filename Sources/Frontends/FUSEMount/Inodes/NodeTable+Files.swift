@@ -77,7 +77,7 @@ extension NodeTable {
     mutating func beginUse(_ number: UInt64, _ access: Access) throws(FileFailure) {
         guard let node = nodes[number] else { throw .refused(.stale, "open", "unknown FUSE node id \(number)") }
         if let failure = node.failure { throw node.isRetired ? Self.replaced : failure }
-        guard !node.isRetired || !access.writes else { throw Self.replaced }
+        guard !node.isWithdrawn, !node.isRetired || !access.writes else { throw Self.replaced }
         update(number) { node in
             node.use.opens += 1
             if access.reads { node.use.readers += 1 }
@@ -249,6 +249,7 @@ extension NodeTable {
 
     private mutating func withdraw(_ number: UInt64) {
         retire(number)
+        update(number) { $0.isWithdrawn = true }
         effects.append(.withdraw(number))
     }
 
