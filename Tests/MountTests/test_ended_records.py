@@ -164,3 +164,19 @@ def test_a_signal_ends_a_mount_that_is_still_reading_records(create, records):
         fifo.unlink()
     assert process.wait(30) == 0 and not is_mounted(point)
     assert share.published() == {"file": b"written"}
+
+
+def test_a_signal_ends_a_mount_that_has_just_appeared(cluster, volume, tmp_path):
+    point = tmp_path / "early"
+    point.mkdir()
+    command = [cluster.program, "mount", f"volume/{volume.name}", point, "--region", LOCAL, "--foreground"]
+    for _ in range(6):
+        with subprocess.Popen(command, env=cluster.variables) as process:
+            try:
+                while not is_mounted(point) and process.poll() is None:
+                    pass
+                process.send_signal(SIGTERM)
+                assert process.wait(60) == 0 and not is_mounted(point)
+            finally:
+                process.kill()
+                subprocess.run(["umount", "--lazy", point], capture_output=True, check=False)

@@ -119,14 +119,15 @@ package struct MountRun: Sendable {
             let handler = MountRequestHandler(files: files, endpoint: endpoint, nodes: nodes, volume: found, settings: settings)
             mount.control.handler.set { await handler.reply(to: $0) }
         }
+        // A signal is handled from before the mount appears, and takes effect once it is there.
+        let (over, signals) = (MountEnd(), isRun ? nil : DispatchQueue(label: "atoll.mount.signals", attributes: .initiallyInactive))
+        if let signals { unmountOnSignals(mount, over, on: signals) }
         if let refusal = attach(mount, isGuarded: isRun) {
             await abort()
             if let path = settings.record { unlink(LocalFiles.absolute(path)) }
             throw CommandFailure("mount", point.path, refusal, hint: MountPoint.hint)
         }
-        let over = MountEnd()
-        // Before any request is served, or a signal would kill a mount that has acknowledged changes.
-        if !isRun { unmountOnSignals(mount, over) }
+        signals?.activate()
         point.readAhead(kibibytes: options.kernelReadahead >> 10)
         let record = SharedRecord(
             MountRecord(
@@ -253,10 +254,12 @@ package struct MountRun: Sendable {
         return [Task { await files.commits.commitInBackground(every: .seconds(Int64(seconds))) }]
     }
 
-    private func unmountOnSignals(_ mount: FUSESession, _ end: MountEnd) {
+    private func unmountOnSignals(_ mount: FUSESession, _ end: MountEnd, on queue: DispatchQueue) {
         Signals.watch([SIGINT, SIGTERM, SIGHUP]) { _ in
-            if !mount.hasEnded { _ = point.unmount(lazily: true) }
-            end.leave()
+            queue.async {
+                if !mount.hasEnded { _ = point.unmount(lazily: true) }
+                end.leave()
+            }
         }
     }
 
