@@ -199,10 +199,10 @@ import Testing
     }
 
     /// The caching node has no replica. Its copies are freed once the replicated region is back, and has verified its own.
-    @Test func aCacheIsStoredWhileItMayHaveTheLastCopies() throws {
+    @Test(arguments: [false, true]) func aCacheIsStoredWhileItMayHaveTheLastCopies(cachedForAnother: Bool) throws {
         let id = try start(scope(["eu"], ["us"]), home: "eu")
         let node = try #require((0...4).first { cluster.hosts[$0].state.namespace(of: id) == nil })
-        try cacheAll(of: id, on: node)
+        try cacheAll(of: cachedForAnother ? try cluster.create(.volume, "other", region: "us", on: 0) : id, on: node)
         for node in 5...7 { cluster.fail(node) }
         cluster.run(for: .seconds(250))
         #expect(copies(on: [node]) == [1])

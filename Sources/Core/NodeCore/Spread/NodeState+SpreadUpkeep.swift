@@ -41,12 +41,16 @@ extension NodeState {
     }
 
     /// Stores what the read cache has of volumes whose replicated regions have lost all their nodes: it may be the last copy.
-    func keepLastCopies(into effects: inout [Effect]) {
+    mutating func keepLastCopies(into effects: inout [Effect]) {
         let cached = catalog.filesystems.values.filter { $0.isActive && $0.policy.scope.onDemand.contains(settings.region) }
         guard !cached.isEmpty else { return }
         let nodes = tableForUpkeep().nodes
         let stranded = cached.filter { record in !nodes.contains { $0.isAlive && record.policy.scope.stores($0.region) } }
-        if !stranded.isEmpty { effects.append(.chunks(.storeCached(stranded.map(\.group)))) }
+        let groups = stranded.map(\.group)
+        let earlier = exchange(&upkeep.remote.stranded, with: groups)
+        guard !groups.isEmpty else { return }
+        // A shared chunk is cached for one volume only, so the whole cache is stored once. What is not needed is freed as surplus.
+        effects.append(.chunks(.storeCached(groups.allSatisfy(earlier.contains) ? groups : catalog.filesystems.values.map(\.group))))
     }
 
     mutating func beginListings(into effects: inout [Effect]) {

@@ -18,6 +18,8 @@ struct RemoteReferences {
     /// Listings and checks of surplus copies in flight.
     var checks = 0
     var served = ServedScans()
+    /// The on-demand volumes that had no node left in their replicated regions at the last check.
+    var stranded: [GroupID] = []
     /// The log index of each volume's last listing.
     var positions = OrderedTable<GroupID, UInt64>()
     /// Volumes whose chunks may be here although no local replica references them, until such a replica is confirmed as current.
