@@ -149,6 +149,8 @@ def test_a_restore_widens_no_volume_that_it_does_not_name(world, tmp_path):
     assert "stays restricted" in world.cli("restore", store, "--replicate-to", f"berlin,{OUTSIDE}").stderr
     assert [catalog(world)[name]["replicate_to"] for name in (volume.name, "free")] == [INSIDE, ["berlin", OUTSIDE]]
     volume.assert_resident()
+    world.cli("restore", store, volume.name, "--as", "cached", "--on-demand", "paris")
+    assert [catalog(world)["cached"][role] for role in ("replicate_to", "on_demand")] == [["berlin"], ["paris"]]
 
 
 def test_an_exclusion_keeps_intact_content_and_leaves_no_trace(tmp_path):

@@ -111,7 +111,10 @@ package struct RestoreJob: Sendable {
         func scope(_ stored: [String], _ cached: [String]) -> RegionScope {
             RegionScope(stored: stored.map { RegionID($0) }, onDemand: cached.map { RegionID($0) })
         }
-        let (stored, cached) = (replicateTo ?? saved.settings.replicateTo, onDemand ?? [])
+        let cached = onDemand ?? []
+        let others = saved.settings.replicateTo.filter { !cached.contains($0) }
+        // An empty list would lift the restriction.
+        let stored = replicateTo ?? (others.isEmpty ? saved.settings.replicateTo : others)
         let earlier = scope(saved.settings.replicateTo, saved.settings.onDemand)
         guard !selection.names.isEmpty || scope(stored, cached).isWithin(earlier) else {
             return Terminal.error("warning: '\(saved.name)' stays restricted to \(earlier.names); name it to give it other regions")
