@@ -46,6 +46,16 @@ import Testing
         }
     }
 
+    @Test func aFileOpenedInTheOldVersionSurvivesAFailover() async throws {
+        try await run { cluster, mount, change in
+            let number = try await mount.lookUp("file")
+            try await change()
+            let file = try await mount.open(node: number, flags: O_RDONLY)
+            cluster.killRegion()
+            #expect(try await mount.read(file) == old)
+        }
+    }
+
     @Test func aDescriptorThatReadsAndWritesKeepsItsContentAndCannotWrite() async throws {
         try await run { cluster, mount, change in
             let file = try await mount.open("file", writes: true)

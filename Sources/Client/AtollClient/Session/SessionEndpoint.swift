@@ -179,7 +179,13 @@ package final class SessionEndpoint: MountableSession {
 
     package func perform(_ operation: FileOperation, payload: ByteBuffer?, object: InodeID?) async throws(FileFailure) -> FileReply {
         do throws(FileFailure) {
-            guard !isVolume else { return try await performOnVolume(operation, payload) }
+            guard !isVolume else {
+                let reply = try await performOnVolume(operation, payload)
+                if case .mount(.inEarlierView) = operation, case .opened(let handle, _) = reply.outcome.value {
+                    try await secureEarlierOpen(handle, operation)
+                }
+                return reply
+            }
             state.withLock { $0.willSend(operation) }
             let answer = try await insistently(operation, payload, object)
             if case .write(let handle, _) = operation, isOverUnflushedLimit(handle) {

@@ -256,14 +256,27 @@ extension SessionEndpoint {
     /// Makes the session resumable if the node allows it, and takes a checkpoint if one is missing or outdated. Returns false if that
     /// failed. Call it before the first change; `keepAlive` repeats it.
     @discardableResult
-    package func maintainCheckpoint() async -> Bool {
+    package func maintainCheckpoint() async -> Bool { await maintainCheckpoint(isForced: false) }
+
+    /// A file of an earlier view has a number of its own, which a successor can learn only from a checkpoint. The open therefore waits
+    /// for one, and fails if its node is lost first. If the node serves but cannot take a checkpoint now, `keepAlive` takes it later.
+    func secureEarlierOpen(_ handle: HandleID, _ operation: FileOperation) async throws(FileFailure) {
+        let link = link
+        var isKept = await maintainCheckpoint(isForced: true)
+        if !isKept { isKept = await isAlive(link) == .serves }
+        guard !isKept || isLost(handle) else { return }
+        _ = try? await perform(.close(handle: handle, abandon: true), payload: nil)
+        throw .moved(operation)
+    }
+
+    private func maintainCheckpoint(isForced: Bool) async -> Bool {
         let end = ContinuousClock.now + .seconds(2)
         let operation = FileOperation.resume(.begin)
         do throws(FileFailure) {
             try await withSession(operation, until: end) { () async throws(FileFailure) in
                 let link = try await present(until: end, operation)
                 try await becomeResumable(link)
-                guard state.withLock({ $0.volume.checkpoint == nil || $0.volume.wantsCheckpoint }) else { return }
+                guard isForced || state.withLock({ $0.volume.checkpoint == nil || $0.volume.wantsCheckpoint }) else { return }
                 _ = try await settleAttempt(link, end)
                 try await takeCheckpoint(link, state.withLock { $0.volume.hasStaged } ? end : nil)
             }
