@@ -24,7 +24,8 @@ import Testing
     @Test func aFounderHasNoReplicaUntilTheCatalogKnowsItsDirectory() throws {
         var wasListedWithout = false
         for seed in 1...6 as ClosedRange<UInt64> {
-            let cluster = TestCluster(["us", "eu", "ap"].map { .init(name: $0, nodes: 3) }, roundTrip: ClusterTests.roundTrip, seed: seed)
+            let cluster = TestCluster(
+                ["us", "eu", "ap"].map { .init(name: $0, nodes: 3) }, roundTrip: ClusterTests.roundTrip, seed: seed, grace: .seconds(600))
             func unbound() -> [TestCluster.Host] { cluster.hosts.filter { $0.state.catalog.nodes[$0.id]?.store == 0 } }
             try #require(cluster.run(for: .seconds(30)) { cluster.hosts[0].state.catalog.nodes.count == 9 })
             if cluster.catalog.nodes.values.contains(where: { $0.store == 0 }) { wasListedWithout = true }
