@@ -122,14 +122,14 @@ package final class WriteAheadLog: @unchecked Sendable {
         return try writer.entries(group, from: first, through: last, limit: limit)
     }
 
-    /// Begins to rewrite the segments that may hold entries of removed groups, between appends. Waits for a sync under way.
+    /// Begins to rewrite the segments that may hold entries of removed groups, between appends. Waits for a sync in progress.
     package func eraseRemovedGroups() {
         writing.withLock { writer.beginErasing() }
         // The log's thread reclaims after each append.
         append([]) { _ in }
     }
 
-    /// Whether `eraseRemovedGroups` has segments left. Waits for a sync under way.
+    /// Whether `eraseRemovedGroups` has segments left. Waits for a sync in progress.
     package var isErasing: Bool { writing.withLock { writer.isErasing } }
 
     /// As of the last batch; never waits for the disk.

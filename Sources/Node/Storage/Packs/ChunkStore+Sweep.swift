@@ -20,7 +20,7 @@ extension ChunkStore {
         return try has(ids)
     }
 
-    /// As `vouch`, and stores the chunks that are only in the read cache.
+    /// Touches the chunks, stores those that are only in the read cache, and returns whether each is durable here.
     package func claim(_ ids: [ChunkID]) throws(StorageError) -> [Bool] { addingCached(ids, to: try vouch(ids)) }
 
     /// As `claim`, for a node that is about to free its own copies: a chunk counts only if it can be read from its pack.
