@@ -44,20 +44,23 @@ import Testing
         #expect(all == (0..<10).map { chunk($0) })
     }
 
-    @Test func aFillScansSharedChunksOnceAndCountsALossInTurns() throws {
+    @Test func aFillScansSharedChunksOnce() throws {
         let state = try state(files: 10)
         var fill = GroupFill(plan: 1, nodes: 1, state, replacing: nil)
         let portion = fill.scanNext()
         #expect(portion == [chunk(0), chunk(1), chunk(2)])
         while fill.scanNext() != nil {}
         #expect(!fill.needsTurn)
+    }
 
-        fill.endRequest(hasFailed: true, lacking: [chunk(0).id, chunk(9).id])
-        fill.beginCountingLoss(in: state.tree)
-        let first = fill.continueCountingLoss()
-        #expect(first == nil && fill.needsTurn && !fill.isRetryDue(now: .zero))
-        let second = fill.continueCountingLoss()
-        #expect(second == 2 && !fill.needsTurn && fill.isRetryDue(now: .zero))
+    @Test func aSurveyScansAndCountsALossInTurns() throws {
+        let outlook = ContentSurvey.Outlook(layout: Placement.Layout(plan: 1, nodes: 1), absent: [])
+        var survey = ContentSurvey(number: 1, try state(files: 10), applied: 1, outlook, suspects: nil, now: .zero)
+        let portion = survey.nextPortion()
+        #expect(portion == [chunk(0), chunk(1), chunk(2)] && !survey.isScanned)
+        survey.add(ContentSurvey.Tally(lacking: [chunk(0).id, chunk(9).id]))
+        let (first, second) = (survey.countFiles(), survey.countFiles())
+        #expect(first == nil && second == 2)
     }
 
     @Test func aLongListIsMarkedInTurnsAndWhole() {

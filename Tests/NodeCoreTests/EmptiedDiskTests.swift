@@ -149,4 +149,14 @@ import Testing
         }
         #expect(cluster.faults.isEmpty)
     }
+
+    @Test func firstVotersThatAllLoseTheirDisksDoNotFoundTheClusterAgain() throws {
+        let cluster = TestCluster([.init(name: "us", nodes: 5)], roundTrip: ClusterTests.roundTrip, seed: 1, grace: .seconds(600))
+        try #require(cluster.settle() && cluster.run(for: .seconds(60)) { cluster.isSettled })
+        let voters = try #require(cluster.configuration(of: nil)).voters.map(cluster.index)
+        for node in voters { cluster.fail(node) }
+        for node in voters { cluster.restartEmptied(node) }
+        cluster.run(for: .seconds(60))
+        #expect(voters.allSatisfy { cluster.hosts[$0].state.view.groups.isEmpty && !cluster.hosts[$0].faults.isEmpty })
+    }
 }

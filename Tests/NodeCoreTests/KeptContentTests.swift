@@ -136,8 +136,8 @@ import Testing
         }
     }
 
-    /// A chunk that no node has is told of once, looked for less and less often, and holds up no other.
-    @Test func whatIsNowhereIsToldOnceAndLookedForSeldom() throws {
+    /// A chunk that no node has is reported once, and holds up neither other chunks nor a drain.
+    @Test func aLostChunkIsReportedOnceAndHoldsUpNoDrain() throws {
         let cluster = TestCluster(
             [.init(name: "us", nodes: 2), .init(name: "eu", nodes: 1), .init(name: "ap", nodes: 1)], roundTrip: ClusterTests.roundTrip,
             seed: 3, grace: .seconds(600)
@@ -157,21 +157,35 @@ import Testing
         cluster.run(for: .seconds(60))
         func told() -> [[Int]] { cluster.hosts.flatMap(\.contentLost).map { [$0.chunks, $0.files] } }
         #expect(told() == [[1, 2]], "one chunk, of two files")
+        #expect(cluster.catalog.isDrained(NodeID(1)))
         let early = cluster.fetchesAsked
-        #expect(early > 0)
         cluster.run(for: .seconds(240))
-        let late = cluster.fetchesAsked
-        cluster.run(for: .seconds(120))
-        #expect(cluster.fetchesAsked - late <= early / 3, "\(early) in the first minute, \(cluster.fetchesAsked - late) in two")
-        #expect(told() == [[1, 2]])
-        #expect(cluster.catalog.holdings(of: NodeID(1)) == "content of data")
+        #expect(cluster.fetchesAsked == early && told() == [[1, 2]])
         for index in 0..<6 where index != 1 {
             let wanted = cluster.hosts[2].state.holders(of: chunk(index), in: volume).map { Int($0.rawValue) - 1 }
             #expect(wanted.allSatisfy { cluster.hosts[$0].chunks[chunk(index)] != nil }, "the others are where they belong")
         }
-        // Somebody brings it back.
-        cluster.hosts[3].chunks[chunk(1)] = content(1)
-        cluster.post(.peerConnected(NodeID(4)), to: try #require(cluster.leader(of: volume)), after: .zero)
-        #expect(cluster.run(for: .seconds(20)) { cluster.catalog.isDrained(NodeID(1)) })
+    }
+
+    /// The draining node has the only copy, and no other node can fetch it.
+    @Test func aChunkThatCannotBeFetchedHoldsUpADrain() throws {
+        let cluster = TestCluster([.init(name: "us", nodes: 4)], roundTrip: ClusterTests.roundTrip, seed: 3, grace: .seconds(600)) {
+            $0.upkeep.interval = .seconds(360_000)
+        }
+        try #require(cluster.settle())
+        let volume = try cluster.create(.volume, "data", region: "us", on: 0)
+        try #require(cluster.run(for: .seconds(60)) { cluster.isSettled })
+        let writer = try #require(cluster.leader(of: volume))
+        let session = try cluster.open(volume, on: writer)
+        try put(cluster, session, "f", content(0), on: writer)
+        _ = try cluster.commit(session, on: writer)
+        cluster.run(for: .seconds(10))
+        for (index, host) in cluster.hosts.enumerated() { host.chunks[chunk(0)] = index == 0 ? content(0) : nil }
+        cluster.isStarved = { _ in true }
+        _ = try cluster.change(.drainNode(NodeID(1)), on: 2).get()
+        #expect(!cluster.run(for: .seconds(120)) { cluster.catalog.isDrained(NodeID(1)) })
+        cluster.isStarved = { _ in false }
+        #expect(cluster.run(for: .seconds(400)) { cluster.catalog.isDrained(NodeID(1)) })
+        #expect(cluster.hosts[1...].count { $0.chunks[chunk(0)] != nil } == 2)
     }
 }

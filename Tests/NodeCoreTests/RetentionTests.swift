@@ -149,4 +149,36 @@ import Testing
         try setup.perform(.prune(.keep(1)))
         #expect(setup.versions == [2, 3])
     }
+
+    @Test func checkpointsOfAnImportDisplaceNoVersion() throws {
+        let setup = try Setup()
+        try setup.perform(.configureRetention(RetentionChange(versions: 3)))
+        try setup.save(1...3)
+        for number in 0..<4 {
+            try setup.cluster.put([UInt8(number)], as: "staged", setup.session, on: 0)
+            try setup.perform(.commit(CommitOptions(message: CommitOptions.checkpointMessage)))
+        }
+        #expect(setup.versions == [1, 2, 3, 7])
+        try setup.save(4...4)
+        #expect(setup.versions == [2, 3, 8])
+    }
+
+    /// The writer's node applies its commit, and the next one, before the commit's request goes on.
+    @Test func aSessionSeesNoLaterCommitIfItsOwnVersionIsDroppedAtOnce() throws {
+        let setup = try Setup()
+        let cluster = setup.cluster
+        try setup.perform(.configureRetention(RetentionChange(versions: 1)))
+        let session = try cluster.open(setup.volume, on: 2)
+        try cluster.put([1], as: "own", session, on: 2)
+        let commit = FileOperation.commit(CommitOptions())
+        let request = cluster.begin(on: 2) { .operation($0, session, commit, payload: nil, deadline: cluster.now + .seconds(60)) }
+        try #require(cluster.run(for: .seconds(5)) { setup.state().version == VersionID(1) })
+        cluster.cut = { ($0 == 2) != ($1 == 2) }
+        try setup.save(1...1)
+        cluster.cut = { _, _ in false }
+        guard case .outcome? = cluster.wait(request, on: 2) else { throw CancellationError() }
+        try #require(cluster.run(for: .seconds(10)) { setup.state(on: 2).version == VersionID(2) })
+        #expect(throws: FileFailure.self) { try cluster.openFile("checkpoint", .read, session, on: 2) }
+        _ = try cluster.openFile("own", .read, session, on: 2)
+    }
 }

@@ -51,6 +51,7 @@ extension TestCluster {
         let host = hosts[node]
         switch work {
         case .cancelFetch: break
+        case .refusePushes(let group, let isRefused): if isRefused { host.refused.insert(group) } else { host.refused.remove(group) }
         case .vouch(let chunks, let to, let group):
             let target = Int(to.rawValue) - 1
             guard !cut(node, target), hosts[target].isUp else { return }

@@ -128,7 +128,7 @@ extension TestCluster {
                 post(.bytesRead(token, host.insert(part)), to: node, after: .zero)
             case .pushChunks(let chunks, let to, let token, let group):
                 let target = index(of: to)
-                let ok = !cut(node, target) && hosts[target].isUp && !isStarved(target)
+                let ok = !cut(node, target) && hosts[target].isUp && !isStarved(target) && !hosts[target].refused.contains { $0 == group }
                 pushesSent += 1
                 if ok { post(.chunks(.touched(chunks, group: older.contains(node) ? nil : group)), to: target, after: .zero) }
                 let isStored = ok && copy(chunks, from: node, to: target)

@@ -53,6 +53,7 @@ final class TestCluster {
         var jobsBegun = 0
         /// How it presents itself, and what it said was lost.
         var introduction: NodeIntroduction?
+        var refused: Set<GroupID> = []
         var contentLost: [(chunks: Int, files: Int)] = []
         init(state: NodeState, id: NodeID) {
             self.state = state

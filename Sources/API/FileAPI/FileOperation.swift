@@ -269,6 +269,9 @@ package struct CommitOptions: Hashable, Sendable {
     package var wait: CommitWait
     /// Files that are open for writing are published as they were when last opened, synced or closed. Later writes stay staged.
     package var leavesOutOpenFiles = false
+    /// The message by which a node recognises the checkpoint of an import.
+    package static let checkpointMessage = "checkpoint of an import; no visible change"
+
     package init(ifUnchanged: Bool = false, message: String = "", wait: CommitWait = .policy) {
         self.ifUnchanged = ifUnchanged
         self.message = message

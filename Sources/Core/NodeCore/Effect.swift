@@ -82,7 +82,7 @@ package enum NodeNotice: Sendable, Hashable {
     /// A replica has halted; reported once. The node and its other groups keep running.
     case groupHalted(GroupHalt)
     case fault(String)
-    /// Chunks that a file system names, and that no node has which could be asked: how many, and how many
+    /// Chunks that a file system names, and that no node has: how many, and how many
     /// files of its live tree want them (0: past versions only). The node goes on.
     case contentLost(FilesystemID, name: String, chunks: Int, files: Int)
     /// A change of this volume's regions waits for disk space on this node.

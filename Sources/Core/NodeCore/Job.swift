@@ -1,12 +1,14 @@
 import FileAPI
-import Namespace
-import Primitives
+package import Namespace
+package import Primitives
 
 /// Work that would stall the event loop: a pure function of copied values, which the host runs on another thread.
 package struct Job: Sendable, CustomStringConvertible {
     /// The host posts a result as `Event.computed`. It also releases the job on that thread, because the job may hold the last
     /// reference to a large value.
     package let run: @Sendable () -> JobResult?
+    /// A volume's history just before versions were dropped from it. Set only with `NodeSettings.revealsDroppedVersions`.
+    package var discarded: (group: GroupID, history: VersionHistory)?
 
     package var description: String { "job" }
 }
@@ -28,7 +30,7 @@ package struct JobResult: Sendable, CustomStringConvertible {
 
 extension Effect {
     static func job(_ token: WaitToken, _ body: @escaping @Sendable () -> JobResult.Value) -> Effect {
-        .compute(Job { JobResult(token: token, value: body()) })
+        .compute(Job(run: { JobResult(token: token, value: body()) }))
     }
 }
 
@@ -55,7 +57,7 @@ extension NodeState {
 
     /// Frees a large value off the loop. No event follows.
     mutating func discard(_ value: some Sendable) {
-        deferred.append(.compute(Job { withExtendedLifetime(value) { nil } }))
+        deferred.append(.compute(Job(run: { withExtendedLifetime(value) { nil } })))
     }
 
     func isLarge(_ tree: NamespaceTree) -> Bool { tree.records.count >= settings.largeChangeRecords }

@@ -65,10 +65,15 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Calls that have a node read and verify its copies before another node frees its own.
     package static let verifiedCopies = FeatureLevel(13)
 
+    /// Calls that ask which chunks a node has, without extending their grace period.
+    package static let contentSurveys = FeatureLevel(14)
+    /// Versions that an import saves its progress in. They do not count toward a volume's retention.
+    package static let importCheckpoints = FeatureLevel(14)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(13)
+    package static let newest = FeatureLevel(14)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

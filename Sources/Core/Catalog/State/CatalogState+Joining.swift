@@ -27,12 +27,18 @@ extension CatalogState {
                 hint: "numbers are not used again: issue a certificate with a new one, and begin with an empty data directory")
         }
         guard known.name == node.name, known.region == node.region else { throw taken(node, by: known, operation) }
-        guard known.store == 0 || node.store == 0 || known.store == node.store else {
-            throw CatalogError(
-                .refused, operation, "'\(node.name)'", "\(known.id) joined with another data directory, or on another machine",
-                hint: "a node without its data joins under a new number; if \(known.id) is lost, remove it with force")
-        }
+        if let refusal = refusal(ofDirectory: node, of: known.id) { throw refusal }
         return .node(update(known, node, command))
+    }
+
+    /// Refuses a member that presents another data directory than the one it has registered.
+    package func refusal(ofDirectory node: NodeIntroduction, of id: NodeID) -> CatalogError? {
+        guard let known = nodes[id], known.state != .removed, known.name == node.name, known.region == node.region, known.store != 0,
+            node.store != 0, known.store != node.store
+        else { return nil }
+        return CatalogError(
+            .refused, "node join", "'\(node.name)'", "\(known.id) joined with another data directory, or on another machine",
+            hint: "a node without its data joins under a new number; if \(known.id) is lost, remove it with force")
     }
 
     private func taken(_ node: NodeIntroduction, by known: NodeRecord, _ operation: String) -> CatalogError {

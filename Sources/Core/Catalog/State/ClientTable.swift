@@ -158,6 +158,9 @@ package struct ClientTable: Sendable, Equatable {
         return .fresh
     }
 
+    /// Nil unless the proposal has been applied, and its result is still kept.
+    package func result(of stamp: ClientStamp) -> [UInt8]? { sessions[stamp.client]?.results[stamp.sequence] }
+
     /// Keeps the result of a proposal that was admitted as fresh.
     package mutating func record(_ stamp: ClientStamp, result: [UInt8]) {
         let isNew = sessions.update(stamp.client) { $0.results.insert(stamp.sequence, result) == nil }

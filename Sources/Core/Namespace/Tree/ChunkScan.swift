@@ -98,27 +98,3 @@ extension [ChunkReference] {
         }
     }
 }
-
-/// Counts, in portions, the files that have content in any of some chunks.
-package struct AffectedFiles: Sendable {
-    private let chunks: Set<ChunkID>
-    private var records: NamespaceTree.Records.Iterator
-    private var last: UInt64?
-    private var count = 0
-
-    package init(_ tree: NamespaceTree, chunks: Set<ChunkID>) {
-        self.chunks = chunks
-        records = tree.records.makeIterator()
-    }
-
-    /// Visits up to `limit` records. Returns the count once all are visited.
-    package mutating func advance(limit: Int) -> Int? {
-        for _ in 0..<limit {
-            guard let (key, record) = records.next() else { return count }
-            guard case .extent(_, let chunk, _) = record, key.inode != last, chunks.contains(chunk.id) else { continue }
-            last = key.inode
-            count += 1
-        }
-        return nil
-    }
-}

@@ -17,6 +17,13 @@ package struct CommitInfo: Hashable, Sendable {
     }
 }
 
+extension CommitInfo {
+    /// Marks a version that does not count toward the retention, and is dropped once it is not the latest. It needs feature level 14.
+    package static let checkpointMessage = "import in progress; no visible change"
+
+    var isCheckpoint: Bool { message == Self.checkpointMessage }
+}
+
 extension CommitInfo: XDRCodable {
     package static let authorBytes = 256
     package static let messageBytes = 4_096
@@ -96,21 +103,21 @@ package struct VersionHistory: Sendable {
     fileprivate mutating func drop(after version: VersionID) { versions.removeAll { $0.id > version } }
 
     func exceeds(count: UInt32, age: UInt64?, now: WallTime) -> Bool {
-        if versions.count > Int(count) { return true }
+        if versions.count > Int(count) || versions.count > 1 && versions[versions.count - 2].info.isCheckpoint { return true }
         guard let age, let first = versions.first else { return false }
         return Self.age(of: first, now) > age
     }
 
-    /// Drops the versions that exceed either limit, except the latest and the `pinned`.
+    /// Drops checkpoints and the versions that exceed either limit, except the latest and the `pinned`.
     mutating func prune(keeping count: UInt32, age ageKept: UInt64?, now: WallTime, pinned: [VersionID]) {
         guard exceeds(count: count, age: ageKept, now: now) else { return }
         let (kept, pinned) = (Int(count), Set(pinned))
-        let surplus = versions.count - kept
-        let last = versions.count - 1
-        var index = -1
+        var surplus = versions.count { !$0.info.isCheckpoint } - kept
+        let last = latestID
         versions.removeAll { version in
-            index += 1
-            guard index < last, index < surplus || ageKept.map({ Self.age(of: version, now) > $0 }) ?? false else {
+            let isCheckpoint = version.info.isCheckpoint
+            defer { if !isCheckpoint { surplus -= 1 } }
+            guard version.id < last, isCheckpoint || surplus > 0 || ageKept.map({ Self.age(of: version, now) > $0 }) ?? false else {
                 return false
             }
             return !pinned.contains(version.id)

@@ -117,6 +117,13 @@ extension NodeState {
         incoming.expireWaits(now: now)
     }
 
+    mutating func fail(_ failure: FileFailure, callsWhere isChosen: (OutgoingCall) -> Bool) {
+        for (id, call) in calls.pending where isChosen(call) {
+            calls.remove(id)
+            resolve(call.token, .failed(failure))
+        }
+    }
+
     mutating func peerConnected(_ peer: NodeID, into effects: inout [Effect]) {
         driveRaft(.reachable(peer), into: &effects)
         rebalancer.hastenFills(now: now)
@@ -184,7 +191,9 @@ extension NodeState {
 
     mutating func receive(_ message: Message, from: NodeID, attachment: Payload?, into effects: inout [Effect]) {
         switch message {
-        case .raft(let batch): driveRaft(.batch(from: from, batch), into: &effects)
+        case .raft(var batch):
+            if !groupHost.departing.isEmpty { batch.items.removeAll { groupHost.departing.contains($0.group) } }
+            driveRaft(.batch(from: from, batch), into: &effects)
         case .answer(let id, let answer): received(answer, to: id, from: from, attachment: attachment, into: &effects)
         case .call(let id, let call): serve(id, call, from: from, attachment: attachment, into: &effects)
         case .tellingAnswer(let id, let answer, let told):

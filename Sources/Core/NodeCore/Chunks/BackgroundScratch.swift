@@ -14,6 +14,7 @@ struct BackgroundScratch {
     /// The answer to a `ContentRequest`.
     var answer = Answer.done
     var surplus = SurplusCheck.Outcome()
+    var tally: ContentSurvey.Tally?
 
     mutating func endFetch(unavailable: [ChunkID]) { unavailableChunks = unavailable }
 

@@ -15,6 +15,8 @@ struct ChunkPusher {
     /// To be begun before the current event ends.
     var relays: [ChunkRelay] = []
     var pins = SessionPins()
+    /// The volumes whose pushes this node refuses, because they exclude its region.
+    var refused = OrderedTable<GroupID, Bool>()
 
     init(node: NodeID, region: RegionID) {
         localNode = node
@@ -54,12 +56,13 @@ struct ChunkPusher {
 
     /// Begins to copy chunks that are durable here. Returns the number of the placement.
     mutating func place(
-        _ chunks: [ChunkReference], of group: GroupID, on wanted: ChunkPlacement, _ layout: Placement.Layout, now: Instant,
-        _ requests: inout RequestScheduler, into effects: inout [Effect]
+        _ chunks: [ChunkReference], of group: GroupID, on wanted: ChunkPlacement, _ layout: Placement.Layout, countsOwnCopy: Bool,
+        now: Instant, _ requests: inout RequestScheduler, into effects: inout [Effect]
     ) -> UInt64 {
         let id = nextPlacement
         nextPlacement += 1
-        var entry = Placement(chunks: chunks, group: group, targets: wanted, layout: layout, home: region, now: now)
+        var entry = Placement(
+            chunks: chunks, group: group, targets: wanted, layout: layout, ownCopyIn: countsOwnCopy ? region : nil, now: now)
         var byNode = OrderedTable<NodeID, (region: RegionID, indices: [Int])>()
         let isRelayed = entry.relays(from: region)
         for (index, chunk) in chunks.enumerated() {
@@ -110,33 +113,35 @@ struct ChunkPusher {
     /// Sends what waits for a node: at once while little is under way, so that a commit is not held up; then
     /// all that has gathered in one, so that many small files cost few messages and few syncs there.
     private mutating func sendPushes(to node: NodeID, now: Instant, _ requests: inout RequestScheduler, into effects: inout [Effect]) {
-        while var outbox = outboxes[node], outbox.underWay < PushOutbox.limit, !outbox.waiting.isEmpty {
+        while var outbox = outboxes[node], outbox.underWay < PushOutbox.limit, outbox.hasWaiting {
             var parts: [ChunkPush] = []
             var chunks: [ChunkReference] = []
             var seen: Set<ChunkID> = []
             var bytes: UInt64 = 0
-            while let next = outbox.waiting.first {
-                guard let entry = placements[next.placement] else {
-                    _ = outbox.waiting.pop()
-                    continue
-                }
+            var earlier = exchange(&outbox.passedOver, with: [])[...]
+            while outbox.passedOver.count < PushOutbox.passedOverLimit, let next = earlier.popFirst() ?? outbox.waiting.pop() {
+                guard let entry = placements[next.placement] else { continue }
                 guard entry.scope.mayHold(next.region) else {
-                    _ = outbox.waiting.pop()
                     endPush(next, now: now, &requests)
                     continue
                 }
-                if let first = parts.first, first.isRelay != next.isRelay || first.isRelay && first.group != next.group { break }
+                // A flight names one group, by which its receiver may refuse it.
+                if let first = parts.first, first.isRelay != next.isRelay || first.group != next.group {
+                    outbox.passedOver.append(next)
+                    continue
+                }
                 let together = next.indices.reduce(bytes) { $0 + UInt64(entry.chunks[$1].length) }
                 guard parts.isEmpty || chunks.count + next.indices.count <= ChunkPush.chunkLimit && together <= ChunkPush.byteLimit else {
+                    outbox.passedOver.append(next)
                     break
                 }
-                _ = outbox.waiting.pop()
                 parts.append(next)
                 for index in next.indices where seen.insert(entry.chunks[index].id).inserted {
                     chunks.append(entry.chunks[index])
                     bytes += UInt64(entry.chunks[index].length)
                 }
             }
+            outbox.passedOver += earlier
             if !parts.isEmpty { outbox.underWay += 1 }
             outbox.bytesUnderWay += bytes
             outboxes[node] = outbox
@@ -151,8 +156,7 @@ struct ChunkPusher {
                 relays.append(ChunkRelay(token: token, node: node, group: first, chunks: chunks))
                 continue
             }
-            let isOneGroup = parts.allSatisfy { $0.group == first }
-            effects.append(.pushChunks(chunks, to: node, token, group: isOneGroup ? first : nil))
+            effects.append(.pushChunks(chunks, to: node, token, group: first))
         }
     }
 

@@ -384,7 +384,7 @@ extension VolumeSession {
     var trees: [NamespaceTree] {
         var out = [base, staged.tree, settledTree(at: WallTime(nanoseconds: 0))] + retired.map(\.value.tree) + earlier.trees
         if let pinned { out.append(pinned) }
-        if let pending { out.append(pending.tree) }
+        if let pending { out += [pending.tree] + [pending.result?.tree].compactMap { $0 } }
         for (_, handle) in handles { if let pinned = handle.pinned { out.append(pinned) } }
         var distinct: [NamespaceTree] = []
         for tree in out where !distinct.contains(where: { $0.records.isIdentical(to: tree.records) }) { distinct.append(tree) }

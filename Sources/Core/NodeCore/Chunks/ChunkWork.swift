@@ -18,6 +18,8 @@ package enum ChunkWork: Sendable {
     case retainCached([GroupID])
     /// Moves these volumes' chunks from the read cache to the store.
     case storeCached([GroupID])
+    /// Whether pushes of this volume's chunks are refused from now on. One may have been sent before the region was excluded.
+    case refusePushes(GroupID, Bool)
     /// Nobody needs the rest of this fetch any more; no event about it is needed.
     case cancelFetch(WaitToken)
     /// Tells a peer that these are in use, so that it keeps them for another grace. Nothing is answered,
@@ -48,4 +50,6 @@ package enum ChunkReport: Sendable {
     case storeFailed(String)
     /// An operator requests a round now. Its result appears in `NodeState.lastCollection`.
     case collect(CollectionRequest)
+    /// An operator requests a survey. Its result appears in `NodeState.contentFindings`.
+    case survey(GroupID)
 }

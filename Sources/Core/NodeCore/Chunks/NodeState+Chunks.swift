@@ -18,10 +18,19 @@ extension NodeState {
     mutating func place(_ chunks: [ChunkReference], of group: GroupID, into effects: inout [Effect]) -> UInt64? {
         guard !chunks.isEmpty, let wanted = placement(of: group) else { return nil }
         upkeep.touches.record(chunks, for: group, now: now)
-        return pusher.place(chunks, of: group, on: wanted, layout(of: group), now: now, &requests, into: &effects)
+        let counts = countsOwnCopy(of: group, wanted)
+        return pusher.place(chunks, of: group, on: wanted, layout(of: group), countsOwnCopy: counts, now: now, &requests, into: &effects)
     }
 
-    private func layout(of group: GroupID) -> Placement.Layout {
+    /// The writer's copy does not count toward durability if it is about to be freed: in an on-demand region, on a node that is leaving a
+    /// network file system, or on a draining node whose region has others.
+    private func countsOwnCopy(of group: GroupID, _ wanted: ChunkPlacement) -> Bool {
+        guard wanted.purpose != .nfs else { return withRecord(of: group) { $0.plan.isVoter(settings.id) } ?? false }
+        let isLeaving = directory.with(settings.id) { $0.state != .active } == true && wanted.copies(in: settings.region) > 0
+        return wanted.scope.stores(settings.region) && !isLeaving
+    }
+
+    func layout(of group: GroupID) -> Placement.Layout {
         Placement.Layout(plan: withRecord(of: group) { $0.planRevision } ?? 0, nodes: catalog.nodesRevision)
     }
 

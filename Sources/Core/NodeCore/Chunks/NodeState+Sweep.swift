@@ -43,6 +43,7 @@ extension NodeState {
             upkeep.noteMissing()
             hastenUpkeep()
         case .storeFailed(let reason): effects.append(.publish(.fault(reason)))
+        case .survey(let group): requestSurvey(of: group, into: &effects)
         case .collect(let request):
             var horizon: Instant?
             if let idle = request.idle { horizon = now - idle }

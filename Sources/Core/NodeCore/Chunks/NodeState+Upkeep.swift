@@ -16,6 +16,7 @@ extension NodeState {
         vouchForSessions(into: &effects)
         purgeDeleted(into: &effects)
         beginAdoptions(into: &effects)
+        scheduleSurveys(into: &effects)
         if upkeep.due == nil, knowsCatalog { upkeep.scheduleFirstRound(at: now + settings.upkeep.firstRound) }
         beginRoundIfDue(into: &effects)
     }
@@ -141,6 +142,7 @@ extension NodeState {
         repair(into: &effects)
         continuePinning(into: &effects)
         continueFills(into: &effects)
+        continueSurveys(into: &effects)
         let isBusy = upkeep.phase == .scanning || upkeep.phase == .sweeping || upkeep.repairs.hasWaiting
         if isBusy { upkeep.armTimer(now: now, into: &effects) }
     }

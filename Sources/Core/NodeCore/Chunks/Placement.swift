@@ -31,14 +31,13 @@ struct Placement {
     var waiting: [WaitToken] = []
     let started: Instant
 
-    init(chunks: [ChunkReference], group: GroupID, targets: ChunkPlacement, layout: Layout, home: RegionID, now: Instant) {
+    init(chunks: [ChunkReference], group: GroupID, targets: ChunkPlacement, layout: Layout, ownCopyIn home: RegionID?, now: Instant) {
         self.chunks = chunks
         self.group = group
         self.targets = targets
         self.layout = layout
         scope = targets.scope
-        // The writer's copy does not count in an on-demand region.
-        let own = scope.stores(home) ? [home] : []
+        let own = home.map { [$0] } ?? []
         copies = chunks.map { _ in own }
         unsatisfied = chunks.count
         pushesLeft = 0
@@ -152,11 +151,16 @@ struct ChunkRelay {
 struct PushOutbox {
     /// Pushes under way to one node.
     static let limit = 8
+    static let passedOverLimit = 256
 
     /// What does not fit is tried again after a second.
     var waiting = BoundedQueue<ChunkPush>(capacity: 65_536)
+    /// Taken from `waiting`, and left for the next flight.
+    var passedOver: [ChunkPush] = []
     var underWay = 0
     var bytesUnderWay: UInt64 = 0
+
+    var hasWaiting: Bool { !passedOver.isEmpty || !waiting.isEmpty }
 }
 
 /// Pushes that travel together.

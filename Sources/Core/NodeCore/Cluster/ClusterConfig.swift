@@ -56,6 +56,8 @@ package struct NodeSettings: Sendable {
     package var secret = Digest.zero
     /// For tests only.
     package var mutant: NodeMutant?
+    /// For the simulator, whose checker must see every version.
+    package var revealsDroppedVersions = false
     package init(id: NodeID, region: RegionID) {
         self.id = id
         self.region = region
@@ -96,4 +98,6 @@ package enum NodeMutant: Hashable, Sendable {
     case plansIgnoreRegions
     /// A node deletes the chunks of volumes without a replica on it.
     case remoteReferencesIgnored
+    /// A survey ignores the chunks that no node has.
+    case lossesUnreported
 }

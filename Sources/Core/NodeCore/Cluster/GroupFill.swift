@@ -8,7 +8,6 @@ struct GroupFill {
     static let portionsPerTurn = 4
     private static let requestSize = 64
     private static let requestLimit = 4
-    private static let lackingLimit = 65_536
 
     /// The revisions of the plan and of the node table that the round is for.
     let plan: UInt64
@@ -24,10 +23,6 @@ struct GroupFill {
     private var hasFailed = false
     private var retryAt: Instant?
     private var failedRounds = 0
-    /// The number of lacking chunks at the last report of a loss.
-    private var reportedLosses = 0
-    /// The count of files for the next report of a loss, while it runs.
-    private var loss: AffectedFiles?
     /// When the catalog was last notified of the group's state.
     private var reportedAt: Instant?
 
@@ -38,17 +33,19 @@ struct GroupFill {
         guard let old else { return }
         // Requests of the old round still end. Counting them with this one does no harm.
         requestsInFlight = old.requestsInFlight
-        if old.plan == plan, old.nodes == nodes { (failedRounds, reportedLosses) = (old.failedRounds, old.reportedLosses) }
+        if old.plan == plan, old.nodes == nodes { failedRounds = old.failedRounds }
     }
 
     private var isOver: Bool { scan == nil && queued.isEmpty && requestsInFlight == 0 }
-    var isDone: Bool { isOver && !hasFailed }
+    var isDone: Bool { isOver && !hasFailed && lacking.isEmpty }
+    /// Whether every chunk but the lacking ones is in its place.
+    var lacksOnly: Bool { isOver && !hasFailed && !lacking.isEmpty }
     var hasQueued: Bool { !queued.isEmpty }
     var mayRequest: Bool { requestsInFlight < Self.requestLimit }
     var isScanning: Bool { scan != nil }
     /// Whether it has work that waits for no request.
-    var needsTurn: Bool { isScanning && mayRequest || loss != nil }
-    func isRetryDue(now: Instant) -> Bool { hasFailed && isOver && loss == nil && retryAt.map { $0 <= now } ?? true }
+    var needsTurn: Bool { isScanning && mayRequest }
+    func isRetryDue(now: Instant) -> Bool { isOver && !isDone && retryAt.map { $0 <= now } ?? true }
 
     /// The next chunks that the file system references; nil at the end.
     mutating func scanNext() -> [ChunkReference]? {
@@ -84,13 +81,18 @@ struct GroupFill {
 
     mutating func endRequest(hasFailed: Bool, lacking chunks: [ChunkID]) {
         if requestsInFlight > 0 { requestsInFlight -= 1 }
-        if hasFailed || !chunks.isEmpty { self.hasFailed = true }
-        for chunk in chunks where lacking.count < Self.lackingLimit { lacking.insert(chunk) }
+        if hasFailed || lacking.count + chunks.count > ContentSurvey.lackingLimit {
+            self.hasFailed = true
+        } else {
+            lacking.formUnion(chunks)
+        }
     }
+
+    mutating func acceptLosses() { lacking = [] }
 
     /// Returns true if the round has just ended with a failure. The next follows after 5 s, doubled each time up to 5 minutes.
     mutating func scheduleRetry(now: Instant) -> Bool {
-        guard hasFailed, isOver, retryAt == nil else { return false }
+        guard isOver, !isDone, retryAt == nil else { return false }
         let pause: Duration = .seconds(5) * (1 << min(failedRounds, 6))
         retryAt = now + min(pause, .seconds(300))
         failedRounds += 1
@@ -102,20 +104,6 @@ struct GroupFill {
         guard let time = retryAt else { return }
         retryAt = min(time, now + .seconds(5))
         failedRounds = 0
-    }
-
-    /// Begins to count the affected files if more chunks are lacking than at the last report.
-    mutating func beginCountingLoss(in tree: NamespaceTree) {
-        guard lacking.count > reportedLosses else { return }
-        reportedLosses = lacking.count
-        loss = AffectedFiles(tree, chunks: lacking)
-    }
-
-    /// Counts for one turn. Returns the number of files, once, when the count is complete.
-    mutating func continueCountingLoss() -> Int? {
-        guard let files = loss?.advance(limit: Self.scanSize * Self.portionsPerTurn) else { return nil }
-        loss = nil
-        return files
     }
 
     /// Returns true at most once in 3 s.

@@ -5,6 +5,8 @@ import Primitives
 struct JoinState {
     /// Set until the cluster has admitted this node.
     private(set) var isJoining = false
+    /// A member of the cluster has refused this node, which therefore must not found another one.
+    var isRefused = false
     /// The number of join attempts so far. It selects the next seed.
     private var attempts = 0
     private var isAwaitingSeed = false
@@ -36,6 +38,9 @@ struct JoinState {
     }
 
     mutating func endRequest() { isAwaitingSeed = false }
+
+    /// Whether nodes that know an existing cluster have had time to answer.
+    var hasAskedRepeatedly: Bool { attempts >= 3 }
 
     /// Founders start at slightly different times, so their first attempts are expected to fail.
     var isPastFoundingGrace: Bool { attempts > 5 }

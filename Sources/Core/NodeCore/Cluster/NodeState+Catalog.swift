@@ -220,15 +220,14 @@ extension NodeState {
             keepLastCopies(into: &effects)
         }
         if isWhole || touches.hasNodes || !touches.groups.isEmpty { wakeOutdatedPlacements() }
-        let postponed = groupHost.takePostponedRemovals()
         if isWhole {
             for (_, record) in state.filesystems { follow(record, into: &effects) }
             // A group of which the catalog has not spoken is kept: after a restart the end of the catalog's log is
             // applied only when a leader is known. A group goes when the catalog says that it is deleted.
             removeDeletedGroups(among: groups.keys, state, into: &effects)
             endSessionsOfDeleted(state)
-        } else if !touches.groups.isEmpty || !postponed.isEmpty {
-            let touched = Set(touches.groups + postponed).sorted()
+        } else if !touches.groups.isEmpty {
+            let touched = Set(touches.groups).sorted()
             // In the order of a whole walk, so that what is known does not depend on how it was learnt.
             let records = touched.compactMap { state.filesystem(of: $0) }.sorted { $0.id < $1.id }
             for record in records { follow(record, into: &effects) }
@@ -239,7 +238,7 @@ extension NodeState {
     }
 
     /// Starts, removes or steers this node's replica of one file system.
-    private mutating func follow(_ record: FilesystemRecord, into effects: inout [Effect]) {
+    mutating func follow(_ record: FilesystemRecord, into effects: inout [Effect]) {
         // A halted replica has left Raft, and must not be started again.
         let running = raft.contains(record.group) || halt(of: record.group) != nil
         let planned = record.isActive && record.plan.contains(settings.id)
@@ -248,15 +247,13 @@ extension NodeState {
         let leaving = record.isActive && !record.isSettled && (running || groupHost.hasRestored(record.group))
         if planned || leaving, !running, !isUnbound || groupHost.hasRestored(record.group) { startGroup(record, into: &effects) }
         // One that was found on the disk and never began goes too: nobody would hear of it otherwise.
-        if !planned && !leaving && (running || groups.contains(record.group)) {
-            if mayRemove(record) {
-                _ = groupHost.takeRestored(record.group)
-                removeGroup(record.group, into: &effects)
-            } else {
-                groupHost.postponeRemoval(of: record.group)
-            }
+        if planned || leaving {
+            groupHost.endDeparture(record.group)
+        } else if running || groups.contains(record.group), !record.isActive || groupHost.depart(record.group) {
+            _ = groupHost.takeRestored(record.group)
+            removeGroup(record.group, into: &effects)
         }
-        if !record.policy.scope.stored.isEmpty { followScope(record, into: &effects) }
+        followScope(record, into: &effects)
         if running { followPlan(record, into: &effects) }
     }
 
@@ -278,6 +275,7 @@ extension NodeState {
         planMoves(into: &effects)
         // A halted catalog has outdated plans, which must not change any group's membership.
         if halt(of: .catalog) == nil { reconcileGroups(into: &effects) }
+        beginCatalogCheck(into: &effects)
         expireIdleSessions(into: &effects)
         renewLocks(into: &effects)
         expireLeases(into: &effects)

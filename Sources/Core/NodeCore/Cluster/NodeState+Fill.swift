@@ -20,6 +20,7 @@ extension NodeState {
         // After a change of regions, a second round covers the commits that were made until the replicas had moved.
         let isRecheck = state.with(id) { $0.policy.scope.isChanging && $0.isSettled } ?? false
         let recheck = isRecheck ? (groups[id]?.applied ?? 0, raft.status(id)?.lastIndex ?? 0) : nil
+        acceptLosses(of: id)
         guard rebalancer.continueFill(id, plan: revision, nodes: state.nodesRevision, recheck: recheck, files.namespace, now: now)
         else { return true }
         advanceFill(id, into: &effects)
@@ -48,8 +49,7 @@ extension NodeState {
                 state.queue(chunk, for: living.map(\.node))
             }
         }
-        if state.scheduleRetry(now: now), let tree = liveTree(of: id) { state.beginCountingLoss(in: tree) }
-        if let files = state.continueCountingLoss() { tellOfLost(id, chunks: state.lacking.count, files: files, into: &effects) }
+        if state.scheduleRetry(now: now), !state.lacking.isEmpty { requestSurvey(of: id, into: &effects) }
         if state.needsTurn { upkeep.armTimer(now: now, into: &effects) }
         rebalancer.store(state, of: id)
     }
@@ -59,11 +59,10 @@ extension NodeState {
         for id in rebalancer.fills.keys(where: { $0.needsTurn }) { advanceFill(id, into: &effects) }
     }
 
-    /// Content that is nowhere is told of once, and again where it has become more.
-    private func tellOfLost(_ id: GroupID, chunks: Int, files: Int, into effects: inout [Effect]) {
-        guard let filesystem = groups[id]?.machine.filesystem else { return }
-        let name = catalog.filesystem(of: id)?.label ?? "group \(id)"
-        effects.append(.publish(.contentLost(filesystem, name: name, chunks: chunks, files: files)))
+    /// A move cannot harm chunks that are lost, so they do not hold it up. A failed fetch does not show that they are: a survey must.
+    private mutating func acceptLosses(of id: GroupID) {
+        guard let fill = rebalancer.fills[id], fill.lacksOnly, let found = contentFindings(of: id) else { return }
+        if found.health.state == .lost, fill.lacking.isSubset(of: found.lacking) { rebalancer.acceptLosses(of: id) }
     }
 
     /// How a fill has `node` fetch its share.
@@ -87,14 +86,11 @@ extension NodeState {
 
     /// A node that is gone brings nothing: the round goes on without waiting for it.
     mutating func failBrings(to node: NodeID) {
-        for (id, call) in calls.pending where call.fixed == node {
+        fail(FileFailure(.unavailable, operation: "copy", object: "chunks to \(node)", cause: "the node is gone")) { call in
             switch call.body {
-            case .bring, .content: break
-            default: continue
+            case .bring, .content: call.fixed == node
+            default: false
             }
-            calls.remove(id)
-            let failure = FileFailure(.unavailable, operation: "copy", object: "chunks to \(node)", cause: "the node is gone")
-            resolve(call.token, .failed(failure))
         }
     }
 

@@ -23,12 +23,11 @@ extension NodeState {
         return min(voters.count(where: { $0 != settings.id }), voters.count - Quorum.majority(of: voters.count) + 1)
     }
 
-    /// Asks the first voters, and one seed more: a joiner may know the cluster when founders do not.
+    /// Asks the other founders, and one seed more: a joiner may know the cluster when founders do not.
     mutating func askFounders(into effects: inout [Effect]) {
         guard let introduction = settings.introduction, admission.isJoining else { return }
         var asked: [Endpoint] = []
-        for voter in firstVoters where voter != settings.id {
-            let founder = cluster.founders[Int(voter.rawValue) - 1]
+        for (position, founder) in cluster.founders.enumerated() where NodeID(UInt64(position) + 1) != settings.id {
             guard let peer = founder.endpoints.first(where: { $0.key == "peer" }) else { continue }
             asked.append(Endpoint(host: peer.host, port: peer.port))
         }
@@ -55,9 +54,12 @@ extension NodeState {
     }
 
     mutating func beginIfFounded(into effects: inout [Effect]) {
-        guard admission.isJoining, !cluster.founders.isEmpty else { return }
-        let heard = firstVoters.count { $0 != settings.id && admission.store(ofNewFounder: $0) != nil }
-        if heard >= foundersWanted { joined(into: &effects) }
+        guard admission.isJoining, !admission.isRefused, !cluster.founders.isEmpty else { return }
+        func isNew(_ node: NodeID) -> Bool { node != settings.id && admission.store(ofNewFounder: node) != nil }
+        guard firstVoters.count(where: isNew) >= foundersWanted else { return }
+        // All first voters may have lost their disks, while another founder still has the cluster.
+        let areAllNew = (1...UInt64(cluster.founders.count)).count { isNew(NodeID($0)) } == cluster.founders.count - 1
+        if areAllNew || admission.hasAskedRepeatedly || !firstVoters.contains(settings.id) { joined(into: &effects) }
     }
 
     /// What a node that has begun, and knows no cluster yet, tells one that asks. Whom it knew as new when it

@@ -25,7 +25,8 @@ extension NodeState {
         switch event {
         case .joinReply(let reply): joinAnswered(reply, into: &effects)
         case .timer(.housekeeping, _):
-            askToJoin(into: &effects)
+            beginIfFounded(into: &effects)
+            if admission.isJoining { askToJoin(into: &effects) }
             effects.append(.startTimer(.housekeeping, generation: 0, at: now + .seconds(1)))
         case .leave: effects.append(.publish(.left))
         case .handOver: effects.append(.publish(.handedOver))
@@ -49,6 +50,7 @@ extension NodeState {
             admission.noteNewFounder(node, store: store)
             beginIfFounded(into: &effects)
         case .refused(let why):
+            admission.isRefused = true
             // Several may say so; it is one line.
             guard admission.shouldReport(why) else { return }
             effects.append(.publish(.fault(why)))
@@ -80,6 +82,11 @@ extension NodeState {
         }
         guard knowsCluster else {
             effects.append(.answerJoin(token, replyBeforeTheCluster(request)))
+            return
+        }
+        // Needs no leader: a node's directory never changes once it is registered.
+        if let refusal = catalog.refusal(ofDirectory: request.introduction, of: request.node) {
+            effects.append(.answerJoin(token, .refused("\(refusal)")))
             return
         }
         if request.isNew, isRegistered(request) {

@@ -77,20 +77,27 @@ extension NodeState {
         var policy = policy
         if settings.mutant == .plansIgnoreRegions { policy.scope = .everywhere }
         func isBad(_ node: NodeID) -> Bool { lost.contains(node) || state.nodes[node]?.state != .active }
-        let bad = plan.voters.map(\.node).filter(isBad)
+        // A recovery can leave the votes in regions that are not to store the volume.
+        let misplaced = plan.voters.filter { !policy.scope.stores($0.region) }.map(\.node)
+        let bad = plan.voters.map(\.node).filter { isBad($0) || misplaced.contains($0) }
         // The catalog's learners are all nodes, whatever their state.
         let badLearners = group == .catalog ? [] : plan.learners.map(\.node).filter(isBad)
         guard isSettled || !bad.isEmpty || !badLearners.isEmpty else { return nil }
         // Voters that nobody can stand in for are kept, as few as possible: a group never gets fewer voters,
         // or voters in fewer regions, because nodes are lost or drain. Those that were removed or replaced are gone.
-        let keepable = bad.filter { state.nodes[$0].map { $0.state != .removed && !Self.isReplaced($0, table, state) } ?? false }
+        let keepable = bad.filter { node in
+            !misplaced.contains(node) && state.nodes[node].map { $0.state != .removed && !Self.isReplaced($0, table, state) } ?? false
+        }
+        // The home moves once its last node is removed. A network file system has nowhere to go.
+        let homes = plan.purpose == .nfs ? [] : table.regions.filter(policy.scope.stores)
+        let home = homes.contains(plan.home) ? plan.home : plan.voterRegions.first(where: homes.contains) ?? homes.first ?? plan.home
         for staying in Self.choices(of: keepable) {
             let avoided = lost.filter { !staying.contains($0) }
             let planner = ReplicaPlanner(
                 group: group, purpose: plan.purpose, policy: policy,
                 table: table.accepting(staying, trusting: plan.replicas.map(\.node).filter { !lost.contains($0) }), keeping: plan,
                 avoiding: avoided, writers: writers)
-            guard var next = try? planner.plan(home: plan.home) else { continue }
+            guard var next = try? planner.plan(home: home) else { continue }
             next = group == .catalog ? next.learning(all: table) : next.keepingLost(avoided, of: plan, table)
             guard isSafe(next, instead: plan, without: bad.filter { !keepable.contains($0) }) else { continue }
             return next == plan ? nil : next
@@ -115,7 +122,9 @@ extension NodeState {
     private func isSafe(_ next: ReplicaPlan, instead old: ReplicaPlan, without gone: [NodeID]) -> Bool {
         let left = old.voters.filter { !gone.contains($0.node) }
         let regions = ReplicaPlan(purpose: old.purpose, home: old.home, voters: left, learners: []).voterRegions
-        return next.voters.count >= left.count && next.voterRegions.count >= regions.count && !next.voters.isEmpty
+        // No plan has four voters, and three tolerate as many failures.
+        func needed(_ count: Int) -> Int { count == 4 ? 3 : count }
+        return next.voters.count >= needed(left.count) && next.voterRegions.count >= needed(regions.count) && !next.voters.isEmpty
     }
 }
 

@@ -18,9 +18,13 @@ extension NodeState {
 
     func outage(of record: FilesystemRecord) -> Outage? {
         guard record.isActive else { return nil }
-        return outage(of: record.group, planned: record.plan.voters.map(\.node), isSettled: record.isSettled, record.id) {
-            label(record.id) + (record.environment == .main ? "" : " in \(record.environment)")
-        }
+        // A plan that has never been reached is the first one, which the group began with.
+        let isSettled = record.isSettled || record.settledPlan == 0
+        return outage(of: record.group, planned: record.plan.voters.map(\.node), isSettled: isSettled, record.id) { subject(of: record) }
+    }
+
+    func subject(of record: FilesystemRecord) -> String {
+        label(record.id) + (record.environment == .main ? "" : " in \(record.environment)")
     }
 
     /// The replica's own configuration counts only during a move: at other times the plan is at least as recent.
@@ -35,7 +39,8 @@ extension NodeState {
         let voters = isSettled || configured.isEmpty ? planned : configured
         let down = voters.filter { !swim.isPresent($0) }
         let removed = down.filter { directory[$0]?.state == .removed }
-        if !removed.isEmpty, 2 * removed.count >= voters.count { return outage(.lost, removed) }
+        // During a move the planned voters are not yet those that count.
+        if !removed.isEmpty, 2 * removed.count >= voters.count, isSettled || !configured.isEmpty { return outage(.lost, removed) }
         if !down.isEmpty, 2 * down.count >= voters.count { return outage(.waiting, down.filter { !removed.contains($0) }) }
         guard let replica, replica.leader.map({ swim.isPresent($0) }) != true else { return nil }
         return outage(configured.isEmpty ? .waiting : .election, [])
@@ -49,7 +54,7 @@ extension NodeState {
         return Outage(group: .catalog, filesystem: nil, subject: "the catalog", state: state, nodes: missing.map { nodeName($0) })
     }
 
-    private func nodeName(_ node: NodeID) -> String {
+    func nodeName(_ node: NodeID) -> String {
         if let record = directory[node] { return record.name }
         let position = Int(clamping: node.rawValue) - 1
         return cluster.founders.indices.contains(position) ? cluster.founders[position].name : node.description

@@ -1,5 +1,6 @@
 import Catalog
 import Consensus
+import FileAPI
 import Membership
 import Primitives
 
@@ -89,7 +90,7 @@ extension NodeState {
         if !leaving.isEmpty { return change(id, voters: voters, learners: learners, into: &effects) }
         // Content may take long to arrive, and must not hold up the next move where a node is lost meanwhile.
         let isKnown = id != .catalog && state.filesystem(of: id)?.isSettled ?? false
-        let isVerified = isFilled && (isKnown || !changesRegions)
+        let isVerified = isFilled && (!changesRegions || isKnown && plan.regions.allSatisfy(scope(of: id).admits))
         if isFilled || !isKnown { settle(id, revision, nodes: isVerified ? rebalancer.fills[id]?.nodes ?? 0 : 0, state, into: &effects) }
     }
 
@@ -98,6 +99,7 @@ extension NodeState {
     }
 
     private mutating func change(_ id: GroupID, voters: [NodeID], learners: [NodeID], into effects: inout [Effect]) {
+        guard id == .catalog || groupHost.catalogChecks.hasPassed(groups.with(id) { $0.catalogCheck } ?? 0) else { return }
         drive(id, .changeMembership(RaftConfiguration(voters: voters, learners: learners)), into: &effects)
     }
 
@@ -152,12 +154,6 @@ extension NodeState {
         return RaftConfiguration(voters: record.foundingPlan.voters.map(\.node), learners: record.foundingPlan.learners.map(\.node))
     }
 
-    /// The end of the catalog's log is applied only when a leader is known: before that, what it says of a
-    /// replica that is here may be long past.
-    func mayRemove(_ record: FilesystemRecord) -> Bool {
-        !record.isActive || groupHost.catalogWasKnown || settings.introduction == nil && knowsCatalog
-    }
-
     /// Leaders are wanted where most is written, else in the home region, on nodes that stay.
     mutating func followPlan(_ record: FilesystemRecord, into effects: inout [Effect]) {
         let isCurrent = groups.with(record.group) {
@@ -165,6 +161,11 @@ extension NodeState {
         }
         guard isCurrent == false else { return }
         _ = groups.update(record.group) { $0.preference = (record.planRevision, record.leaderRegion) }
+        // A commit may wait for a replica that will never get it.
+        fail(.notEverywhere(record.id)) { call in
+            guard case .awaitApplied = call.body, let node = call.fixed else { return false }
+            return call.group == record.group && !record.plan.contains(node)
+        }
         func voters(in region: RegionID) -> [NodeID] { record.plan.voters.filter { $0.region == region }.map(\.node) }
         let wanted = voters(in: record.leaderRegion)
         let preferred = wanted.isEmpty ? voters(in: record.region) : wanted

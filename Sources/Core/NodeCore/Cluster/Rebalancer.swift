@@ -6,6 +6,7 @@ import Primitives
 struct Rebalancer {
     var mover = Mover()
     var budget = MoveBudget()
+    var surveys = ContentSurveys()
     /// The groups led here whose chunks are being copied.
     private(set) var fills = OrderedTable<GroupID, GroupFill>()
     /// The volumes led here that were written recently.
@@ -44,6 +45,8 @@ struct Rebalancer {
     mutating func endFillRequest(_ id: GroupID, hasFailed: Bool, lacking: [ChunkID]) {
         _ = fills.update(id) { $0.endRequest(hasFailed: hasFailed, lacking: lacking) }
     }
+
+    mutating func acceptLosses(of id: GroupID) { _ = fills.update(id) { $0.acceptLosses() } }
 
     /// Call when a node has returned: it may have chunks that were lacking.
     mutating func hastenFills(now: Instant) { for id in fills.keys { _ = fills.update(id) { $0.hasten(now: now) } } }

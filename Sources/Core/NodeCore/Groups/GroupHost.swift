@@ -8,8 +8,9 @@ struct GroupHost {
     private var restored = OrderedTable<GroupID, RaftRestored>()
     /// The groups whose plan had changed before the node stopped, according to the catalog's log.
     private var replanned: Set<GroupID> = []
-    /// Replicas that the plan no longer names, but that must stay until the catalog is known. Rechecked with each change of it.
-    private var retained: [GroupID] = []
+    /// Replicas that the plan no longer names, each with the check of the catalog that it waits for. They receive nothing from their group.
+    private(set) var departing = OrderedTable<GroupID, UInt64>()
+    var catalogChecks = CatalogChecks()
     /// Groups led here with timed proposals that the local log has not synced.
     private var unsynced: [GroupID] = []
     /// The catalog has been current here at some time since the start.
@@ -37,12 +38,15 @@ struct GroupHost {
     mutating func takeRestored(_ id: GroupID) -> RaftRestored? { restored.remove(id) }
 
     mutating func noteCatalogKnown() { catalogWasKnown = true }
-    mutating func postponeRemoval(of id: GroupID) { retained.append(id) }
 
-    mutating func takePostponedRemovals() -> [GroupID] {
-        defer { retained = [] }
-        return retained
+    /// Cuts a replica off from its group. Returns true once it may be deleted.
+    mutating func depart(_ id: GroupID) -> Bool {
+        let check = departing[id] ?? catalogChecks.next
+        departing[id] = check
+        return catalogChecks.hasPassed(check)
     }
+
+    mutating func endDeparture(_ id: GroupID) { if !departing.isEmpty { departing[id] = nil } }
 
     mutating func awaitSync(of id: GroupID) { unsynced.append(id) }
 

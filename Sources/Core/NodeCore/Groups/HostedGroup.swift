@@ -44,6 +44,8 @@ struct HostedGroup {
     var halt: GroupHalt?
     /// At the leader: no entry after this index stages a part of an upload.
     var uploadPartsThrough: UInt64 = 0
+    /// At the leader: the check of the catalog that a change of the membership waits for.
+    var catalogCheck: UInt64 = 0
     /// At the catalog's leader: the time since each running app's last heartbeat.
     var appLeases = LeaseAges<AppID>()
     /// At a file system's leader: the time since each owner of open-file holds was last used.

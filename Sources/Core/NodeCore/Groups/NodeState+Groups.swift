@@ -85,6 +85,8 @@ extension NodeState {
         }
         for wait in group.appliedWaits { resolve(wait.token, .failed(isDeleted ? gone(group) : moved(group))) }
         rebalancer.endFill(id)
+        rebalancer.surveys.forget(id)
+        groupHost.endDeparture(id)
         effects.append(.removeGroup(id))
         effects.append(.publish(.groupRemoved(id)))
     }
@@ -220,8 +222,9 @@ extension NodeState {
 
     private mutating func gainedLeadership(_ id: GroupID, into effects: inout [Effect]) {
         leaseHolders(of: id)
-        let last = raft.lastIndex(of: id) ?? 0
+        let (last, check) = (raft.lastIndex(of: id) ?? 0, groupHost.catalogChecks.next)
         _ = groups.update(id) { group in
+            group.catalogCheck = check
             group.uploadPartsThrough = last
             // Renewals went to the previous leader, so every lease starts in full.
             group.appLeases = LeaseAges()
@@ -259,7 +262,10 @@ extension NodeState {
             let census = server.openFiles.hasAny(in: id) ? groups.with(id) { $0.machine.files?.namespace.census } ?? nil : nil
             let history = volumeHistory(of: id)
             guard let outcome = groups.update(id, { $0.apply(entry, adopting: &adopted) }) else { return }
-            if let history { discardDroppedVersions(of: id, before: history) }
+            if let history {
+                discardDroppedVersions(of: id, before: history)
+                saveResultOfPendingCommit(in: id, after: history.latest.id)
+            }
             if let census, case .success = outcome, let state = groups.with(id, { $0.machine.files?.namespace }) ?? nil {
                 server.openFiles.keepRemoved(in: id, before: census, after: state)
             }
@@ -380,6 +386,7 @@ extension NodeState {
             }
         case .snapshotReceived(let id, let metadata, let machine):
             guard let applied = groups.with(id, { $0.applied }), metadata.index > applied, halt(of: id) == nil else { return }
+            guard !groupHost.departing.contains(id) else { return discard(machine) }
             if let pending = groupHost.applying[id], metadata.index <= pending.lastIndex {
                 // Raft has handed these entries over already, so it only acknowledges the snapshot.
                 discard(machine)

@@ -114,6 +114,7 @@ extension NodeState {
                 $0.applied = entry.index
                 $0.snapshots.noteApplied(bytes: entry.payload.count)
             }
+            if let earlier = before.value.files?.namespace.version { saveResultOfPendingCommit(in: id, after: earlier) }
             discard(before)
         }
         guard conclude(entry, of: id, applied.outcome, into: &effects) else { return }
@@ -153,6 +154,7 @@ extension NodeState {
         guard let after = volumeHistory(of: id) else { return }
         let added = Int(clamping: after.latest.id.rawValue - min(after.latest.id, before.latest.id).rawValue)
         let dropped = before.versions.count + added - after.versions.count
+        if dropped > 0, settings.revealsDroppedVersions { deferred.append(.compute(Job(run: { nil }, discarded: (id, before)))) }
         if dropped > 0, before.versions.prefix(dropped).contains(where: { isLarge($0.tree) }) { discard(before) }
     }
 }

@@ -11,6 +11,8 @@ struct CompoundScratch {
     private var read: (number: Int, content: ReadContent)?
     /// The placement of the stored chunks: empty if no copies are needed, nil before it has begun.
     private(set) var placements: [UInt64]?
+    /// Enough nodes have the stored chunks, so the change may be proposed.
+    private(set) var isPlaced = false
     /// No delegation conflicts with the compound, so it may begin.
     private(set) var isClearOfDelegations = false
     /// Raft refused a proposal. The compound is executed again, here or by the next leader.
@@ -34,6 +36,7 @@ struct CompoundScratch {
     mutating func keep(_ read: PackedRead) { packedRead = read }
 
     mutating func beginPlacements(_ ids: [UInt64]) { placements = ids }
+    mutating func notePlaced() { isPlaced = true }
     mutating func noteClearOfDelegations() { isClearOfDelegations = true }
     mutating func noteRefusedByRaft() { isRefusedByRaft = true }
 }

@@ -53,12 +53,27 @@ extension NodeState {
                 }
                 // A check before the proposal can fail because an earlier leader has applied this very change.
                 let recorded = number == count - 1 ? session.mark.flatMap { try? receipt(for: $0, from: session.logged, session) } : nil
-                result = recorded ?? .failed(failure)
+                result = recorded ?? recordedResult(of: compound.requests[number], number, session, progress) ?? .failed(failure)
             }
             noteUse(compound.requests[number], result, in: group)
             progress.compound.append(result)
             if case .failed = result { return }
         }
+    }
+
+    /// What the log has recorded under the compound's stamp, if this request is the change that uses the stamp.
+    private func recordedResult(of request: FileRequest, _ number: Int, _ session: ServedSession, _ progress: RequestProgress)
+        -> FileResult?
+    {
+        switch request {
+        case .commit, .replace, .make, .copyRange, .allocate: break
+        default: return nil
+        }
+        guard let stamp = session.stamp, !(0..<number).contains(where: { progress.hasBegun(Step(.propose, $0)) }),
+            let bytes = groups.with(session.group, { $0.machine.files?.clients.result(of: stamp) }) ?? nil,
+            let result = try? FilesResult(xdr: bytes)
+        else { return nil }
+        return try? reply(for: result, session)
     }
 
     private mutating func serve(
@@ -259,7 +274,8 @@ extension NodeState {
     mutating func placeServed(
         _ extents: [Extent], _ object: String, _ session: ServedSession, _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) {
-        if progress.compound.placements == nil {
+        guard !progress.compound.isPlaced else { return }
+        if progress.compound.placements == nil || areOutdated(progress.compound.placements) {
             var seen: Set<ChunkID> = []
             let chunks = extents.map(\.chunk).filter { seen.insert($0.id).inserted }
             progress.compound.beginPlacements(self.place(chunks, of: session.group, into: &effects).map { [$0] } ?? [])
@@ -272,6 +288,7 @@ extension NodeState {
                     .unavailable, operation: "commit", object: object, cause: "too few nodes of the primary region hold the content",
                     hint: "write the file again when more nodes are up"))
         }
+        progress.compound.notePlaced()
     }
 
     /// One change of the tree: proposed under the compound's stamp, answered when applied here.

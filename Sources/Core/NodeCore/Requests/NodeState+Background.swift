@@ -58,6 +58,9 @@ extension NodeState {
             _ = try step(Step(.call), &progress) { state, token in
                 state.call(scan.group, .content(request), fixed: scan.replica, token: token)
             }
+        case .survey(let group, _, let chunks): try countCopies(chunks, of: group, &progress)
+        case .checkCatalog:
+            try waitApplied(.catalog, try patientReadIndex(.catalog, &progress, into: &effects), Step(.applied), &progress)
         case .readAhead(let group, let chunks): try performReadahead(group, chunks, &progress)
         }
     }
@@ -94,6 +97,8 @@ extension NodeState {
             pusher.pushed(relay.token, ok: isStored, now: now, &requests, into: &effects)
         case .checkSurplus(let check): endSurplusCheck(check, failure == nil ? progress.background.surplus : nil, into: &effects)
         case .listReferences(let scan): endListing(scan, progress.result(of: Step(.call)), into: &effects)
+        case .survey(let group, let number, _): endSurveyPortion(of: group, number: number, progress.background.tally, into: &effects)
+        case .checkCatalog: endCatalogCheck(hasSucceeded: failure == nil, into: &effects)
         case .readAhead: fetcher.endReadahead()
         case .endSession, .expireSession, .endHolds, .dropUploads, .tellCatalog, .expireVersions: break
         }

@@ -58,6 +58,10 @@ enum BackgroundWork {
     case checkSurplus(SurplusCheck)
     /// Fetches a page of the references of a volume without a replica here.
     case listReferences(RemoteScan)
+    /// Counts the copies of a portion of a survey.
+    case survey(GroupID, number: UInt64, [ChunkReference])
+    /// Brings this node's catalog up to date (`CatalogChecks`).
+    case checkCatalog
     /// Chunks that a reader of a volume will want next.
     case readAhead(GroupID, [ChunkReference])
 }

@@ -17,6 +17,10 @@ package enum ContentRequest: Sendable {
         case verify
         /// As `move`, and a stored copy counts only after it was read. It requires the same level, and serves both kinds of file system.
         case verifiedMove
+        /// As `confirm`, but changes nothing. It requires `FeatureLevel.contentSurveys`, and serves both kinds of file system.
+        case audit
+        /// As `audit`, and a copy in the read cache counts too.
+        case probe
     }
 
     case chunks(Purpose, [ChunkReference])

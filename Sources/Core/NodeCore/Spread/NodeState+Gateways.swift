@@ -86,6 +86,11 @@ extension NodeState {
                 adopt(chunks.filter { gone.contains($0.id) }, of: group, by: wanted)
             }
             return .lacking(absent)
+        case .chunks(let purpose, let chunks) where purpose == .audit || purpose == .probe:
+            let value = try step(Step(.read), &progress) { node, token in
+                node.deferred.append(.chunks(purpose == .audit ? .audit(chunks, token) : .probe(chunks, token)))
+            }
+            return if case .missing(let absent) = value { .lacking(absent) } else { .done }
         case .chunks(let purpose, let chunks) where purpose == .move || purpose == .verifiedMove:
             try fetchMissing(chunks, of: group, isThrottled: isSpread(group), verifies: purpose == .verifiedMove, &progress)
             return progress.background.unavailableChunks.isEmpty ? .done : .lacking(progress.background.unavailableChunks)

@@ -26,8 +26,15 @@ extension NodeState {
         catalog.filesystems.values.contains { $0.planRevision > 1 && !$0.policy.scope.admits(settings.region) }
     }
 
-    /// Stops the pushes to regions that a volume has left. If it has left this one, ends its sessions, which would keep its chunks.
+    /// Stops the pushes to regions that a volume has left. If it has left this one, refuses pushes and ends its sessions, which would keep
+    /// its chunks.
     mutating func followScope(_ record: FilesystemRecord, into effects: inout [Effect]) {
+        let isExcluded = record.isActive && !record.policy.scope.mayHold(settings.region)
+        if pusher.refused.contains(record.group) != isExcluded {
+            pusher.refused[record.group] = isExcluded ? true : nil
+            effects.append(.chunks(.refusePushes(record.group, isExcluded)))
+        }
+        guard !record.policy.scope.stored.isEmpty else { return }
         pusher.restrict(record.group, to: record.policy.scope)
         guard !record.policy.scope.admits(settings.region), !groups.contains(record.group) else { return }
         for id in sessions.keys(where: { $0.group == record.group }) { closeSession(id, into: &effects) }

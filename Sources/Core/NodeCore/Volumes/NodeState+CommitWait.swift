@@ -77,14 +77,14 @@ extension NodeState {
         }
         guard isReached(applied) else {
             if isWaiting { throw .waiting }
-            throw .failure(notEverywhere(session))
+            throw .failure(.notEverywhere(session.filesystem))
         }
         let have = applied
         func isComplete(_ entry: Placement) -> Bool { isReached(entry.completeRegions(of: have)) }
         try waitForPlacement(placed, &progress, until: isComplete)
         for id in placed where pusher.placements[id].map({ !isComplete($0) }) ?? false {
             if isWaiting { throw .waiting }
-            throw .failure(notEverywhere(session))
+            throw .failure(.notEverywhere(session.filesystem))
         }
         // They were asked side by side: one wait for the farthest.
         let far = UInt32(applied.count { $0 != settings.region })
@@ -108,10 +108,12 @@ extension NodeState {
     func regionsWhole(_ version: VersionID, _ group: GroupID) -> [RegionID] {
         lag(of: group).filter { $0.version >= version }.map(\.region).filter(scope(of: group).stores)
     }
+}
 
-    private func notEverywhere(_ session: SessionContext) -> FileFailure {
+extension FileFailure {
+    static func notEverywhere(_ volume: FilesystemID) -> FileFailure {
         FileFailure(
-            .unavailable, operation: "commit", object: session.filesystem.description,
+            .unavailable, operation: "commit", object: volume.description,
             cause: "it is published, but not every requested region has its data yet",
             hint: "see `atoll volume status`; replication continues")
     }

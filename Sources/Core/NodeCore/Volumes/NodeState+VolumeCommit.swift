@@ -87,8 +87,12 @@ extension NodeState {
     private mutating func publication(
         _ options: CommitOptions, _ volume: VolumeSession, _ session: SessionContext, _ progress: inout RequestProgress
     ) throws(Interrupt) -> Publication? {
+        var message = options.message
+        if message == CommitOptions.checkpointMessage || message == CommitInfo.checkpointMessage {
+            message = supports(.importCheckpoints) ? CommitInfo.checkpointMessage : CommitOptions.checkpointMessage
+        }
         let info = CommitInfo(
-            ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: options.message)
+            ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: message)
         let (latest, time, leavesOutOpenFiles) = (latestTree(session), commandContext(session).time, progress.commit.leavesOutOpenFiles)
         let isLarge = isLargeChange(from: volume.base, to: volume.staged.tree)
         return try compute(.changeSet, isLarge: isLarge, &progress) { () -> Publication? in

@@ -36,6 +36,8 @@ struct PendingCommit {
     /// What the session held of what was published.
     let tree: NamespaceTree
     let placed: [UInt64]
+    /// The volume as this commit has left it, once it is applied here. Its version may be pruned before the leader's answer arrives.
+    var result: NamespaceState?
 }
 
 /// What became of one.
@@ -191,9 +193,12 @@ extension NodeState {
     mutating func finishCommit(
         _ pending: PendingCommit, _ session: SessionContext, _ commit: VolumeCommit, in scope: Step.Scope, _ progress: inout RequestProgress
     ) throws(Interrupt) {
-        if let result = groups[session.group]?.machine.files?.namespace.asOf(commit.version), let volume = sessions[session.id]?.volume {
+        if let state = groups[session.group]?.machine.files?.namespace, let volume = sessions[session.id]?.volume {
             let context = commandContext(session)
-            let stays = progress.commit.isBackground || session.options.keepsSnapshot
+            let saved = volume.pending?.result.flatMap { $0.version == commit.version ? $0 : nil }
+            let result = state.history.contains(commit.version) ? state.asOf(commit.version) : saved ?? state
+            // A snapshot can take the replica past a version that is pruned already.
+            let stays = progress.commit.isBackground || session.options.keepsSnapshot || result.version != commit.version
             let isLarge =
                 isLargeChange(from: volume.base, to: pending.tree) || isLargeChange(from: pending.tree, to: volume.staged.tree)
                 || !stays && mayRenumberMany(volume)
@@ -213,6 +218,13 @@ extension NodeState {
         }
         if pending.stamp == nil { _ = sessions.update(session.id) { $0.resume?.notePublished(pending.number, commit) } }
         forget(pending, session, wasApplied: true)
+    }
+
+    /// Call after an entry is applied that may have added a version.
+    mutating func saveResultOfPendingCommit(in group: GroupID, after earlier: VersionID) {
+        guard let state = groups.with(group, { $0.version != earlier ? $0.machine.files?.namespace : nil }) ?? nil else { return }
+        let id = SessionID(state.history.latest.info.session)
+        if sessions.with(id, { $0.group == group }) == true { _ = updateVolume(id) { $0.pending?.result = state } }
     }
 
     func latestTree(_ session: SessionContext) -> NamespaceTree? { groups.with(session.group) { $0.machine.files?.namespace.tree } ?? nil }

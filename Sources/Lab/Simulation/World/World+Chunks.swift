@@ -16,6 +16,7 @@ extension World {
         case .audit(let chunks, let token): audit(chunks, token, node)
         case .probe(let chunks, let token):
             audit(chunks.filter { chunk in !hosts[node].cached.contains { $0.id == chunk.id } }, token, node)
+        case .refusePushes: break
         case .retainCached(let groups): hosts[node].cached.removeAll { !groups.contains($0.group) }
         case .storeCached(let groups): storeCached(hosts[node].cached.filter { groups.contains($0.group) }.map(\.id), node)
         case .claim(let chunks, let token):

@@ -9,6 +9,7 @@ extension DataPlane {
     func perform(_ work: ChunkWork) {
         switch work {
         case .vouch(let chunks, let node, let group): exchange.vouch(chunks, to: node, group: group)
+        case .refusePushes(let group, let isRefused): exchange.refusePushes(of: group, isRefused)
         case .cancelFetch(let token): exchange.cancelFetch(token)
         case .audit(let chunks, let token):
             answer(token, to: "look for chunks") { [store] () throws(StorageError) in

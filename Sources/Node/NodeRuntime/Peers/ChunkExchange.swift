@@ -44,6 +44,8 @@ final class ChunkExchange: Sendable {
         /// The last time that a full backlog made this node refuse chunks, and that it made a peer refuse them.
         var ownRefusal: Refusal?
         var peerRefusal: Refusal?
+        /// The volumes that exclude this node's region.
+        var refusedGroups: Set<GroupID> = []
     }
     private struct Refusal {
         let reason: String
@@ -220,8 +222,17 @@ final class ChunkExchange: Sendable {
 
     // MARK: Messages
 
+    func refusePushes(of group: GroupID, _ isRefused: Bool) {
+        state.withLock { if isRefused { $0.refusedGroups.insert(group) } else { $0.refusedGroups.remove(group) } }
+    }
+
+    private func isRefused(_ token: UInt64) -> Bool {
+        TransferToken.group(of: token).map { group in state.withLock { $0.refusedGroups.contains(group) } } ?? false
+    }
+
     func received(_ message: DataMessage, from node: NodeID, attachment: ByteBuffer?) {
         switch message {
+        case .offer(let token, _) where isRefused(token): _ = send(.stored(token: token, ok: false), to: node)
         case .offer(let token, let chunks):
             post(.chunks(.touched(chunks, group: TransferToken.group(of: token))))
             workers.run { [self] in
@@ -251,7 +262,7 @@ final class ChunkExchange: Sendable {
     /// as many have been stored as the last one says there are.
     private func arrived(_ token: UInt64, _ chunks: [ChunkReference], frames: UInt32, _ attachment: ByteBuffer?, from node: NodeID) {
         pushWorkers.run { [self] in
-            let ok = store(chunks, attachment)
+            let ok = !isRefused(token) && store(chunks, attachment)
             if let whole = note(Arrival(node: node, token: token), frames: frames, ok: ok) {
                 // Older versions ignore the attachment.
                 let reason = whole ? nil : state.withLock { $0.ownRefusal?.recentReason }

@@ -17,7 +17,7 @@ package struct ImportJob: Sendable {
     private static let operation = "volume import"
     /// Holds `Item.fingerprint`. It is set last, and so also marks a complete copy.
     private static let attribute = Array("user.atoll.import".utf8)
-    /// It quadruples after each checkpoint, because each is a version and displaces an older one from the history.
+    /// It quadruples after each checkpoint, because below feature level 14 each displaces a version from the history.
     private static let checkpointInterval = Duration.seconds(60)
     /// Objects are copied in groups of about this size, and checkpoints fall between groups.
     private static let groupBytes: UInt64 = 4 << 30
@@ -107,7 +107,7 @@ package struct ImportJob: Sendable {
     }
 
     private func checkpoint() async throws {
-        var options = CommitOptions(message: "checkpoint of an import; no visible change")
+        var options = CommitOptions(message: CommitOptions.checkpointMessage)
         options.leavesOutOpenFiles = true
         _ = try await commit(options)
     }

@@ -1,0 +1,66 @@
+import Catalog
+import Membership
+import Placement
+import Primitives
+
+// Counting the copies of some chunks, for a survey.
+
+extension NodeState {
+    /// Asks the chunks' targets, then the other nodes that store the file system, and last every node that may have cached them.
+    /// Each round covers only the chunks that the one before left in doubt.
+    mutating func countCopies(_ chunks: [ChunkReference], of group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
+        guard let record = catalog.filesystem(of: group), let placement = placement(of: group) else { return }
+        let scope = record.policy.scope
+        let possible = directory.values.filter { $0.state != .removed && scope.mayHold($0.region) }
+        let storing = possible.filter { node in
+            record.kind == .volume ? scope.stores(node.region) || scope.former.contains(node.region) : node.region == record.plan.home
+        }.map(\.id)
+        var tally = ContentSurvey.Tally()
+        // A reader's copy of a network file system's chunk in another region is no reason to hope for its return.
+        tally.silent = Set((record.kind == .volume ? possible.map(\.id) : storing).filter { !swim.isPresent($0) })
+        var holders: [ChunkID: [NodeID]] = [:]  // looked up only
+        var asked: [ChunkID: [NodeID]] = [:]  // looked up only
+        for chunk in chunks { asked[chunk.id] = placement.destinations(of: chunk.id).map(\.node) }
+        func collect(_ wanted: [ChunkReference], round: Int, _ nodes: (ChunkID) -> [NodeID]) throws(Interrupt) {
+            var isWaiting = false
+            for (node, share) in wanted.byNode(nodes) where swim.isPresent(node) {
+                var missing: Set<ChunkID> = []
+                switch ask(node, round == 2 ? .probe : .audit, share, of: group, round: round, &progress) {
+                case .done?: break
+                case .missing(let ids)?: missing = Set(ids)
+                case nil:
+                    let patience = Step(.wait, round)
+                    requests.startTimer(patience, until: now + .seconds(10), &progress)
+                    if progress.hasEnded(patience) { fallthrough }
+                    isWaiting = true
+                    continue
+                default:
+                    tally.silent.insert(node)
+                    continue
+                }
+                for chunk in share where !missing.contains(chunk.id) { holders[chunk.id, default: []].append(node) }
+            }
+            if isWaiting { throw .waiting }
+        }
+        try collect(chunks, round: 0) { asked[$0] ?? [] }
+        let doubtful = chunks.filter { holders[$0.id]?.count ?? 0 < max(2, asked[$0.id]?.count ?? 0) }
+        try collect(doubtful, round: 1) { chunk in storing.filter { asked[chunk]?.contains($0) != true } }
+        for chunk in doubtful {
+            let stored = holders[chunk.id] ?? []
+            if stored.count == 1 { tally.soleHolders.insert(stored[0]) }
+            for name in placement.regions where !stored.contains(where: { region(of: $0) == name }) {
+                tally.gaps[name] = (tally.gaps[name] ?? 0) + UInt64(chunk.length)
+            }
+        }
+        let unstored = doubtful.filter { holders[$0.id] == nil }
+        try collect(unstored, round: 2) { _ in possible.map(\.id) }
+        for chunk in unstored {
+            if let holder = holders[chunk.id]?.first {
+                tally.soleHolders.insert(holder)
+            } else if settings.mutant != .lossesUnreported {
+                tally.lacking.append(chunk.id)
+            }
+        }
+        progress.background.tally = tally
+    }
+}
