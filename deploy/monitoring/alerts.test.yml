@@ -49,6 +49,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'atoll_content_at_risk{job="atoll", instance="a", kind="volume", filesystem="vo-1", state="unreachable"}'
+        values: _x10 1x89
+      - series: 'atoll_content_at_risk{job="atoll", instance="a", kind="volume", filesystem="vo-2", state="single_copy"}'
+        values: 1x99
+    alert_rule_test:
+      - {alertname: AtollContentUnreachable, eval_time: 10m, exp_alerts: []}
+      - alertname: AtollContentUnreachable
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: atoll, filesystem: vo-1}
+            exp_annotations: {summary: "No reachable node has some of the content of vo-1."}
+
+  - interval: 1m
+    input_series:
       - series: 'atoll_replicas_leaderless{job="atoll", instance="a", kind="catalog"}'
         values: 0x3 1 0x4 1x90
     alert_rule_test:

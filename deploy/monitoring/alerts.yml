@@ -27,6 +27,14 @@ groups:
         annotations:
           summary: "{{ $value }} Raft groups of kind {{ $labels.kind }} have lost their majority."
 
+      - alert: AtollContentUnreachable
+        expr: max by (job, filesystem) (atoll_content_at_risk{state=~"unreachable|lost"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No reachable node has some of the content of {{ $labels.filesystem }}."
+
       - alert: AtollNoLeader
         expr: atoll_replicas_leaderless > 0
         for: 2m

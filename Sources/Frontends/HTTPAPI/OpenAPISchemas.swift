@@ -28,6 +28,7 @@ enum OpenAPISchemas {
             "certificate_expiry_s": {"type": "object", "properties": {"node": {"type": "integer"}, "ca": {"type": ["integer", "null"]},
                 "https": {"type": "integer"}}},
             "outages": {"type": "array", "items": {"$ref": "#/components/schemas/Outage"}},
+            "content": {"type": "array", "items": {"$ref": "#/components/schemas/Content"}},
             "groups": {"type": "array", "items": {"$ref": "#/components/schemas/Group"}}}},
         "Outage": {"type": "object", "properties": {"group": {"type": "integer"}, "filesystem": {"type": ["string", "null"]},
             "subject": {"type": "string"}, "state": {"enum": ["election", "waiting", "founding", "lost"]},

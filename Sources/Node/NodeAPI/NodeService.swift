@@ -1,3 +1,4 @@
+package import APISchema
 package import Catalog
 package import FileAPI
 package import FileService
@@ -53,6 +54,10 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     func applyLinkRules(_ encoded: [UInt8]) async throws(FileFailure)
     /// Performs a `NodeCore.RecoveryStep`, and returns the node's `RecoveryReport`. Both are in XDR.
     func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8]
+    /// The result of a survey that began at most `maxAge` ago, or of any that is still valid. Begins one if necessary.
+    func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth
+    /// The files of a version, by default the newest, that have the chunks which the last survey did not find.
+    func unreachable(in filesystem: FilesystemID, at version: VersionID?, within: Duration) async throws(FileFailure) -> UnreachableReport
     /// The numbers of the keys of gossip, the one that seals first; with `reloading` after reading the file of keys again. A
     /// file that cannot be read fails, and leaves the keys as they were.
     func gossipKeys(reloading: Bool) async throws(FileFailure) -> [UInt8]
@@ -64,6 +69,16 @@ extension NodeService {
 
     package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
         throw FileFailure(.notSupported, operation: "recover", object: "node", cause: "it holds no replicas")
+    }
+
+    package func content(of filesystem: FilesystemID, maxAge: Duration?, within: Duration) async throws(FileFailure) -> ContentHealth {
+        throw FileFailure(.notSupported, operation: "survey", object: "node", cause: "it holds no replicas")
+    }
+
+    package func unreachable(in filesystem: FilesystemID, at version: VersionID?, within: Duration) async throws(FileFailure)
+        -> UnreachableReport
+    {
+        throw FileFailure(.notSupported, operation: "survey", object: "node", cause: "it holds no replicas")
     }
 
     package func status(with detail: NodeStatus.Detail) async -> NodeStatus { await status() }

@@ -119,6 +119,7 @@ package struct NodeStatus: Sendable {
     package var certificateExpiry: CertificateExpiry?
     /// Collected with any `Detail`.
     package var outages: [Outage] = []
+    package var content: [ContentHealth] = []
     package init(
         node: NodeID, region: RegionID, clusterName: String, version: String, state: String, uptime: Duration, dataDirectory: String,
         endpoints: [(name: String, address: String)], members: [Member], groups: [GroupReport], regions: [RegionPair], metrics: [Metric]

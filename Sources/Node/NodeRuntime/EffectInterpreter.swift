@@ -158,7 +158,7 @@ final class EffectInterpreter: Sendable {
                 "content is lost",
                 metadata: [
                     "filesystem": "\(filesystem)", "name": "\(name)", "chunks": "\(chunks)", "files": "\(files)",
-                    "hint": "bring back the nodes that stored it, or restore the files; `atoll node remove --force` does not wait for it",
+                    "hint": "`atoll check content \(filesystem)` lists the files; upload them again, or restore them from a backup",
                 ])
         case .movePaused(let name):
             logger.warning(

@@ -230,8 +230,8 @@ extension LiveNode: NodeService {
             metrics: [])
         status.featureLevel = view.featureLevel
         status.certificateExpiry = certificates.expiry
-        if detail != nil { status.outages = await loop.read { $0.outages } }
-        if detail == .metrics { status.metrics = await metrics(view) + status.outages.metrics }
+        if detail != nil { (status.outages, status.content) = await loop.read { ($0.outages, $0.contentAtRisk) } }
+        if detail == .metrics { status.metrics = await metrics(view) + status.outages.metrics + status.content.metrics }
         if detail == .sizes { status.groups = await addingSizes(to: status.groups) }
         return status
     }

@@ -16,4 +16,11 @@ package enum ClusterOutages {
             .compactMap { $0.max { $0.state.severity < $1.state.severity } }
             .sorted { $0.group.rawValue < $1.group.rawValue }
     }
+
+    /// The file systems that lack copies, as their leaders last found them.
+    package static func content(_ rows: [StatusRows.Row]) -> [ContentHealth] {
+        Dictionary(grouping: rows.flatMap(\.content), by: \.filesystem).values
+            .compactMap { $0.max { $0.state < $1.state } }
+            .sorted { $0.filesystem < $1.filesystem }
+    }
 }

@@ -33,23 +33,9 @@ struct GroupExamination {
             if !unavailable.contains(group), let finding = Self.leadership(what, members) { out.append(finding) }
             out += Self.agreement(what, members)
         }
-        out += await unconfirmedContent(of: filesystems.values.filter { !unavailable.contains($0.group) }, from: Array(reporting.prefix(1)))
-        return out.isEmpty
-            ? [Finding(.good, "groups", "\(replicas.count)/\(replicas.count) Raft groups have a leader; replicas agree")] : out
-    }
-
-    /// After the removal of a node, each leader looks for all chunks of its file system. One that is lost keeps it looking.
-    private func unconfirmedContent(of filesystems: [FilesystemReport], from node: [ClusterFile.Node]) async -> [Finding] {
-        let answers = await cluster.ask(node, within: .seconds(20)) { client async throws -> [FilesystemReport] in
-            guard try await client.nodes().contains(where: { $0.state == "removed" }) else { return [] }
-            return try await filesystems.concurrentMap { (try? await client.filesystem($0.id)) ?? $0 }
-        }
-        guard let reports = answers.first?.answer else { return [Finding(.doubtful, "content", "not checked: the node did not answer")] }
-        return reports.filter { $0.mayLackContent == true }.sorted { $0.group < $1.group }.map {
-            Finding(
-                .doubtful, "\($0.id.kind.noun) '\($0.label)'",
-                "not all of its content has been found since a node was removed; if this lasts, look for \"content is lost\" in the logs")
-        }
+        if out.isEmpty { out = [Finding(.good, "groups", "\(replicas.count)/\(replicas.count) Raft groups have a leader; replicas agree")] }
+        let available = filesystems.values.filter { !unavailable.contains($0.group) }.sorted { $0.group < $1.group }
+        return await out + ContentExamination(cluster: cluster, rows: rows).findings(for: available)
     }
 
     /// For a group of which no node reports an outage. Gossip takes seconds to notice a failure, and older versions report none.

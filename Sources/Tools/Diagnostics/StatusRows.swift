@@ -20,6 +20,7 @@ package enum StatusRows {
         var dataDirectory: String?
         var groups: [GroupReport] = []
         var outages: [Outage] = []
+        var content: [ContentHealth] = []
 
         package func write(to writer: inout JSONWriter) {
             writer.object {
@@ -51,7 +52,7 @@ package enum StatusRows {
                 endpoints: known?.endpoints ?? [], dataDirectory: nil)
             guard let report = reports.first(where: { $0.node.id == node.id })?.answer else { return row }
             (row.pid, row.state, row.groups, row.dataDirectory) = (report.process, report.state, report.groups, report.dataDirectory)
-            row.outages = report.outages
+            (row.outages, row.content) = (report.outages, report.content)
             row.endpoints = report.endpoints.sorted { $0.name < $1.name }
             return row
         }
@@ -96,7 +97,7 @@ package enum StatusRows {
             let report = try await Bounded.run(.seconds(2)) { try await client.status() }
             row.state = report.state
             row.groups = report.groups
-            row.outages = report.outages
+            (row.outages, row.content) = (report.outages, report.content)
         } catch {
             row.state = (error as? FileFailure)?.isAboutToken == true ? refused : "no answer"
         }

@@ -119,9 +119,8 @@ package struct PutVerb: Sendable {
         for root in roots where root.status.isDirectory {
             let targetExists = try await (root.remote == destination ? existing : files.stat(root.remote)) != nil
             if try await files.client.acceptsBatches(files.session) {
-                let report = force && targetExists ? try await files.client.filesystem(files.filesystem) : nil
-                let upload = try TreeUpload(
-                    self, files, root: root, targetExists: targetExists, mayLackContent: report?.mayLackContent == true)
+                let mayLackContent = force && targetExists ? try await files.client.mayLackContent(files.filesystem) : false
+                let upload = try TreeUpload(self, files, root: root, targetExists: targetExists, mayLackContent: mayLackContent)
                 totals.add(try await upload.run())
             } else {
                 totals.add(try await store(try tree(root), files, keeping: targetExists ? root.remote : nil, isNew: !targetExists))

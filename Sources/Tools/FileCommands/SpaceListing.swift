@@ -28,7 +28,7 @@ package struct SpaceListing: Sendable {
     /// Prints all rows, and then fails if a file system could not be measured, as du(1) does.
     package func show(_ name: String?, json: Bool) async throws {
         let rows: [Row] = try await Connection.run(target.cluster, .region(target.region), limit: target.limit, Self.operation) {
-            await Self.measure(try await select(name, $0), $0.client)
+            await Self.measure(try await $0.client.select(name, target, allEnvironments: allEnvironments, Self.operation), $0.client)
         }
         var total = FilesystemSpace(files: 0, liveBytes: 0, historyBytes: 0, deduplicatedBytes: 0, quota: Quota(bytes: nil, files: nil))
         for space in rows.compactMap(\.space) {
@@ -44,17 +44,6 @@ package struct SpaceListing: Sendable {
                 Self.operation, "\(missing) of \(rows.count) file systems", "could not be measured, so the total is incomplete",
                 hint: "see `atoll status`")
         }
-    }
-
-    /// `name` is a name or an id.
-    private func select(_ name: String?, _ connection: Connection) async throws -> [FilesystemReport] {
-        let client = connection.client
-        guard let name else { return try await client.filesystems(environment: allEnvironments ? nil : target.environment, fresh: true) }
-        guard !allEnvironments else {
-            throw CommandFailure.usage(Self.operation, name, "--all-environments takes no name", hint: "choose its environment with -e")
-        }
-        if let id = FilesystemID(name) { return [try await client.filesystem(id)] }
-        return [try await client.filesystem(kind: nil, environment: target.environment, name: name)]
     }
 
     private static func measure(_ filesystems: [FilesystemReport], _ client: APIClient) async -> [Row] {
@@ -123,5 +112,17 @@ package struct SpaceListing: Sendable {
                 writer.object { FilesystemSpace.writeSizes(of: total, to: &$0) }
             }
         }
+    }
+}
+
+extension APIClient {
+    /// The file system of either kind with this name or id, or else all of them.
+    func select(_ name: String?, _ target: ClientTarget, allEnvironments: Bool, _ operation: String) async throws -> [FilesystemReport] {
+        guard let name else { return try await filesystems(environment: allEnvironments ? nil : target.environment, fresh: true) }
+        guard !allEnvironments else {
+            throw CommandFailure.usage(operation, name, "--all-environments takes no name", hint: "choose its environment with -e")
+        }
+        if let id = FilesystemID(name) { return [try await filesystem(id)] }
+        return [try await filesystem(kind: nil, environment: target.environment, name: name)]
     }
 }

@@ -17,5 +17,10 @@ export const kindBadge = (kind) => badge(kind === "nfs" ? "NFS" : "Volume", kind
 
 const HEALTH = { ok: ["Healthy", "good"], degraded: ["Degraded", "warn"], no_leader: ["No leader", "warn"], unavailable: ["No majority", "bad"] };
 
-/** The `health` of a Raft group. */
-export const healthBadge = (health) => badge(...(HEALTH[health] ?? ["Unknown"]));
+const CONTENT = { single_copy: ["Single copy", "warn"], unreachable: ["Content unreachable", "bad"], lost: ["Content lost", "bad"] };
+
+/** The `health` of a Raft group, or the state of a file system's `content` if that is worse. */
+export function healthBadge(health, content) {
+  const isWorse = health === "ok" || (health === "degraded" && content?.unreachable_chunks > 0);
+  return badge(...((isWorse && CONTENT[content?.state]) || (HEALTH[health] ?? ["Unknown"])));
+}

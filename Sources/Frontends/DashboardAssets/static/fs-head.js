@@ -32,6 +32,14 @@ function outageNotice() {
   );
 }
 
+function contentNotice() {
+  const content = known.usage?.content;
+  if (!content?.unreachable_chunks) return null;
+  const advice = content.advice.replaceAll("`", "");
+  const title = el("strong", {}, `This file system has ${content.condition}.`);
+  return el("p", { class: "notice bad" }, title, ` ${advice[0].toUpperCase()}${advice.slice(1)}.`);
+}
+
 function outsideNotice() {
   const allowed = allowedRegions();
   const node = known.cluster.nodes.find((each) => allowed.includes(each.region) && each.reachable && originOf(each));
@@ -53,11 +61,11 @@ export function drawHead() {
   update(
     byId("badges"),
     kindBadge(filesystem.kind),
-    usage && healthBadge(usage.health),
+    usage && healthBadge(usage.health, usage.content),
     filesystem.owner && badge("Ephemeral"),
     !known.mayWrite && badge("Read-only"),
   );
-  update(byId("outage"), isDown() && outageNotice());
+  update(byId("outage"), isDown() ? outageNotice() : contentNotice());
   update(byId("outside"), isOutside() && outsideNotice());
 
   tile("size", formatBytes(usage?.bytes));
@@ -65,11 +73,14 @@ export function drawHead() {
   // A line may break before "(on demand)", but not within a name.
   const label = ([name, note]) => el("span", {}, el("span", { class: "nowrap" }, name), note);
   const regions = filesystem.location.split(", ").flatMap((region) => [", ", label(region.split(/(?= \()/))]);
-  if (isVolume()) tile("location", formatCount(regions.length / 2, "region"), regions.slice(1));
+  const cached = filesystem.location.split(", ").filter((region) => region.endsWith("(on demand)")).length;
+  const stored = formatCount(regions.length / 2 - cached, "region");
+  if (isVolume()) tile("location", cached ? `${stored} + ${cached} on demand` : stored, regions.slice(1));
   else tile("location", filesystem.location, "Primary region");
   // "POLICY: 2 of 3 voters (REGIONS)". A network file system has no policy.
   const [, policy, quorum] = filesystem.durability.match(/^(?:(.+?): )?(.*?)(?: \(.*)?$/s);
-  if (policy) tile("durability", policy[0].toUpperCase() + policy.slice(1), quorum);
+  if (usage?.content?.state === "single_copy") tile("durability", "Single copy", `On ${usage.content.sole_holders.join(", ")}`);
+  else if (policy) tile("durability", policy[0].toUpperCase() + policy.slice(1), quorum);
   else tile("durability", quorum);
   byId("durability").title = filesystem.durability;
   const leader = usage?.leader == null ? "None" : nodeName(usage.leader);

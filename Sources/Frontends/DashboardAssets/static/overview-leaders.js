@@ -28,7 +28,7 @@ function row(filesystem) {
     el("td", { class: "wide-only name" }, filesystem.environment),
     el("td", { class: "leader" }, group?.leader == null ? "–" : (nodeNames.get(group.leader) ?? `Node ${group.leader}`)),
     el("td", { class: "wide-only" }, voters.length ? `${reachable.length} of ${voters.length} reachable` : "–"),
-    el("td", {}, group ? healthBadge(group.health) : "–"),
+    el("td", {}, group ? healthBadge(group.health, group.content) : "–"),
   );
 }
 

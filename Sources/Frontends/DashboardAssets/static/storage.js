@@ -56,7 +56,7 @@ function row(filesystem) {
     el("td", { class: "wide-only name" }, environment),
     locationCell(filesystem),
     el("td", { class: "number", title: used?.files == null ? null : formatCount(used.files, "file") }, formatBytes(used?.bytes)),
-    el("td", { class: "health" }, usage.has(id) ? healthBadge(used?.health) : badge("Checking…")),
+    el("td", { class: "health" }, usage.has(id) ? healthBadge(used?.health, used?.content) : badge("Checking…")),
     el("td", { class: "created muted" }, formatTime(filesystem.created_at)),
   );
 }

@@ -29,8 +29,12 @@ extension RequestForwarder {
         return try await route.handler(copy())
     }
 
-    /// Calls `route` for the file system `id` with the rights of `request`, on the node that would serve it for a client.
-    func call(_ route: APIRoute, on id: FilesystemID, json: String, for request: APIRequest, service: any NodeService) async throws {
+    /// Calls `route` for the file system `id` with the rights of `request`, on the node that would serve it for a client. Returns the
+    /// start of the response's body.
+    @discardableResult
+    func call(
+        _ route: APIRoute, on id: FilesystemID, json: String, for request: APIRequest, within: Duration? = nil, service: any NodeService
+    ) async throws -> [UInt8] {
         var head = request.request.head
         head.method = route.method
         head.headerFields[.contentLength] = nil
@@ -38,17 +42,17 @@ extension RequestForwarder {
         head.headerFields[.atollHops] = nil
         let subrequest = APIRequest(
             request: Request(head: head, body: RequestBody(buffer: ByteBuffer(string: json))), principal: request.principal,
-            parameters: ["id": id.description[...]], query: [], within: request.within)
+            parameters: ["id": id.description[...]], query: [], within: min(within ?? request.within, request.within))
         let response = try await serve(subrequest, route, on: service)
         let body = CollectedBody()
         try await response.body.write(body)
-        guard response.status.kind != .successful else { return }
+        guard response.status.kind != .successful else { return body.bytes }
         throw (try? JSONParser.parse(body.bytes)).flatMap { FileFailure(json: $0) }
             ?? FileFailure(.ioError, operation: route.name, object: id.description, cause: "another node answered \(response.status)")
     }
 }
 
-/// Keeps the start of a response body, which is enough for an error.
+/// Keeps the start of a response body, which is enough for an error or a short report.
 private final class CollectedBody: ResponseBodyWriter, Sendable {
     private static let limit = 65_536
     private let collected = Mutex<[UInt8]>([])

@@ -16,7 +16,7 @@ final class RequestRouter: Sendable {
     /// Routes that any node answers from the catalog.
     private static let localRoutes: Set<Substring> = ["regions", "cache"]
     /// Routes that carry no names or content, so that a volume can be managed from outside its regions.
-    private static let managementRoutes = localRoutes.union(["usage", "space", "quota", "retention", "prune", "clones"])
+    private static let managementRoutes = localRoutes.union(["usage", "space", "quota", "retention", "prune", "clones", "content"])
 
     private let service: any NodeService
     private let sessions: ForwardedSessions

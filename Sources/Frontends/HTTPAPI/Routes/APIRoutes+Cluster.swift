@@ -72,8 +72,9 @@ extension APIRoutes {
                 group.filesystem != nil && catalog.filesystem(of: group.id).map { request.principal.allows($0, write: false) } != true
             }
         }
-        if !status.outages.isEmpty, !request.principal.isAdmin {
+        if !status.outages.isEmpty || !status.content.isEmpty, !request.principal.isAdmin {
             let catalog = await service.catalog()
+            status.content.removeAll { catalog.filesystems[$0.filesystem].map { request.principal.allows($0, write: false) } != true }
             status.outages.removeAll { outage in
                 outage.filesystem != nil && catalog.filesystem(of: outage.group).map { request.principal.allows($0, write: false) } != true
             }
@@ -143,7 +144,7 @@ extension NodeReport {
             node: status.node, region: status.region, cluster: status.clusterName, version: status.version, state: status.state,
             process: process, uptimeSeconds: status.uptime.inMilliseconds / 1_000, dataDirectory: status.dataDirectory,
             endpoints: status.endpoints.map { Endpoint(name: $0.name, address: $0.address) }, groups: status.groups)
-        outages = status.outages
+        (outages, content) = (status.outages, status.content)
         featureLevel = UInt64(status.featureLevel.rawValue)
         supportedFeatureLevel = UInt64(status.supportedFeatureLevel.rawValue)
         certificateExpiry = status.certificateExpiry

@@ -15,7 +15,9 @@ extension APIRoutes {
         "root_group", "root_permissions", "quota_files", "replicate_to", "on_demand",
     ]
 
-    var filesystems: [APIRoute] { lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes + regionRoutes + [warmRoute] }
+    var filesystems: [APIRoute] {
+        lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes + regionRoutes + contentRoutes + [warmRoute]
+    }
 
     private var lifecycleRoutes: [APIRoute] {
         [
@@ -32,13 +34,13 @@ extension APIRoutes {
             ) { try await cloneFilesystem($0) },
             filesystemList,
             APIRoute(
-                method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.", givesSchema: "Filesystem"
+                method: .get, path: "/v1/filesystems/{id}", name: "getFilesystem", about: "One file system.",
+                query: [.init(name: "content", type: "boolean", about: "ask the file system's leader for `may_lack_content`")],
+                givesSchema: "Filesystem"
             ) { request in
                 let found = try await record(request, write: false)
                 var report = FilesystemReport(found)
-                let catalog = await service.catalog()
-                let isPlaced = found.isSettled && found.settledNodes == catalog.nodesRevision
-                report.mayLackContent = !isPlaced && catalog.nodes.values.contains { $0.state == .removed }
+                report.mayLackContent = try await mayLackContent(found, request)
                 return .json(report)
             },
             APIRoute(

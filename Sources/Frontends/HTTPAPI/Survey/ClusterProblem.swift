@@ -32,6 +32,7 @@ struct ClusterProblem: Sendable, JSONEncodable {
         found += survey.nodes.flatMap(ofCertificates)
         found += faults.compactMap(ofFault)
         found += survey.filesystems.compactMap { ofFilesystem($0, survey.group(of: $0), survey.outage(of: $0.group)) }
+        found += survey.filesystems.compactMap { record in survey.content(of: record.id).flatMap { ofContent($0, of: record) } }
         let versions = Set(survey.nodes.compactMap { $0.report?.version }).sorted()
         if versions.count > 1 {
             found.append(warning("Nodes run different versions: \(versions.joined(separator: ", ")).", "Finish the upgrade."))
@@ -111,8 +112,18 @@ struct ClusterProblem: Sendable, JSONEncodable {
         return warning("An injected fault \(effect).", "Run `atoll fault heal`.")
     }
 
+    private static func title(_ record: FilesystemRecord) -> String {
+        "\(record.kind == .volume ? "Volume" : "Network file system") \(record.name ?? record.id.description)"
+    }
+
+    private static func ofContent(_ health: ContentHealth, of record: FilesystemRecord) -> ClusterProblem? {
+        guard health.unreachableChunks > 0 else { return nil }
+        let hint = health.advice.prefix(1).uppercased() + health.advice.dropFirst() + "."
+        return ClusterProblem(isCritical: true, message: "\(title(record)) has \(health.condition).", hint: hint, filesystem: record.id)
+    }
+
     private static func ofFilesystem(_ record: FilesystemRecord, _ group: GroupSurvey, _ outage: Outage?) -> ClusterProblem? {
-        let name = "\(record.kind == .volume ? "Volume" : "Network file system") \(record.name ?? record.id.description)"
+        let name = title(record)
         var problem: ClusterProblem
         let cause = outage.map(explanation) ?? "It needs a majority of its voters."
         switch group.health {

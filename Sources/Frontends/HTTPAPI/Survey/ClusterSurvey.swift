@@ -33,6 +33,7 @@ struct ClusterSurvey: Sendable {
     private let upNodes: Set<NodeID>
     private let respondingNodes: Set<NodeID>
     private let outages: [GroupID: Outage]
+    private let content: [FilesystemID: ContentHealth]
     private var replicas: [GroupID: [NodeID: GroupReport]] = [:]
 
     init(status: NodeStatus, catalog: CatalogState, reports: [NodeReport], skipped: Set<NodeID> = [], principal: Principal) {
@@ -49,6 +50,7 @@ struct ClusterSurvey: Sendable {
         outages = Dictionary((status.outages + reports.flatMap(\.outages)).map { ($0.group, $0) }) { first, other in
             other.state == .lost ? other : first
         }
+        content = Dictionary(reports.flatMap(\.content).map { ($0.filesystem, $0) }) { $0.state < $1.state ? $1 : $0 }
         for report in reports {
             for group in report.groups { replicas[group.id, default: [:]][report.node] = group }
         }
@@ -81,9 +83,15 @@ struct ClusterSurvey: Sendable {
     /// Why a group cannot commit: as this node sees it, unless another knows more. It may be out of date if the group has a leader.
     func outage(of group: GroupID) -> Outage? { outages[group] }
 
+    /// Nil unless its leader has found that it lacks copies.
+    func content(of filesystem: FilesystemID) -> ContentHealth? { content[filesystem] }
+
     func responded(_ node: NodeID) -> Bool { respondingNodes.contains(node) }
 
-    private func group(_ id: GroupID, voters: [NodeID]) -> GroupSurvey {
-        GroupSurvey(voters: voters, replicas: replicas[id] ?? [:], up: upNodes, responding: respondingNodes)
+    /// The planned voters count only if no replica has reported the present ones.
+    private func group(_ id: GroupID, voters planned: [NodeID]) -> GroupSurvey {
+        let reports = replicas[id] ?? [:]
+        let present = reports.values.filter { !$0.voters.isEmpty }.max { $0.appliedIndex < $1.appliedIndex }?.voters
+        return GroupSurvey(voters: present ?? planned, replicas: reports, up: upNodes, responding: respondingNodes)
     }
 }

@@ -86,7 +86,10 @@ struct UsageReport: JSONEncodable {
         writer.field("files", group.newest?.files)
         writer.field("health", group.health.rawValue)
         if group.leader == nil, let outage = survey.outage(of: record.group) { writer.field("outage", outage) }
+        if let content = survey.content(of: record.id) { writer.field("content", content) }
         writer.field("leader", group.leader?.rawValue)
+        writer.key("voters")
+        writer.array { for voter in group.voters { $0.value(voter.rawValue) } }
         writer.field("version", group.newest?.version.rawValue)
         writer.objects("replicas", record.plan.replicas) { replica, writer in
             writer.field("node", replica.node.rawValue)

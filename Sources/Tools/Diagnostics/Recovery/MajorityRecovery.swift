@@ -65,7 +65,7 @@ package struct MajorityRecovery {
         }
         if !plan.items.isEmpty {
             Terminal.line("Reading a file whose content was stored only on the lost nodes fails with an I/O error.")
-            Terminal.line("Upload such files again, or delete them and prune the volume's history. Until then, no drain can finish.")
+            Terminal.line("Afterwards, `atoll check content --all-environments` lists such files. Upload or restore them again.")
         }
         for group in filesystems.keys.sorted() where !plan.surviving.contains(group) {
             Terminal.line("No replica of \(subject(group)) survives. Delete it, and restore it from a backup.")

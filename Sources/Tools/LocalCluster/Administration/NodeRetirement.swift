@@ -37,7 +37,7 @@ package enum NodeRetirement {
         )
     }
 
-    /// Lists on standard error the file systems that can never form a majority again without the node. Returns their number.
+    /// Lists on standard error the file systems that lose their majority or some content with the node. Returns their number.
     package static func listLosses(withoutNode name: String, _ client: APIClient) async throws -> Int {
         let nodes = try await client.nodes()
         let members = nodes.filter { $0.state != "removed" }
@@ -45,15 +45,35 @@ package enum NodeRetirement {
         // The removal itself reports an unknown node.
         guard let node = members.first(where: { $0.name == name }) ?? numbered else { return 0 }
         let remaining = Set(members.map(\.id)).subtracting([node.id])
-        let lost = try await client.filesystems(fresh: true).filter { filesystem in
-            filesystem.voters.contains(node.id) && 2 * filesystem.voters.count(where: remaining.contains) <= filesystem.voters.count
+        let (filesystems, present) = (try await client.filesystems(fresh: true), try await client.presentVoters())
+        let lost = filesystems.filter { filesystem in
+            let voters = present[filesystem.id] ?? filesystem.voters
+            return voters.contains(node.id) && 2 * voters.count(where: remaining.contains) <= voters.count
         }
-        if !lost.isEmpty { Terminal.error("Without \(node.name), these file systems have no majority of their voters and are lost:") }
-        for filesystem in lost {
-            let line = "  \(filesystem.id.kind.noun) '\(filesystem.label)' in \(filesystem.environment) (\(filesystem.id))"
+        list(lost.map { ($0, "") }, "Without \(node.name), these file systems have no majority of their voters and are lost:")
+        var (endangered, unchecked): ([(FilesystemReport, String)], [(FilesystemReport, String)]) = ([], [])
+        let others = filesystems.filter { filesystem in !lost.contains { $0.id == filesystem.id } }
+        for (filesystem, outcome) in try await ContentChecks.run(others, client, within: .seconds(600)) {
+            switch outcome {
+            case .success(let health) where health.soleHolders.contains(node.name):
+                endangered.append((filesystem, ": no other reachable node has some of its content"))
+            case .success(let health) where health.state == .unreachable && health.silentNodes.contains(node.name):
+                endangered.append((filesystem, ": \(health.condition)"))
+            case .success: break
+            case .failure(let failure): if !failure.needsUpgradeToSurvey { unchecked.append((filesystem, ": \(failure.cause)")) }
+            }
+        }
+        list(endangered, "\(node.name) may have the last copies of content of these file systems:")
+        list(unchecked, "The content of these file systems could not be checked:")
+        return lost.count + endangered.count
+    }
+
+    private static func list(_ filesystems: [(FilesystemReport, String)], _ title: String) {
+        if !filesystems.isEmpty { Terminal.error(title) }
+        for (filesystem, note) in filesystems {
+            let line = "  \(filesystem.id.kind.noun) '\(filesystem.label)' in \(filesystem.environment) (\(filesystem.id))\(note)"
             Terminal.error(Terminal.escaped(line))
         }
-        return lost.count
     }
 
     /// Stops a removed node and deletes it from `cluster.json`, so that `atoll up` does not start it again.

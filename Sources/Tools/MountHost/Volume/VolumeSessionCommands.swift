@@ -85,12 +85,12 @@ package enum VolumeSessionCommands {
             let sessions = StagedSessions(connection, verb.operation)
             if let session = try mount?.session(connection, verb.operation) ?? sessions.find(volume) {
                 guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
-                show(status, volume, usage: await measure(volume, connection), json)
+                show(await addingGaps(to: status, volume, connection), volume, usage: await measure(volume, connection), json)
             } else {
                 // Nothing is staged: a session for the moment tells the versions.
                 try await verb.session(volume, connection, readOnly: true) { files in
                     guard case .session(let status) = try await files.perform(.sessionStatus).value else { return }
-                    show(status, volume, usage: await measure(volume, connection), json)
+                    show(await addingGaps(to: status, volume, connection), volume, usage: await measure(volume, connection), json)
                 }
             }
         }
@@ -107,6 +107,19 @@ package enum VolumeSessionCommands {
         if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
         show(status, reply.volume, usage: try? reply.usage?.get(), json)
         return true
+    }
+
+    /// Replicas report the chunks of new commits only. A region may also lack older ones, after a move or a loss.
+    private static func addingGaps(to status: SessionStatus, _ volume: FilesystemReport, _ connection: Connection) async -> SessionStatus {
+        guard let health = try? await connection.client.content(of: volume.id, since: .now, until: .now + .seconds(2)) else {
+            return status
+        }
+        if health.unreachableChunks > 0 { Terminal.error(Terminal.escaped("warning: it has \(health.condition); \(health.advice)")) }
+        var status = status
+        for (index, lag) in status.lag.enumerated() where lag.isInTouch {
+            status.lag[index].bytes = max(lag.bytes, health.gaps.first { $0.region == lag.region }?.bytes ?? 0)
+        }
+        return status
     }
 
     private static func warnUnmeasured(_ failure: FileFailure) {

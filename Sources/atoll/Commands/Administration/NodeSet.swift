@@ -84,7 +84,7 @@ struct NodeRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove", abstract: "Permanently remove a drained node from the cluster. Its id is never reused.")
     @Argument(help: "Node name or id.") var node: String
-    @Flag(help: "Remove the node even if it is not drained. Lists the file systems that are lost with it, then asks.") var force = false
+    @Flag(help: "Remove the node even if it is not drained. Lists the file systems that lose data with it, then asks.") var force = false
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var output: OutputOptions
@@ -92,17 +92,18 @@ struct NodeRemove: AsyncParsableCommand {
     func run() async throws {
         let operation = "node remove"
         if !force { try Terminal.confirm("Remove \(node)? Its id cannot be reused.", yes: confirm.yes, operation: operation, object: node) }
+        var endangered = 0
         let (report, directory) = try await Connection.run(cluster, .any, operation) { connection in
             if force {
-                let count = try await NodeRetirement.listLosses(withoutNode: node, connection.client)
-                let losses = count > 0 ? "The file systems above, and other data" : "Data"
-                let question = "Force removal of \(node)? \(losses) stored only on this node will be lost."
+                endangered = try await NodeRetirement.listLosses(withoutNode: node, connection.client)
+                let question = "Force removal of \(node)? Data stored only on this node will be lost."
                 try Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node)
             }
             return (try await connection.client.removeNode(node, force: force), connection.directory)
         }
         if let directory { try await NodeRetirement.forget(report, directory) }
         if output.json { return Show.json { report.write(to: &$0) } }
-        Terminal.line("\(report.name) (\(report.id)) is removed. Its data directory may be deleted.")
+        let directoryNote = endangered > 0 ? "may hold the last copies of the file systems above" : "may be deleted"
+        Terminal.line("\(report.name) (\(report.id)) is removed. Its data directory \(directoryNote).")
     }
 }

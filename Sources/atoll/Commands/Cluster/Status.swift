@@ -48,6 +48,7 @@ struct Status: AsyncParsableCommand {
                     $0.field("data_dir", directory.path)
                     $0.field("nodes", rows)
                     $0.field("outages", ClusterOutages.merged(rows))
+                    $0.field("content", ClusterOutages.content(rows))
                     $0.field("faults", faults)
                 }
             }
@@ -69,7 +70,8 @@ struct Status: AsyncParsableCommand {
         Terminal.line(Terminal.outputIsTerminal ? "Regions are network namespaces in \(subnet); \(words)." : "network\t\(subnet)\t\(words)")
     }
 
-    /// One line per halted replica and unavailable group. In a pipe the first field distinguishes it from a node's row.
+    /// One line per halted replica, unavailable group and file system with unreachable content.
+    /// In a pipe the first field distinguishes it from a node's row.
     private static func showProblems(_ rows: [StatusRows.Row]) {
         for finding in HaltedReplicas.findings(rows) {
             let text = "\(finding.what): \(finding.text)"
@@ -79,6 +81,15 @@ struct Status: AsyncParsableCommand {
             let text = Terminal.escaped("\(outage.subject) is \(outage.condition); \(outage.advice)")
             Terminal.line(Terminal.outputIsTerminal ? "Unavailable: \(text)." : "unavailable\t\(text)")
         }
+        let content = ClusterOutages.content(rows)
+        for health in content where health.unreachableChunks > 0 {
+            let text = Terminal.escaped("\(health.subject) has \(health.condition); \(health.advice)")
+            Terminal.line(Terminal.outputIsTerminal ? "Error: \(text)." : "content\t\(text)")
+        }
+        let single = content.count { $0.state == .singleCopy }
+        guard single > 0, Terminal.outputIsTerminal else { return }
+        Terminal.line(
+            "\(single) file \(single == 1 ? "system has" : "systems have") content with a single copy; see `atoll check content`.")
     }
 
     private static func table(_ rows: [StatusRows.Row]) -> Table {
@@ -105,6 +116,7 @@ struct Status: AsyncParsableCommand {
                 $0.field("seen_by", found.seen?.by)
                 $0.field("nodes", rows)
                 $0.field("outages", ClusterOutages.merged(rows))
+                $0.field("content", ClusterOutages.content(rows))
             }
         }
     }

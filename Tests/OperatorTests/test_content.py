@@ -1,0 +1,93 @@
+"""Every report names a volume whose content is on nodes that are down, and none calls an intact volume lost."""
+
+import json
+import os
+import time
+
+import pytest
+
+from clusters import wait_for
+from regional import Regions
+
+REGIONS = ["berlin", "paris", "ohio"]
+
+
+def check(world, *arguments):
+    result = world.cli("check", "content", *arguments, "--json", check=False)
+    return result.returncode, json.loads(result.stdout)["filesystems"]
+
+
+@pytest.fixture
+def world(tmp_path):
+    with Regions(tmp_path, ["berlin"] * 5, garbage_grace_s=4, upkeep_interval_s=2) as running:
+        yield running
+
+
+def create_with_two_outsiders(world):
+    """A volume, and the two nodes without a replica of it. They are no majority of the catalog, and do not include the first node."""
+    catalog = set(world.get(world.nodes[0], "/v1/cluster").json()["catalog"]["voters"])
+    for _ in range(100):
+        volume = world.json("volume", "create", "payroll")
+        outsiders = [node for node in world.nodes if node.id not in volume["voters"] + volume["learners"]]
+        if world.nodes[0] not in outsiders and len(catalog & {node.id for node in outsiders}) < 2:
+            return volume["id"], outsiders
+        world.cli("volume", "delete", "payroll", "--yes")
+    pytest.fail("no volume was placed as wanted")
+
+
+def test_unreachable_content_is_named_everywhere(world, tmp_path):
+    volume, outsiders = create_with_two_outsiders(world)
+    api, tree = world.api(world.nodes[0]), tmp_path / "tree"
+    tree.mkdir()
+    for number in range(80):
+        (tree / str(number)).write_bytes(data := os.urandom(100_000))
+        api("PUT", f"/filesystems/{volume}/files/{number}", content=data)
+    world.collect_until(lambda: sum(world.stored()) == 2 * 80 * 100_000)
+    code, (row,) = check(world, "payroll")
+    assert (code, row["content"]["state"], row["files"]) == (0, "redundant", [])
+
+    for node in outsiders:
+        node.kill()
+    survivors = [node for node in world.nodes if node not in outsiders]
+    wait_for(lambda: [each["status"] for each in world.get(survivors[0], "/v1/members").json()["members"]].count("dead") == 2)
+    code, (row,) = check(world, "payroll")
+    listed = {each["path"][1:] for each in row["files"]}
+    assert (code, row["content"]["state"], row["complete"]) == (1, "unreachable", True)
+    assert world.cli("volume", "get", "payroll", min(listed), str(tmp_path / "got"), "--timeout", "5", check=False).returncode == 1
+    for name in {str(number) for number in range(80)} - listed:
+        assert api("GET", f"/filesystems/{volume}/files/{name}").content == (tree / name).read_bytes()
+    assert row["content"]["unreachable_files"] == len(listed) > 0
+
+    doctor = world.cli("doctor", check=False)
+    assert doctor.returncode == 1
+    assert "'payroll'" in doctor.stdout
+    assert [each["state"] for each in world.json("status")["content"]] == ["unreachable"]
+    problems = world.get(survivors[0], "/v1/cluster").json()["problems"]
+    assert any(each["filesystem"] == volume and each["severity"] == "critical" for each in problems)
+    series = f'atoll_content_at_risk{{kind="volume",filesystem="{volume}",state="unreachable"}} 1'
+    assert any(series in world.get(node, "/metrics").text for node in survivors)
+
+    for node in outsiders:
+        removal = world.cli("node", "remove", str(node.id), "--force", "--yes")
+        assert "'payroll'" in removal.stderr
+        assert "may be deleted" not in removal.stdout
+    assert check(world, "payroll")[1][0]["content"]["state"] == "lost"
+
+    # The leader settles despite the loss. An upload must then still send the files whose digests are unchanged.
+    time.sleep(10)
+    world.cli("volume", "put", "payroll", str(tree), "/", "--force")
+    assert check(world, "payroll")[0] == 0
+
+
+def test_a_single_copy_is_not_called_healthy(tmp_path):
+    with Regions(tmp_path, REGIONS) as world:
+        volume = world.json("volume", "create", "lonely", "--replicate-to", "berlin", "--on-demand", "paris")["id"]
+        world.api(world.nodes[0])("PUT", f"/filesystems/{volume}/files/f", content=os.urandom(100_000))
+        world.api(world.nodes[1])("GET", f"/filesystems/{volume}/files/f")
+        code, (row,) = check(world)
+        assert (code, row["content"]["state"], row["content"]["sole_holders"]) == (0, "single_copy", [world.nodes[0].name])
+        assert "single copy" in world.cli("doctor", check=False).stdout
+        (usage,) = world.get(world.nodes[2], "/v1/usage").json()["filesystems"]
+        assert usage["content"]["state"] == "single_copy"
+        outside = world.cli("check", "content", "lonely", "--json", node=world.nodes[2])
+        assert json.loads(outside.stdout)["filesystems"][0]["content"]["state"] == "single_copy"
