@@ -1,3 +1,4 @@
+import Catalog
 import Comparison
 import Primitives
 import StorageSimulation
@@ -100,6 +101,37 @@ import Testing
                 "poison",
                 "only the new wire", "the wire before", "disks", "decay after a loss", "rot: log", "rot: snapshots",
             ])
+    }
+
+    /// Counts what has happened in the runs. Worlds that plan too few of the faults to add a pair are skipped.
+    @Test func everyFeatureMeetsEveryFault() {
+        var table = CoverageTable()
+        for seed in 1...2_000 as ClosedRange<UInt64> where !table.missingPairs.isEmpty {
+            let scenario = Scenario.swarm(Self.map, seed: seed)
+            let planned = Set(scenario.faults.compactMap { Self.kind(of: $0.fault) })
+            let wanted = planned.filter { fault in Coverage.Feature.allCases.contains { table[$0, fault] == 0 } }
+            guard planned.count >= 3, !wanted.isEmpty else { continue }
+            let result = Simulation.run(scenario, seed: seed, storage: NodeStorage.maker())
+            #expect(result.violations.isEmpty, "atoll simulate swarm --seed \(seed): \(result.violations.map(\.description))")
+            table.add(result.statistics.coverage)
+        }
+        #expect(table.missingPairs == [])
+    }
+
+    private static func kind(of fault: Fault) -> Coverage.FaultKind? {
+        switch fault {
+        case .replaceDisk, .rot: .lostDisk
+        case .decay: .decay
+        case .fillDisk: .fullDisk
+        case .cut: .partition
+        default: nil
+        }
+    }
+
+    @Test func mostWorldsRunAtTheNewestLevel() {
+        let levels = (1...600 as ClosedRange<UInt64>).map { Scenario.swarm(Self.map, seed: $0).options.firstLevel }
+        #expect(levels.count { $0 == .newest } > 450)
+        #expect(Set(levels.map(\.rawValue)) == [4, 6, 10, FeatureLevel.newest.rawValue])
     }
 
     @Test func theSameSeedGivesTheSameTrace() {

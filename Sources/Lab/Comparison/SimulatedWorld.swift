@@ -44,8 +44,6 @@ package actor SimulatedWorld: WorkloadClient, RunClock, CellRunner {
         var world = WorldOptions(
             map: options.map,
             machines: options.map.regions.map { .init(region: $0.id, count: max(1, options.nodesPerRegion[$0.id] ?? 1)) })
-        // Relayed copies matter only where a region has several nodes.
-        world.hasNewestLevel = world.machines.contains { $0.count > 1 }
         world.weather.slowStart = options.slowStart
         run = WorkloadRun(.init(world: world, seed: options.seed, costs: options.costs))
         run.modelsMounts = options.modelsMounts

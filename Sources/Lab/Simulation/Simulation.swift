@@ -43,9 +43,8 @@ struct ClusterRun {
         self.seed = seed
         world = World(scenario.options, seed: seed, mutant: mutant, storage: storage, sink: sink)
         world.residency = scenario.regions.map {
-            Residency(
-                place: $0.filesystem, replicasPerRegion: $0.replicasPerRegion,
-                scopes: [RegionScope(stored: $0.stored, onDemand: $0.onDemand)])
+            let scope = RegionScope(stored: $0.stored, onDemand: $0.onDemand)
+            return Residency(place: $0.filesystem, replicasPerRegion: $0.replicasPerRegion, firstScope: scope, scopes: [scope])
         }
         // What is expected of gaps is read from it.
         if keepsTimeline || !scenario.expectations.gaps.isEmpty { world.timeline = RunTimeline(scenario.options) }
@@ -56,6 +55,7 @@ struct ClusterRun {
             load()
             heal()
             completeMove()
+            surveyContent()
             verify()
         }
         if wasStopped {
@@ -139,14 +139,23 @@ struct ClusterRun {
         for plan in scenario.clients { world.addClients(plan) }
         if !scenario.nfsClients.isEmpty { world.addNFSClients(scenario.nfsClients) }
         for fault in scenario.faults { world.after(fault.at.inNanoseconds, .fault(fault.fault)) }
+        if scenario.hasOperator {
+            let lastLoss = scenario.faults.filter { $0.fault.lostDisk != nil }.map(\.at).max()
+            world.operations = Operations(lastLoss: world.now + (lastLoss?.inNanoseconds ?? 0), losesDisks: lastLoss != nil)
+            world.after(0, .operate)
+        }
         _ = run("load", for: scenario.duration)
     }
 
     private mutating func heal() {
         guard !wasStopped else { return }
-        let began = world.now
+        var began = world.now
         if let minority = scenario.minority { world.leaveOut(minority) }
         world.apply(.healAll)
+        if scenario.hasOperator {
+            finishOperations()
+            began = world.now
+        }
         let limit = scenario.expectations.recoveryMax
         let areDone = run("heal", for: limit) { world in
             world.clients.allSatisfy { world.isDone($0) } && world.nfsClients.allSatisfy { world.isDone($0) }
@@ -163,6 +172,36 @@ struct ClusterRun {
         if converge(within: limit - .nanoseconds(world.now - began)) { recovery = .nanoseconds(world.now - began) }
     }
 
+    private mutating func finishOperations() {
+        world.operations?.waitsFor = "its next look"
+        let isDone = run("operate", for: .seconds(600)) { $0.operations?.waitsFor == nil }
+        world.statistics.checks.count(.liveness)
+        guard !isDone, !wasStopped else { return }
+        world.violate(.liveness, "ten minutes after the faults, the operator waits for \(world.operations?.waitsFor ?? "nothing")")
+    }
+
+    /// Every leader must know which content is unreachable.
+    private mutating func surveyContent() {
+        guard !wasStopped, world.bestInformedHost?.state.catalog.featureLevel ?? .baseline >= .contentSurveys else { return }
+        world.scrub()
+        for place in scenario.filesystems.indices where isPresent(place) {
+            let since = world.now
+            var found = world.survey(place, since: since)
+            for _ in 0..<120 where found == nil && !wasStopped {
+                _ = run("survey", for: .milliseconds(500))
+                found = world.survey(place, since: since)
+            }
+            guard !wasStopped else { return }
+            if let found {
+                world.check(found, of: place)
+            } else {
+                world.violate(.liveness, "\(world.filesystems[place].name) is not surveyed")
+            }
+        }
+    }
+
+    private func isPresent(_ place: Int) -> Bool { !isAway(scenario.filesystems[place]) && !world.filesystems[place].isGone }
+
     private mutating func converge(within limit: Duration) -> Bool {
         let doAgree = run("converge", for: limit) { world in world.disagreement() == nil && world.missingMembers() == nil }
         if !wasStopped { world.statistics.checks.count(.convergence, world.comparedAtEnd) }
@@ -173,6 +212,7 @@ struct ClusterRun {
     /// Waits until a volume with regions is in its last ones only.
     private mutating func completeMove() {
         guard world.residency != nil else { return }
+        world.scrub()
         for _ in 0..<300 where !wasStopped {
             guard world.unfinishedMove() != nil else { break }
             _ = run("move", for: .seconds(2))
@@ -185,7 +225,8 @@ struct ClusterRun {
     private mutating func verify() {
         guard !wasStopped else { return }
         let first = world.clients.count
-        let present = scenario.filesystems.indices.filter { !isAway(scenario.filesystems[$0]) }
+        let present = scenario.filesystems.indices.filter(isPresent)
+        world.resumeHistories()
         for place in present + world.filesystems.indices.filter({ world.filesystems[$0].isWhole }) {
             let used = world.filesystems[place].origin ?? place
             let files = scenario.clients.filter { $0.filesystem == used }.map(\.files).max() ?? 0
@@ -228,15 +269,18 @@ struct ClusterRun {
         world.addClient(plan, 0, region, script: [])
         guard world.clients.count > index else { return }
         var script: [Job] = []
+        let unreadable = world.unreadableFiles(of: place, at: version)
+        let readable = (0..<files).filter { !unreadable.contains($0) }
         if let version {
-            for file in 0..<files { script.append(world.makeJob(.read, file, index)) }
+            world.clients[index].isDone = readable.isEmpty
+            for file in readable { script.append(world.makeJob(.read, file, index)) }
             world.clients[index].pinned = version
             world.clients[index].script = script
             return
         }
         let kind = world.filesystems[place].kind
         if kind == .volume { script.append(Job(.reload(latest: true))) }
-        for file in 0..<files { script.append(world.makeJob(.read, file, index)) }
+        for file in readable { script.append(world.makeJob(.read, file, index)) }
         // A server that lost count of its locks might refuse them for ever.
         let haveLocks =
             kind == .nfs && scenario.clients.contains { $0.filesystem == place && $0.lockPercent > 0 }

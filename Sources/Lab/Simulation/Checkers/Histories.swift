@@ -11,6 +11,8 @@ struct Histories {
     /// Times during which a client knew itself to hold a lock, by file system and file.
     private var locks: [RegisterKey: LockChecker] = [:]  // looked up only
     private(set) var lockKeys: [RegisterKey] = []
+    /// Rebuilt network file systems, whose locks and whose files are not recorded.
+    private var suspended: (locks: Set<Int>, files: Set<Int>) = ([], [])  // looked up only
     /// By file system.
     var volumes: [Int: VolumeHistory] = [:]  // looked up only
     private(set) var volumeKeys: [Int] = []
@@ -45,19 +47,33 @@ struct Histories {
 
     // MARK: Network file systems
 
+    /// Drops what is recorded of a file system, and records no more.
+    mutating func suspend(_ filesystem: Int) {
+        suspended.locks.insert(filesystem)
+        suspended.files.insert(filesystem)
+        for key in registerKeys + lockKeys where key.filesystem == filesystem { (registers[key], locks[key]) = (nil, nil) }
+        registerKeys.removeAll { $0.filesystem == filesystem }
+        lockKeys.removeAll { $0.filesystem == filesystem }
+    }
+
+    mutating func resumeFiles(of filesystem: Int) { suspended.files.remove(filesystem) }
+
     mutating func register(_ filesystem: Int, _ file: Int, _ operation: RegisterOperation) {
+        guard !suspended.files.contains(filesystem) else { return }
         let key = RegisterKey(filesystem: filesystem, file: file)
         if registers[key] == nil { registerKeys.append(key) }
         registers[key, default: RegisterHistory()].add(operation)
     }
 
     mutating func hold(_ filesystem: Int, _ file: Int, _ hold: LockHold) {
+        guard !suspended.locks.contains(filesystem) else { return }
         let key = RegisterKey(filesystem: filesystem, file: file)
         if locks[key] == nil { lockKeys.append(key) }
         locks[key, default: LockChecker()].add(hold)
     }
 
-    mutating func claims<Value>(_ filesystem: Int, _ file: Int, _ body: (inout LockClaims) -> Value) -> Value {
+    mutating func claims<Value>(_ filesystem: Int, _ file: Int, _ body: (inout LockClaims) -> Value) -> Value? {
+        guard !suspended.locks.contains(filesystem) else { return nil }
         let key = RegisterKey(filesystem: filesystem, file: file)
         if locks[key] == nil { lockKeys.append(key) }
         return body(&locks[key, default: LockChecker()].claims)

@@ -74,6 +74,16 @@ struct PromisedMerge {
         }
     }
 
+    /// A file that others have removed cannot come back once the session's version is pruned, unless the commit carries its content.
+    /// Returns the names that stay empty.
+    mutating func leaveOutRestored(where isMissing: (Int) -> Bool) -> [Int] {
+        let names = files.names.filter { name in
+            files[name].map { base.file($0.identity) != nil && head.file($0.identity) == nil } == true && isMissing(name)
+        }
+        for name in names { files[name] = nil }
+        return names
+    }
+
     // MARK: What is told
 
     /// What others did since the session began, and is no more.

@@ -27,6 +27,8 @@ struct VolumeChecker {
         let files: [Int: UInt64]  // looked up only
         /// Of a rollback the version whose content it has.
         var rollback: UInt64?
+        /// Of the version that a rebuild adds: the last one that has survived.
+        var rebuiltFrom: UInt64?
     }
 
     let name: String
@@ -71,6 +73,13 @@ struct VolumeChecker {
         told = last.number
     }
 
+    /// None of them has been checked yet.
+    mutating func forgetVersions(after last: UInt64) {
+        waiting.removeAll { $0.number > last }
+        recent.removeAll { $0.number > last }
+        told = min(told, last)
+    }
+
     /// What replicas keep in the end must be what was believed, and go on from there.
     mutating func compareEnd(_ kept: [Version]) {
         guard let last = kept.last else {
@@ -81,7 +90,8 @@ struct VolumeChecker {
         var believed = recent
         for version in kept where version.number <= told {
             while let first = believed.first, first.number < version.number { believed.removeFirst() }
-            guard let known = believed.first, known.number == version.number, known != version else { continue }
+            guard let known = believed.first, known.number == version.number else { continue }
+            guard (known.commit, known.files, known.rollback) != (version.commit, version.files, version.rollback) else { continue }
             fault("v\(version.number) was \(words(known)), and is \(words(version)) in the end")
         }
         let fresh = kept.filter { $0.number > told }
@@ -111,7 +121,9 @@ struct VolumeChecker {
     }
 
     private mutating func take(_ version: Version, _ place: Int?, _ history: inout VolumeHistory) {
-        if version.number > model.last + 1, version.number > 1 {
+        if version.rebuiltFrom == model.last {
+            compare(version)
+        } else if version.number > model.last + 1, version.number > 1 {
             // Versions before the first that is kept: the model begins there.
             if model.last == 0 { model.begin(with: version) } else { fault("v\(model.last) is followed by v\(version.number)") }
         }
@@ -137,7 +149,13 @@ struct VolumeChecker {
             return model.adopt(version)
         }
         let base = commit.seen ?? model.files(at: commit.base)
-        let merge = PromisedMerge(base: base, session: model.staged(commit.changes, on: base), head: model.now)
+        var merge = PromisedMerge(base: base, session: model.staged(commit.changes, on: base), head: model.now)
+        if history.dropped.contains(commit.base) {
+            for name in merge.leaveOutRestored(where: { version.files[$0] == nil }) {
+                guard case .published(_, let conflicts, _) = commit.outcome, conflicts.isEmpty else { continue }
+                fault("c\(commit.number) could not bring f\(name) back, and did not say so")
+            }
+        }
         checkConflicts(commit, merge, base)
         model.set(merge.files, version.number)
         compare(version)

@@ -101,6 +101,8 @@ struct VolumeHistory {
     var diffs: [DiffRecord] = []
     var clones: [CloneRecord] = []
     var checker: VolumeChecker
+    /// The versions that were pruned, as far back as the model knows them; looked up only.
+    private(set) var dropped: Set<UInt64> = []
     /// The highest version that was acknowledged, and by which commit; of those that ended at the moment of the last one apart.
     private var newest: (version: UInt64, commit: Int)?
     private var newestNow: (at: Int64, version: UInt64, commit: Int)?
@@ -163,6 +165,22 @@ struct VolumeHistory {
     /// Versions that replicas have, in order and behind those that were told before.
     mutating func witness(_ versions: [VolumeChecker.Version]) { checker.witness(versions) }
 
+    mutating func noteDropped(_ version: UInt64) { dropped.insert(version) }
+
+    /// A rebuild may lose these versions, or commit other entries under their numbers. What clients saw of them no longer counts.
+    mutating func doubtVersions(after last: UInt64, before next: UInt64 = .max) {
+        func isDoubtful(_ version: UInt64) -> Bool { last < version && version < next }
+        checker.forgetVersions(after: last)
+        for place in commits.indices {
+            guard case .published(let version, _, _) = commits[place].outcome, isDoubtful(version) else { continue }
+            (commits[place].outcome, commits[place].ended) = (.unknown, nil)
+        }
+        reads.removeAll { isDoubtful($0.version) }
+        lists.removeAll { isDoubtful($0.version) }
+        rollbacks.removeAll { isDoubtful($0.version) }
+        diffs.removeAll { isDoubtful($0.to) }
+    }
+
     /// Checks all that the versions told so far can settle, and drops it.
     mutating func advance(isEnd: Bool = false) {
         // Taken out meanwhile, so that nothing of it is copied.
@@ -179,6 +197,7 @@ struct VolumeHistory {
             commits[place].seen = checker.files(at: commits[place].base)
         }
         checker.forget(below: version)
+        dropped = dropped.filter { $0 >= version }
     }
 
     /// `kept`: what the replicas have in the end; they agree.

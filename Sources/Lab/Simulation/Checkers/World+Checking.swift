@@ -76,23 +76,47 @@ extension World {
 
     /// What replicas have made of commits is told to the checker before they drop it for its age, and where much waits for it.
     private mutating func witnessVersions(_ place: Int) {
+        // A rebuild may yet take versions back, so they are checked at the end.
+        guard operations?.losesDisks != true else { return }
         guard let (told, growth) = histories.volumes[place].map({ ($0.checker.told, $0.held - $0.heldAtCheck) }),
             let id = filesystems[place].id, let newest = newestHost(of: id), let latest = hosts[newest].ask({ $0.version(of: id) })
         else { return }
         let isMuch = latest.rawValue >= told + UInt64(Self.versionsKept / 2)
         guard isMuch || growth >= checkBatch.volumeRecords, let files = hosts[newest].state.machine(of: id)?.files else { return }
-        let fresh = files.namespace.history.versions.filter { $0.id.rawValue > told }
-        if let first = fresh.first, first.id.rawValue != told + 1 {
-            violate(.volume, "\(filesystems[place].name): versions before \(first.id) were dropped before they were seen")
-        }
-        let versions = fresh.map(version)
-        histories.volumes[place]?.witness(versions)
+        witness(files.namespace.history, place)
         histories.volumes[place]?.advance()
         forgetVersions(place)
         for (kind, text) in histories.volumes[place]?.checker.takeFaults() ?? [] { violate(kind, text) }
     }
 
+    /// Passes the versions that it has not seen yet to the checker.
+    mutating func witness(_ history: VersionHistory, _ place: Int) {
+        guard var told = histories.volumes[place]?.checker.told else { return }
+        let name = filesystems[place].name
+        for record in history.versions.filter({ [told] in $0.id.rawValue > told }) {
+            var next = version(record)
+            if record.info.message.hasPrefix("recovered") {
+                let base = next.number - NamespaceState.lostVersionGap
+                guard let surviving = filesystems[place].survivingVersion else { return violate(.volume, "\(name) was rebuilt by itself") }
+                if base < surviving, surviving < next.number {
+                    violate(.durability, "\(name) was rebuilt from v\(base), although a survivor had applied v\(surviving)")
+                }
+                histories.volumes[place]?.doubtVersions(after: base, before: next.number)
+                next.rebuiltFrom = base
+            }
+            if next.rebuiltFrom ?? next.number - 1 > told {
+                violate(.volume, "\(name): versions before \(record.id) were dropped before they were seen")
+            }
+            histories.volumes[place]?.witness([next])
+            told = next.number
+        }
+    }
+
     mutating func finishVolume(_ place: Int, _ files: FilesMachine) {
+        if filesystems[place].survivingVersion != nil {
+            histories.follow(volume: place, name: filesystems[place].name)
+            witness(files.namespace.history, place)
+        }
         let kept = files.namespace.history.versions.filter { $0.id.rawValue > 0 }.map(version)
         var history = histories.volumes[place] ?? VolumeHistory(name: filesystems[place].name)
         for (kind, text) in history.finish(kept: kept) { violate(kind, text) }

@@ -1,3 +1,4 @@
+import Catalog
 import Membership
 import Namespace
 import NodeCore
@@ -53,10 +54,27 @@ extension World {
         finishNFSClients()
         finishFiles()
         for place in filesystems.indices {
-            guard let files = replica(of: place) else { continue }
+            guard !filesystems[place].isGone, let files = replica(of: place) else { continue }
+            noteSpread(files, place)
             checkContent(files, filesystems[place].name)
             guard filesystems[place].kind == .volume else { continue }
             finishVolume(place, files)
+            checkTags(files, place)
+        }
+        if residency != nil { statistics.coverage.features.insert(.regions) }
+        if residency?.requestTimes.isEmpty == false, residentRecord?.policy.scope.target != residency?.firstScope {
+            statistics.coverage.features.insert(.regionChanges)
+        }
+        if statistics.clones > 0 { statistics.coverage.features.insert(.clones) }
+        if options.firstLevel < bestInformedHost?.state.catalog.featureLevel ?? .baseline { statistics.coverage.features.insert(.upgrade) }
+    }
+
+    /// Content counts as spread if a machine without a replica stores some.
+    private mutating func noteSpread(_ files: FilesMachine, _ place: Int) {
+        guard filesystems[place].kind == .volume, let plan = plan(of: place), let named = try? NamedChunks(files.namespace) else { return }
+        let others = hosts.filter { !plan.contains($0.id) && plan.regions.contains($0.region) }
+        if others.contains(where: { host in named.chunks.contains { host.disk.stored($0) } }) {
+            statistics.coverage.features.insert(.spread)
         }
     }
 
@@ -72,7 +90,9 @@ extension World {
             named = try NamedChunks(files.namespace)
         } catch { return violate(.content, "the files of \(name) cannot be gone through: \(error)") }
         statistics.checks.count(.content, UInt64(named.chunks.count))
-        let missing = named.chunks.first { chunk in !hosts.indices.contains { !hosts[$0].isLeftOut && isSound(chunk, $0) } }
+        let missing = named.chunks.first { chunk in
+            !hosts.indices.contains { !hosts[$0].isLeftOut && isSound(chunk, $0) } && !isLegitimatelyLost(chunk)
+        }
         if let missing { violate(.content, "\(name) names chunk \(missing), which no disk holds") }
     }
 }

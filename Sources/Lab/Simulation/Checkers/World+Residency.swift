@@ -9,10 +9,12 @@ import Primitives
 struct Residency {
     let place: Int
     let replicasPerRegion: UInt32
+    let firstScope: RegionScope
     /// Every scope that has been requested. Once the last change is complete, only that one.
     var scopes: [RegionScope]
     /// The plan at each request for other regions.
     var earlierPlans: [ReplicaPlan] = []
+    var requestTimes: [Int64] = []
     var group: GroupID?
     var chunks: Set<ChunkID> = []  // looked up only
 
@@ -74,7 +76,10 @@ extension World {
 
     /// What keeps the last change of regions from being complete; nil if nothing does.
     func unfinishedMove() -> String? {
-        guard let place = residency?.place, let record = residentRecord else { return nil }
+        guard let place = residency?.place, !filesystems[place].isGone, let record = residentRecord else { return nil }
+        // A request that is still pending may widen the regions again.
+        let lastRequest = max(residency?.requestTimes.last ?? 0, hosts.map(\.pausedUntil).max() ?? 0)
+        guard lastRequest + Self.catalogPatience < now else { return "a request for other regions is pending" }
         guard !record.policy.scope.isChanging else { return "the change of regions has not completed" }
         guard let files = replica(of: place), let named = try? NamedChunks(files.namespace) else { return "there is no replica" }
         for host in hosts where host.isUp && !record.policy.scope.admits(host.region) {
@@ -83,6 +88,6 @@ extension World {
                 return "n\(host.index + 1) keeps chunks"
             }
         }
-        return named.chunks.first { !isDurable($0, place) }.map { "too few regions have chunk \($0)" }
+        return named.chunks.first { !isDurable($0, place) && !isLegitimatelyLost($0) }.map { "too few regions have chunk \($0)" }
     }
 }

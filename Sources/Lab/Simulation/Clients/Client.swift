@@ -33,6 +33,9 @@ package struct ClientPlan: Hashable, Sendable {
     package var editPercent = 0
     /// Commits in a hundred of those that were told of a conflict after which a volume's client looks for what lost.
     package var recoverPercent = 0
+    /// Jobs in a hundred of a volume's client that move or list its tag, and jobs that prune the volume.
+    package var tagPercent = 0
+    package var prunePercent = 0
     /// Clones of the file system that each of these clients makes, and nothing else; 0: it works with the files.
     package var clones = 0
 
@@ -56,6 +59,10 @@ struct FilesystemInWorld {
     var origin: Int?
     /// A clone that has its content.
     var isWhole = false
+    /// Set once it has been rebuilt: the newest version that a survivor had applied then.
+    var survivingVersion: UInt64?
+    /// No replica has survived, and a recovery has reported that.
+    var isGone = false
 }
 
 /// Something that a client does in a few operations.
@@ -77,6 +84,9 @@ struct Job {
         case clone
         /// Lists the conflicts of a volume.
         case conflicts
+        /// Moves the client's tag, or lists the tags.
+        case tag(client: Int, version: UInt64), tags
+        case prune(keep: UInt32)
     }
     let kind: Kind
     var file = 0
@@ -146,6 +156,9 @@ struct Job {
         case (.rollback(let version), 0): .rollback(to: VersionID(version))
         case (.diff(let from, let to), 0): .diff(from: VersionID(from), to: VersionID(to), limit: 10_000)
         case (.conflicts, 0): .conflicts(limit: 10_000)
+        case (.tag(let client, let version), 0): .versions(.changeTag(TagChange(TagHistory.name(client), to: VersionID(version))))
+        case (.tags, 0): .versions(.tags(mayBeStale: false))
+        case (.prune(let keep), 0): .prune(.keep(keep))
         default: nil
         }
     }
@@ -178,7 +191,8 @@ struct Job {
     var isChange: Bool {
         switch kind {
         case .write, .createNew, .remove, .commit: true
-        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts: false
+        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts, .tag, .tags, .prune:
+            false
         }
     }
 
@@ -187,7 +201,8 @@ struct Job {
         switch kind {
         case .write, .createNew: step == pieces + 1
         case .remove, .commit: true
-        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts: false
+        case .read, .list, .reload, .status, .lockCycle, .names, .edit, .move, .rollback, .diff, .clone, .conflicts, .tag, .tags, .prune:
+            false
         }
     }
 }
@@ -216,6 +231,7 @@ struct Client {
     /// The group of names whose directory it knows to be there.
     var namesGroup: NamesGroup?
     var clonesBegun = 0
+    var tag = TagHistory()
     /// What it looks for, in a session at the version that has it.
     var lost: LostFile?
     /// The version of a volume that all its sessions read, of a client that verifies an older one.

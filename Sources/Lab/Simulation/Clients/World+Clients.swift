@@ -85,6 +85,9 @@ extension World {
         if mutant == .rollbackToAnother, case .rollback(let version) = operation, version.rawValue > 1 {
             asked = .rollback(to: VersionID(version.rawValue - 1))
         }
+        if mutant == .tagOnAnother, case .versions(.changeTag(let change)) = operation {
+            asked = .versions(.changeTag(TagChange(change.name, to: change.version.map { VersionID(max($0.rawValue, 1) - 1) })))
+        }
         if mutant == .sharedBesideExclusive, case .lock(let handle, let range, false, _) = operation {
             asked = .testLock(handle: handle, range: range, exclusive: false)
         }
@@ -157,6 +160,7 @@ extension World {
         case .volume:
             if let lost = clients[index].lost { return makeJob(lost.isListed ? .read : .conflicts, lost.file, index) }
             if clients[index].plan.editPercent > 0, let job = makeEdit(file, index) { return job }
+            if let job = makeRetentionJob(index) { return job }
             let volume = clients[index].volume
             if volume.staged.count >= volume.goal {
                 return makeJob(.commit(ifUnchanged: draw < clients[index].plan.ifUnchangedPercent), 0, index)

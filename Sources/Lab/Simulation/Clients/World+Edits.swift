@@ -41,7 +41,7 @@ extension Job {
 
     var asksForVersion: Bool {
         switch kind {
-        case .rollback, .diff: true
+        case .rollback, .diff, .tag: true
         default: false
         }
     }

@@ -12,6 +12,9 @@ struct NamesGroups {
     /// By file system and place: the group in use.
     private var current: [Place: Int] = [:]  // looked up only
 
+    /// Rebuilt file systems, whose names are not recorded.
+    private var suspended: Set<Int> = []  // looked up only
+
     private struct Place: Hashable {
         let filesystem: Int
         let place: Int
@@ -26,7 +29,14 @@ struct NamesGroups {
         NamesGroup(filesystem: filesystem, place: place, number: current[Place(filesystem: filesystem, place: place)] ?? 0)
     }
 
+    mutating func suspend(_ filesystem: Int) {
+        suspended.insert(filesystem)
+        for group in groups where group.filesystem == filesystem { histories[group] = nil }
+        groups.removeAll { $0.filesystem == filesystem }
+    }
+
     mutating func add(_ operation: NamesOperation, _ group: NamesGroup) {
+        guard !suspended.contains(group.filesystem) else { return }
         if histories[group] == nil {
             // One that was dropped is not begun again.
             guard group == self.group(group.filesystem, group.place) else { return }

@@ -51,6 +51,7 @@ extension World {
         case .session(let status): sessionMoved(index, job, status)
         case .entries(let entries, _): listed(index, entries)
         case .conflicts(let list): listedConflicts(index, list)
+        case .tags(let tags): checkTag(of: index, among: tags)
         default: break
         }
         var pause: Int64 = 1_000
@@ -144,6 +145,7 @@ extension World {
             guard isUnknown, job.isPublishing else { return }
             histories.register(place, job.file, RegisterOperation(job, ended: nil, .success))
         case .volume:
+            if case .tag(_, let version) = job.kind { clients[index].tag.unanswered.append(version) }
             guard case .commit = job.kind else { return }
             histories.volumes[place]?.update(commit: job.commit) {
                 $0.isUnderWay = false
@@ -203,6 +205,8 @@ extension World {
         clients[index].volume.clearStaged()
         drawGoal(index)
         seekLost(index, receipt)
+        // The session keeps its view if its node has never seen the committed version.
+        if clients[index].plan.prunePercent > 0, hosts[clients[index].node].snapshotReceivedAt >= job.began { leaveSession(index) }
     }
 
     mutating func drawGoal(_ index: Int) {
@@ -262,7 +266,8 @@ extension World {
             leaveSession(index)
         case .list: if end == .absent { noteList(index, []) }
         case .edit, .move: recordEdit(index, job, end)
-        case .reload, .status, .createNew, .lockCycle, .names, .rollback, .diff, .clone, .conflicts: break
+        case .reload, .status, .createNew, .lockCycle, .names, .rollback, .diff, .clone, .conflicts, .tags, .prune: break
+        case .tag(_, let version): if end == .success { tagMoved(index, to: version) }
         }
     }
 

@@ -42,6 +42,10 @@ package enum Fault: Hashable, Sendable {
     indirect case atLeader(of: Int, Fault, end: Fault?, after: Duration)
     /// Changes the regions of the volume of `Scenario.regions`.
     case setRegions(stored: [RegionID], onDemand: [RegionID])
+    /// The machine restarts with the newest feature level.
+    case raiseLevel(Int)
+    /// The operator drains the machine, removes it, and discards its disk.
+    case drain(Int)
     /// All that was broken is mended, all that was down is started.
     case healAll
 
@@ -109,6 +113,7 @@ extension World {
         if fault == .healAll { statistics.faults -= 1 }
         switch fault {
         case .cut(let from, let to):
+            if !from.isEmpty, !to.isEmpty { statistics.coverage.faults.insert(.partition) }
             if from.count + to.count == hosts.count { noteLost(from.count < to.count ? from : to) }
             setCuts(from, to, by: 1)
         case .uncut(let from, let to): setCuts(from, to, by: -1)
@@ -118,13 +123,16 @@ extension World {
         case .stallPackets: preconditionFailure("only scenarios of gossip stall packets")
         case .stallDisk(let node, let span): hosts[node].disk.stalledUntil = max(hosts[node].disk.stalledUntil, now + span)
         case .slowDisk(let node, let factor): hosts[node].disk.slowness = max(1, factor)
-        case .fillDisk(let node, let isFull): hosts[node].disk.isFull = isFull
+        case .fillDisk(let node, let isFull):
+            hosts[node].disk.isFull = isFull
+            if isFull { statistics.coverage.faults.insert(.fullDisk) }
         case .failSync(let node): hosts[node].disk.storage?.failSync()
         case .decay(let node, let count): decay(count, on: node)
         case .replaceDisk(let node):
             crash(node, isSudden: true)
             replaceDisk(node)
-            restart(node)
+            // Founders that all return empty, and reach no survivor, would found the cluster again (docs/concepts/limits.md).
+            if operations != nil, hosts.count(where: \.isReplaced) > 1 { retire(node) } else { restart(node) }
         case .rot(let node, let part): rot(part, on: node)
         case .stepClock(let node, let span):
             hosts[node].clock.civilOffset += span
@@ -137,6 +145,8 @@ extension World {
         case .atLeader: preconditionFailure("is placed above")
         case .upgrade(let node, let oldest, let newest, let isPoisoned): upgrade(node, Program(oldest...newest, isPoisoned: isPoisoned))
         case .setRegions(let stored, let onDemand): setRegions(RegionScope(stored: stored, onDemand: onDemand))
+        case .raiseLevel(let node): raiseLevel(node)
+        case .drain(let node): operations?.draining.append(node)
         case .healAll: healAll()
         }
     }
@@ -165,6 +175,7 @@ extension World {
             let others = hosts.indices.count { $0 != node && hosts[$0].disk.stored(name) && isSound(name, $0) }
             guard others > 0 else { continue }
             noteTaken(name, node, isDecay: true)
+            statistics.coverage.faults.insert(.decay)
             if let storage = storage(node) { storage.decay(name) } else { hosts[node].disk.decay(name) }
         }
     }
@@ -185,6 +196,7 @@ extension World {
             if hosts[node].program.isPoisoned || !hosts.allSatisfy({ $0.program.understands(hosts[node].program) }) {
                 upgrade(node, .bridge)
             }
+            raiseLevel(node)
             hosts[node].disk.stalledUntil = 0
             hosts[node].disk.slowness = 1
             hosts[node].disk.isFull = false
@@ -243,6 +255,8 @@ extension World {
         case .upgrade(let node, let oldest, let newest, let isPoisoned):
             "\(name(node)) restarts with wire versions \(oldest) to \(newest)\(isPoisoned ? ", and crashes on entries" : "")"
         case .setRegions(let stored, let onDemand): "the volume moves to \(stored), on demand in \(onDemand)"
+        case .raiseLevel(let node): "\(name(node)) restarts with the newest feature level"
+        case .drain(let node): "\(name(node)) is drained and removed"
         case .healAll: "all faults are cleared"
         }
     }

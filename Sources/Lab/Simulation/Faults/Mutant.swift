@@ -77,6 +77,14 @@ package enum Mutant: String, CaseIterable, Sendable {
     case strayCopies = "stray-copies"
     /// A node deletes the chunks of volumes without a replica on it.
     case remoteReferencesIgnored = "remote-references-ignored"
+    /// A node confirms its copy without reading it, so that another frees the last intact one.
+    case copiesNotRead = "copies-not-read"
+    /// A survey ignores the chunks that no node has.
+    case lossesUnreported = "losses-unreported"
+    /// A tag is moved to the version before the one that was asked for.
+    case tagOnAnother = "tag-on-another"
+    /// A recovery rebuilds a group from the survivor with the oldest log.
+    case rebuildFromOldest = "rebuild-from-oldest"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -86,11 +94,11 @@ package enum Mutant: String, CaseIterable, Sendable {
         switch self {
         case .voteNotPersisted: .election
         case .ackBeforeSync, .chunkAckBeforeSync, .pushAckBeforeStore, .commitBeforeChunks, .lostWrite, .sweepWithoutGrace, .vouchIgnored,
-            .rollbackToAnother, .changesDropped, .voteForShorterLog:
+            .rollbackToAnother, .changesDropped, .voteForShorterLog, .rebuildFromOldest:
             .durability
-        case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten: .volume
+        case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten, .tagOnAnother: .volume
         case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
-            .remoteReferencesIgnored:
+            .remoteReferencesIgnored, .copiesNotRead, .lossesUnreported:
             .content
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
             .renameInTwo:
@@ -143,6 +151,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .vouchIgnored: .copiesTakenForFresh
         case .plansIgnoreRegions: .plansIgnoreRegions
         case .remoteReferencesIgnored: .remoteReferencesIgnored
+        case .lossesUnreported: .lossesUnreported
         case .changesDropped: .changesDropped
         case .olderVersionsUnmarked: .olderVersionsUnmarked
         default: nil

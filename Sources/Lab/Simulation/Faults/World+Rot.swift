@@ -65,7 +65,13 @@ extension World {
     /// Another disk, without anything on it, in a machine that is down.
     mutating func replaceDisk(_ node: Int) {
         for chunk in hosts[node].disk.stored { noteTaken(chunk, node, isDecay: false) }
+        statistics.coverage.faults.insert(.lostDisk)
+        emptyDisk(node)
+    }
+
+    mutating func emptyDisk(_ node: Int) {
         hosts[node].disk = Disk()
+        hosts[node].cached = []
         hosts[node].rotten = nil
         hosts[node].store += 1_000
         hosts[node].disk.storage = makeStorage(node, hosts[node].store ^ cluster.clusterLow)

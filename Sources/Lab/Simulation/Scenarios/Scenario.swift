@@ -74,7 +74,7 @@ package struct Scenario: Sendable {
     package var title: String
     package var options: WorldOptions
     package var filesystems: [Filesystem] = []
-    /// The first regions of one of the volumes. It needs `WorldOptions.hasNewestLevel`.
+    /// The first regions of one of the volumes. It needs feature level 10.
     package var regions: (filesystem: Int, stored: [RegionID], onDemand: [RegionID], replicasPerRegion: UInt32)?
     /// Volumes that nobody uses, at the first file system's home.
     package var idleVolumes = 0
@@ -83,6 +83,8 @@ package struct Scenario: Sendable {
     /// How long clients work and faults happen.
     package var duration: Duration = .seconds(60)
     package var faults: [TimedFault] = []
+    /// Whether an operator drains machines and recovers from lost disks (`World+Operator`). Such a world may lose any disks but one.
+    package var hasOperator = false
     /// What stays broken after the faults; nil: nothing.
     package var minority: Minority?
     package var expectations = Expectations()

@@ -20,8 +20,7 @@ extension Scenario {
         if scenario.options.storage == .real { scenario.rotSome(seed) }
         scenario.drawJobs(seed)
         scenario.drawRecovery(seed)
-        scenario.drawClones(seed)
-        scenario.drawRegions(seed)
+        SwarmFeatures(seed: seed).draw(&scenario)
         return scenario
     }
 
@@ -52,51 +51,6 @@ extension Scenario {
         var chance = SeededGenerator(seed: SeededGenerator.mix(seed) ^ 0x6C_6F73_6573)
         guard chance.below(5) == 0 else { return }
         for place in clients.indices where filesystems[clients[place].filesystem].kind == .volume { clients[place].recoverPercent = 60 }
-    }
-
-    /// In some worlds a client clones a file system while the others work: where nothing is lost for good, and where chunks that nobody
-    /// names are kept for longer than a clone takes.
-    private mutating func drawClones(_ seed: UInt64) {
-        var chance = SeededGenerator(seed: SeededGenerator.mix(seed) ^ 0x636F_7069_6573)
-        guard chance.below(5) == 0, minority == nil, options.garbageGrace >= .seconds(600),
-            !faults.contains(where: { $0.fault.lostDisk != nil })
-        else { return }
-        var plan = clients[chance.below(clients.count)]
-        plan.regions = [plan.regions[chance.below(plan.regions.count)]]
-        plan.count = 1
-        plan.roamAfter = nil
-        plan.thinkMilliseconds = 300...3_000
-        plan.clones = 1 + chance.below(3)
-        clients.append(plan)
-    }
-
-    /// In some worlds the volume has regions, which change while clients work, and fewer replicas than a region has nodes. These worlds
-    /// lose nothing for good: the volume may be on a single machine.
-    private mutating func drawRegions(_ seed: UInt64) {
-        var chance = SeededGenerator(seed: SeededGenerator.mix(seed) ^ 0x72_6567_696F_6E73)
-        guard chance.below(4) == 0, let place = filesystems.firstIndex(where: { $0.kind == .volume }), minority == nil,
-            clients.allSatisfy({ $0.clones == 0 }), !faults.contains(where: { $0.fault.lostDisk != nil })
-        else { return }
-        let machines = options.machines.flatMap { Array(repeating: $0.region, count: $0.count) }
-        var seen: Set<RegionID> = []
-        let all = options.machines.map(\.region).filter { seen.insert($0).inserted }.filter { region in
-            machines.indices.contains { machines[$0] == region && !options.late.contains($0) }
-        }
-        func draw(including home: RegionID) -> (stored: [RegionID], onDemand: [RegionID]) {
-            let roles = all.map { $0 == home ? 0 : chance.below(3) }
-            return (all.indices.filter { roles[$0] == 0 }.map { all[$0] }, all.indices.filter { roles[$0] == 1 }.map { all[$0] })
-        }
-        let first = draw(including: filesystems[place].home)
-        regions = (place, first.stored, first.onDemand, chance.below(3) == 0 ? 3 : 1)
-        options.hasNewestLevel = true
-        (options.upkeepInterval, options.garbageGrace) = (min(options.upkeepInterval, .seconds(3)), min(options.garbageGrace, .seconds(12)))
-        faults.removeAll { if case .decay = $0.fault { true } else { false } }
-        for _ in 0..<chance.below(4) {
-            let next = draw(including: all[chance.below(all.count)])
-            let at = Duration.milliseconds(chance.below(Int(duration.inNanoseconds / 1_000_000)))
-            faults.append(.init(at: at, fault: .setRegions(stored: next.stored, onDemand: next.onDemand)))
-        }
-        faults.sort { $0.at < $1.at }
     }
 
     private mutating func failSyncs(_ chance: inout SeededGenerator) {

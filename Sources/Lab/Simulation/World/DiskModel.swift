@@ -43,6 +43,8 @@ struct Disk {
     /// The storage's own code on a file system that fails; nil: this stand-in keeps everything itself.
     var storage: (any WorldStorage)?
     var groups = OrderedTable<GroupID, GroupLog>()
+    /// The nodes that a recovery has declared lost.
+    var fenced: [NodeID] = []
     var pending: [Write] = []
     /// How many of `pending` the sync under way covers, or 1 where the storage has one; 0 while there is none.
     var syncing = 0

@@ -1,3 +1,4 @@
+import Catalog
 import Membership
 import Namespace
 import NodeCore
@@ -23,7 +24,10 @@ final class Host {
     var pausedUntil: Int64 = 0
     var clock: Clock
     var program = Program.current
+    var level = FeatureLevel.newest
     var disk = Disk()
+    /// The operator has shut it down for good.
+    var isRetired = false
     /// Names the data directory; another one after the disk was replaced.
     var store: UInt64
     var isReplaced: Bool { store != id.rawValue }
@@ -37,11 +41,14 @@ final class Host {
     var rotten: (part: RottenPart, place: RottenPlace)?
     /// When it last crashed or was cut off.
     var lostAt: Int64?
+    var snapshotReceivedAt: Int64 = 0
     /// When the process started, by this machine's clock.
     var startedAt: Int64 = 0
     /// Its replicas when it began to sweep, and the time before, by the place of the file system (`World+Sweeps`).
     var namesOfThisRound: [Int: NamespaceState] = [:]  // looked up only
     var namesOfLastRound: [Int: NamespaceState] = [:]  // looked up only
+    /// When those two sweeps began.
+    var sweepsBegan: (last: Int64, this: Int64) = (0, 0)
 
     // Gone with the process.
     /// When each chunk was stored here, or vouched for, last.
@@ -54,6 +61,7 @@ final class Host {
     var cached: [(id: ChunkID, group: GroupID)] = []
     var cacheOrders: [WaitToken: CacheOrder] = [:]  // looked up only
     var transfers: [(token: WaitToken, peer: Int, failure: Event, group: GroupID?)] = []
+    var refusedGroups: Set<GroupID> = []  // looked up only
     var nextRequest: UInt64 = 1
     /// Who waits for which reply.
     var requests: [RequestID: Int] = [:]  // looked up only
@@ -94,6 +102,7 @@ final class Host {
         buffers = [:]
         stages = [:]
         transfers = []
+        refusedGroups = []
         requests = [:]
         syncs = [:]
         joins = [:]

@@ -7,6 +7,8 @@ import Workloads
 // File systems of the world: made through the catalog, as front ends do it.
 extension World {
     static var versionsKept: UInt32 { 2_048 }
+    /// A request to the catalog has ended after so many nanoseconds.
+    static var catalogPatience: Int64 { 11_000_000_000 }
 
     struct CatalogRequest: Hashable {
         let node: Int
@@ -40,7 +42,7 @@ extension World {
 
     /// Asks once for other regions. The request may fail like any other.
     mutating func setRegions(_ scope: RegionScope) {
-        guard let place = residency?.place, let id = filesystems[place].id, let host = hosts.first(where: \.isUp),
+        guard let place = residency?.place, let id = filesystems[place].id, let host = bestInformedHost,
             let record = host.state.catalogRecord(id)
         else { return }
         residency?.earlierPlans.append(record.plan)
@@ -50,28 +52,35 @@ extension World {
             group: record.group, purpose: .volume, policy: policy, table: host.state.catalog.regionTable, keeping: record.plan)
         guard let plan = try? planner.plan(home: scope.stores(record.region) ? record.region : scope.stored[0]) else { return }
         residency?.scopes.append(scope)
+        residency?.requestTimes.append(now)
         // Notes the present plan, under which commits may still be in flight.
         checkDurable([], place, "")
-        submit(.setRegions(record.group, scope, plan, expectedRevision: record.planRevision), for: place, at: host.index, after: 1_000)
+        submit(.setRegions(record.group, scope, plan, expectedRevision: record.planRevision), at: host.index)
     }
 
-    private mutating func submit(_ action: CatalogAction, for place: Int, at node: Int, after delay: Int64) {
+    mutating func submit(_ action: CatalogAction, for place: Int? = nil, at node: Int, after delay: Int64 = 1_000) {
         let command = CatalogCommand(at: WallTime(nanoseconds: 0), by: "simulation", action: action)
         let id = RequestID(hosts[node].nextRequest)
         hosts[node].nextRequest += 1
-        catalogRequests[CatalogRequest(node: node, request: id)] = place
+        catalogRequests.updateValue(place, forKey: CatalogRequest(node: node, request: id))
         let deadline = Instant(nanoseconds: hosts[node].clock.local(now) + delay + 10_000_000_000)
         complete(.changeCatalog(id, command, deadline: deadline), node, after: delay)
     }
 
-    mutating func catalogReplied(_ place: Int, _ reply: Reply, _ node: Int, _ request: RequestID) {
+    mutating func catalogReplied(_ place: Int?, _ reply: Reply, _ node: Int, _ request: RequestID) {
         catalogRequests[CatalogRequest(node: node, request: request)] = nil
+        guard let place else { return }
         if case .catalog(let result) = reply, let record = try? result.filesystem() {
             filesystems[place].id = record.id
         } else if filesystems[place].origin == nil, filesystems[place].id == nil {
             // Refused, as when too many are under way: later. Who makes a clone asks again itself.
             create(place, at: node, after: 500_000_000)
         }
+    }
+
+    /// The running member with the newest catalog.
+    var bestInformedHost: Host? {
+        hosts.filter { $0.isUp && !$0.isReplaced }.max { a, b in a.ask { $0.catalog.appliedIndex } < b.ask { $0.catalog.appliedIndex } }
     }
 
     /// Whether every machine that is up knows its catalog and runs its replicas.

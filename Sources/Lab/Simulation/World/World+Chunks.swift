@@ -16,7 +16,8 @@ extension World {
         case .audit(let chunks, let token): audit(chunks, token, node)
         case .probe(let chunks, let token):
             audit(chunks.filter { chunk in !hosts[node].cached.contains { $0.id == chunk.id } }, token, node)
-        case .refusePushes: break
+        case .refusePushes(let group, true): hosts[node].refusedGroups.insert(group)
+        case .refusePushes(let group, false): hosts[node].refusedGroups.remove(group)
         case .retainCached(let groups): hosts[node].cached.removeAll { !groups.contains($0.group) }
         case .storeCached(let groups): storeCached(hosts[node].cached.filter { groups.contains($0.group) }.map(\.id), node)
         case .claim(let chunks, let token):
@@ -25,7 +26,7 @@ extension World {
             for chunk in chunks where hosts[node].disk.holds(chunk.id) && mutant != .vouchIgnored { touch(chunk.id, node) }
             audit(chunks, token, node)
         case .verify(let chunks, let token):
-            for chunk in chunks { _ = read(chunk.id, node) }
+            for chunk in chunks where mutant != .copiesNotRead { _ = read(chunk.id, node) }
             perform(.claim(chunks, token), node)
         case .findTouched(let chunks, let idle, let token):
             let storage = storage(node)

@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import FileServer
 import NodeCore
@@ -157,6 +158,7 @@ extension World {
     private static var unaskedBytes: Int { 1 << 20 }
 
     private mutating func sendChunks(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken) -> Bool {
+        checkResidency(of: chunks, on: to)
         let bytes = chunks.reduce(200) { $0 + onWire($1.length) + 80 }
         let epoch = connections[link(from, to)].epoch
         return transmit(
@@ -171,8 +173,19 @@ extension World {
             .chunksOffered(from: from, to: to, epoch: epoch, chunks, token))
     }
 
+    /// Fails a push of a volume that the receiver's core has told it to refuse.
+    private mutating func refuses(_ chunks: [ChunkReference], _ from: Int, _ to: Int, _ token: WaitToken) -> Bool {
+        guard let group = residency?.group, hosts[to].refusedGroups.contains(group),
+            chunks.contains(where: { residency?.chunks.contains($0.id) == true })
+        else { return false }
+        transmit(
+            to, from, bytes: 80, isBulk: false, .transferEnded(node: from, life: hosts[from].life, token, .chunksPushed(token, ok: false)))
+        return true
+    }
+
     mutating func chunksOffered(_ from: Int, _ to: Int, _ epoch: UInt32, _ chunks: [ChunkReference], _ token: WaitToken) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        guard !refuses(chunks, from, to, token) else { return }
         reportPush(chunks, from, to, token)
         var wanted: [ChunkReference] = []
         for chunk in chunks {
@@ -220,11 +233,15 @@ extension World {
         _ from: Int, _ to: Int, _ epoch: UInt32, _ chunks: [ChunkReference], _ missing: [ChunkID], _ token: WaitToken, _ isPush: Bool
     ) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
+        if isPush, refuses(chunks, from, to, token) { return }
         if isPush { reportPush(chunks, from, to, token) }
         checkResidency(of: chunks, on: to)
         var chunks = chunks
         if !isPush, let order = hosts[to].cacheOrders.removeValue(forKey: token) {
             let entries = order.chunks.filter { entry in chunks.contains { $0.id == entry.id } }
+            if !entries.isEmpty, residency?.scopes.contains(where: { $0.onDemand.contains(hosts[to].region) }) == true {
+                statistics.coverage.features.insert(.onDemand)
+            }
             hosts[to].cached = (hosts[to].cached + entries).suffix(Self.cachedChunks)
             tellArrived(chunks.filter { chunk in entries.contains { $0.id == chunk.id } }, token, to)
             chunks.removeAll { chunk in entries.contains { $0.id == chunk.id } }

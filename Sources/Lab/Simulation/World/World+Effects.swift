@@ -40,7 +40,9 @@ extension World {
             fetchChunks(chunks, node, Self.index(of: from), token)
         case .chunks(let work): perform(work, node)
         case .dropBuffer(let buffer): hosts[node].buffers[buffer] = nil
-        case .compute(let job): if let result = job.run() { complete(.computed(result), node, after: 20_000_000) }
+        case .compute(let job):
+            if let (group, history) = job.discarded { versionsDropped(from: history, of: group, on: node) }
+            if let result = job.run() { complete(.computed(result), node, after: 20_000_000) }
         case .reply(let request, let reply): replied(request, reply, node)
         case .publish(let notice): noticed(notice, node)
         }
@@ -62,15 +64,18 @@ extension World {
             statistics.checks.count(.election)
             unrestUntil = max(unrestUntil, now)
             let key = LeaderKey(group: group, term: term)
-            if let known = leaders[key], known != hosts[node].id {
+            // A rebuilt group may reuse a term that only lost nodes have seen.
+            let wasRebuilt = operations?.rebuilt.contains(group) == true
+            if let known = leaders[key], known != hosts[node].id, !wasRebuilt || !hosts[Self.index(of: known)].isRetired {
                 violate(.election, "\(known) and \(hosts[node].id) lead \(group) in term \(term)")
             }
             leaders[key] = hosts[node].id
             leaderElected(group, node)
         case .groupHalted(let halt): violate(.format, "n\(node + 1) halts \(halt.group): \(halt)")
         case .fault(let text): trace.line(now, "n\(node + 1) fault: \(text)")
-        case .contentLost(_, let name, let chunks, let files):
+        case .contentLost(let id, let name, let chunks, let files):
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")
+            checkReportedLoss(of: id, on: node)
         // The process of a node that has said goodbye ends; where all is being healed, it is started again.
         case .left: after(1_000_000, isFrozen ? .ends(node: node, life: hosts[node].life) : .fault(.crash(node, isSudden: false)))
         case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused: break

@@ -17,7 +17,7 @@ extension World {
             for _ in 0..<machines.count { places.append((machines.region, place)) }
         }
         let founders = places.enumerated().filter { !options.late.contains($0.offset) }.map { index, place in
-            Self.introduction(index, place.region, store: UInt64(index) + 1).declaring(options.hasNewestLevel ? .newest : .baseline)
+            Self.introduction(index, place.region, store: UInt64(index) + 1).declaring(options.firstLevel)
         }
         cluster = ClusterConfig(clusterHigh: 1, clusterLow: seed, name: "simulated", founders: founders)
         connections = Array(repeating: Connection(), count: places.count * places.count)
@@ -26,9 +26,11 @@ extension World {
             let drift = Int64(chance.below(2 * options.driftPPM + 1) - options.driftPPM)
             // Boot times differ: the clocks' origins say nothing.
             let clock = Clock(origin: Int64(1 + chance.below(1_000_000)) * 1_000_000_000, driftPPM: drift, at: now)
-            let state = makeState(index, place.region, clock, .current, store: UInt64(index) + 1, restored: .init())
+            let level = options.late.contains(index) ? .newest : options.firstLevel
+            let state = makeState(index, place.region, clock, .current, level, store: UInt64(index) + 1, restored: .init())
             let zone = hosts.count { $0.place == place.place } % Path.zones
             let host = Host(index: index, region: place.region, place: place.place, zone: zone, state: state, clock: clock)
+            host.level = level
             host.disk.storage = makeStorage(index, seed)
             hosts.append(host)
         }
@@ -45,7 +47,8 @@ extension World {
     }
 
     private mutating func makeState(
-        _ index: Int, _ region: RegionID, _ clock: Clock, _ program: Program, store: UInt64, restored: NodeState.Restored
+        _ index: Int, _ region: RegionID, _ clock: Clock, _ program: Program, _ level: FeatureLevel, store: UInt64,
+        restored: NodeState.Restored
     ) -> NodeState {
         let id = NodeID(UInt64(index) + 1)
         let civil = Self.civilOrigin + now + clock.civilOffset
@@ -60,10 +63,11 @@ extension World {
         settings.upkeep.interval = options.upkeepInterval
         settings.garbage.grace = options.garbageGrace
         settings.replicaGrace = options.replicaGrace
-        settings.introduction = Self.introduction(index, region, store: store).declaring(options.hasNewestLevel ? .newest : .baseline)
+        settings.introduction = Self.introduction(index, region, store: store).declaring(level)
         settings.swim.wire = UInt32(program.versions.lowerBound)...UInt32(program.versions.upperBound)
         settings.raft.mutant = mutant?.raft
         settings.mutant = mutant?.node
+        settings.revealsDroppedVersions = true
         let seeds = (0..<options.nodeCount).filter { $0 != index }.prefix(16).map(Self.peer)
         // Who joins later knows no founders, only whom to ask.
         var cluster = cluster
@@ -104,9 +108,10 @@ extension World {
     }
 
     mutating func restart(_ node: Int) {
-        guard !hosts[node].isUp else { return }
+        guard !hosts[node].isUp, !hosts[node].isRetired else { return }
         statistics.checks.count(.format)
-        guard let restored = restored(node) else { return }
+        guard var restored = restored(node) else { return }
+        restored.fenced = hosts[node].disk.fenced
         for (group, raft, _) in restored.groups {
             guard let problem = raft.problem else { continue }
             violate(.format, "n\(node + 1) cannot start: \(group): \(problem)")
@@ -114,7 +119,7 @@ extension World {
         }
         statistics.restarts += 1
         let host = hosts[node]
-        host.state = makeState(node, host.region, host.clock, host.program, store: host.store, restored: restored)
+        host.state = makeState(node, host.region, host.clock, host.program, host.level, store: host.store, restored: restored)
         start(node)
     }
 }

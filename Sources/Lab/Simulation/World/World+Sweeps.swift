@@ -1,3 +1,4 @@
+import Catalog
 import Namespace
 import NodeCore
 import Primitives
@@ -32,6 +33,7 @@ extension World {
         let host = hosts[node]
         host.namesOfLastRound = host.namesOfThisRound
         host.namesOfThisRound = [:]
+        host.sweepsBegan = (host.sweepsBegan.this, now)
         for place in filesystems.indices { host.namesOfThisRound[place] = namespace(of: place, on: node) }
         if let place = residency?.place, host.namesOfThisRound[place] == nil {
             host.namesOfThisRound[place] = replica(of: place)?.namespace
@@ -61,7 +63,7 @@ extension World {
     mutating func checkSwept(_ copies: [NamedCopy], _ node: Int) {
         for (chunk, place) in copies where !liesDurably(chunk, node) {
             let what = "chunk \(chunk), which \(filesystems[place].name) names"
-            if options.hasNewestLevel, filesystems[place].kind == .volume {
+            if hosts[node].ask({ $0.catalog.featureLevel }) >= .spreadContent, filesystems[place].kind == .volume {
                 if residency?.place == place, isSettledTarget(node, of: chunk), hasKnown(chunk, place, node) {
                     return violate(.content, "n\(node + 1) swept \(what), although it belongs there")
                 }
@@ -72,10 +74,22 @@ extension World {
             } else if hasKnown(chunk, place, node) {
                 return violate(.content, "n\(node + 1) swept \(what) in the replica there")
             }
-            if takenCopies[chunk] == nil, !hosts.indices.contains(where: { liesDurably(chunk, $0) }) {
+            if !hosts.indices.contains(where: { liesDurably(chunk, $0) }), !wasTakenUnnoticed(chunk, place, node) {
                 return violate(.content, "n\(node + 1) swept the last copy of \(what)")
             }
         }
+    }
+
+    /// Whether a fault took another copy too late for the node to notice. It must have had the others read and verified: in this round,
+    /// or, if its region has lost the volume, during the change of regions.
+    private func wasTakenUnnoticed(_ chunk: ChunkID, _ place: Int, _ node: Int) -> Bool {
+        guard let taken = takenCopies[chunk] else { return false }
+        guard options.firstLevel >= .verifiedCopies, filesystems[place].kind == .volume, hasKnown(chunk, place, node) else { return true }
+        var since = hosts[node].sweepsBegan.last
+        if let residency, residency.place == place, !residency.scopes.allSatisfy({ $0.admits(hosts[node].region) }) {
+            since = min(since, residency.requestTimes.first ?? 0)
+        }
+        return taken.contains { $0.at >= since }
     }
 
     private func hasKnown(_ chunk: ChunkID, _ place: Int, _ node: Int) -> Bool {

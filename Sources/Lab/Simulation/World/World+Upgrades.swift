@@ -1,3 +1,4 @@
+import Catalog
 import Consensus
 import Membership
 import NodeCore
@@ -32,6 +33,13 @@ extension World {
         crash(node, isSudden: false)
         hosts[node].program = program
         restart(node)
+    }
+
+    /// Installs a program with the newest feature level. A machine that is down stays down.
+    mutating func raiseLevel(_ node: Int) {
+        guard hosts[node].level != .newest else { return }
+        hosts[node].level = .newest
+        if hosts[node].isUp { upgrade(node, hosts[node].program) }
     }
 
     /// Whether a connection may be made; a refusal stands in the trace once each time, in the words of the live node.

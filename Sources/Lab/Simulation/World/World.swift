@@ -47,6 +47,8 @@ struct World {
         case cellOverdue(Int, turn: UInt64)
         indirect case nfs(NFSStep)
         indirect case fault(Fault)
+        /// The operator's next look at the cluster.
+        case operate
     }
 
     let options: WorldOptions
@@ -78,9 +80,11 @@ struct World {
     var newestNames: [Int: NewestNames] = [:]
     /// By file system, the voters that were planned, and when that was last seen; looked up only.
     var knownPlans: [Int: [(voters: [Int], seen: Int64)]] = [:]
-    /// Changes of the catalog under way, and for which file system; looked up only.
     var residency: Residency?
-    var catalogRequests: [CatalogRequest: Int] = [:]
+    /// Nil in a world without an operator.
+    var operations: Operations?
+    /// Changes of the catalog in flight, and the file system that each creates, if any; looked up only.
+    var catalogRequests: [CatalogRequest: Int?] = [:]
 
     var filesystems: [FilesystemInWorld] = []
     var clients: [Client] = []
@@ -217,6 +221,7 @@ struct World {
         case .cellOverdue(let index, let turn): cellOverdue(index, turn)
         case .nfs(let step): perform(step)
         case .fault(let fault): apply(fault)
+        case .operate: operate()
         }
     }
 
@@ -226,6 +231,7 @@ struct World {
     mutating func handle(_ event: Event, on node: Int) {
         if dies(of: event, node) { return }
         statistics.nodeEvents += 1
+        if case .snapshotReceived = event { hosts[node].snapshotReceivedAt = now }
         let local = Instant(nanoseconds: hosts[node].clock.local(now))
         trace.note(event, node: node, at: now)
         var effects = self.effects
@@ -358,5 +364,6 @@ package struct WorldStatistics: Hashable, Sendable {
     /// Chunks that were collected.
     package var swept: UInt64 = 0
     package var nfs = NFSTally()
+    package var coverage = Coverage()
     package init(checks: CheckTally = CheckTally()) { self.checks = checks }
 }

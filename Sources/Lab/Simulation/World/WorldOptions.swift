@@ -1,3 +1,4 @@
+package import Catalog
 import NodeCore
 package import Primitives
 package import Workloads
@@ -24,8 +25,8 @@ package struct WorldOptions: Sendable {
     package var machines: [Machines]
     /// Machines that are not there at first, by number from 0: they join when a fault says so, and found nothing.
     package var late: [Int] = []
-    /// Whether nodes declare the newest feature level instead of the first release's.
-    package var hasNewestLevel = false
+    /// The feature level that the founders declare until they are upgraded (`Fault.raiseLevel`).
+    package var firstLevel = FeatureLevel.newest
     package var weather = NetworkWeather()
     package var disk = DiskWeather()
     package var storage = StorageKind.standIn

@@ -47,6 +47,8 @@ package struct ScenarioSource: Sendable {
         }
     }
 
+    var isSwarm: Bool { fixed == nil && !isStorage }
+
     /// Membership alone.
     var isGossip: Bool { fixed?.gossipOnly ?? false }
 

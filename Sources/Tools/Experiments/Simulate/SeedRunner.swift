@@ -19,6 +19,7 @@ final class SeedRunner: Sendable {
         /// The signal that did.
         var signal: String?
         var events: UInt64 = 0
+        var coverage = CoverageTable()
         var running: [UInt64: RunProgress] = [:]
         var told = ContinuousClock.now
     }
@@ -155,7 +156,10 @@ final class SeedRunner: Sendable {
             state.events += record.events
             // Ended because another seed failed: there is nothing to be said of it.
             guard record.stop == nil || !record.violations.isEmpty || state.signal != nil else { return false }
-            if record.stop == nil { state.done += 1 }
+            if record.stop == nil {
+                state.done += 1
+                state.coverage.add(record.statistics.coverage)
+            }
             if !record.violations.isEmpty {
                 state.failed.append(record.seed)
                 if job.untilFailure { state.isStopped = true }
@@ -192,7 +196,18 @@ final class SeedRunner: Sendable {
         if job.printsJSON { Terminal.error(words) } else { Terminal.line(words) }
         if !job.printsJSON {
             for line in MeasureTable.lines(state.results) + MeasureTable.gossip(state.results) { Terminal.line(line) }
+            if source.isSwarm { show(state.coverage) }
         }
+    }
+
+    private func show(_ coverage: CoverageTable) {
+        let faults = Coverage.FaultKind.allCases
+        func row(_ title: String, _ cells: [String]) {
+            let padded = cells.map { String(repeating: " ", count: max(1, 11 - $0.count)) + $0 }
+            Terminal.line(title.padding(toLength: 18, withPad: " ", startingAt: 0) + padded.joined())
+        }
+        row("worlds with", faults.map(\.rawValue))
+        for feature in Coverage.Feature.allCases { row(feature.rawValue, faults.map { "\(coverage[feature, $0])" }) }
     }
 }
 

@@ -1,0 +1,41 @@
+/// The features that a run has used and the faults that it has met. Only what happened counts, not what the scenario planned.
+package struct Coverage: Hashable, Sendable {
+    package enum Feature: String, CaseIterable, Sendable {
+        case regions
+        case regionChanges = "region changes"
+        case onDemand = "on-demand caches"
+        case spread = "spread content"
+        case tags, pruning, clones, drains
+        case recovery = "node recover"
+        case upgrade = "level upgrades"
+    }
+
+    package enum FaultKind: String, CaseIterable, Sendable {
+        case lostDisk = "lost disk"
+        case decay
+        case fullDisk = "full disk"
+        case partition
+    }
+
+    package var features: Set<Feature> = []
+    package var faults: Set<FaultKind> = []
+}
+
+/// The number of runs in which each feature has met each fault.
+package struct CoverageTable: Sendable {
+    private var counts: [Coverage.Feature: [Coverage.FaultKind: Int]] = [:]  // looked up only
+
+    package init() {}
+
+    package mutating func add(_ run: Coverage) {
+        for feature in run.features { for fault in run.faults { counts[feature, default: [:]][fault, default: 0] += 1 } }
+    }
+
+    package subscript(feature: Coverage.Feature, fault: Coverage.FaultKind) -> Int { counts[feature]?[fault] ?? 0 }
+
+    package var missingPairs: [String] {
+        Coverage.Feature.allCases.flatMap { feature in
+            Coverage.FaultKind.allCases.filter { self[feature, $0] == 0 }.map { "\(feature.rawValue) with \($0.rawValue)" }
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import Catalog
+import Consensus
+import NodeCore
+import Primitives
+
+/// What the operator of a world has to do, and has done.
+struct Operations {
+    /// A recovery begins after the last planned loss of a disk, in nanoseconds of the world.
+    let lastLoss: Int64
+    /// Whether the scenario loses disks. It may then lose content and commits too, provided that the cluster reports it.
+    let losesDisks: Bool
+    var draining: [Int] = []
+    /// The number of lost machines that the last complete recovery has dealt with.
+    var recovered = 0
+    var rebuilt: [GroupID] = []
+    /// What the operator waits for; nil if nothing.
+    var waitsFor: String? = "its first look"
+    /// No request goes to the catalog before this time.
+    var nextRequest: Int64 = 0
+}
+
+// An operator who follows the manual while clients work and faults happen: drains machines, runs `node recover` after disks are lost, and
+// moves a volume out of regions that are gone. Every step is derived from the cluster's state, as a repeated command would do it.
+extension World {
+    mutating func operate() {
+        after(250_000_000, .operate)
+        let (recovery, drain) = (recoverLostMachines() ?? leaveEmptyRegions(), continueDrains())
+        let waitsFor = recovery ?? drain ?? replicaCatchingUp()
+        if waitsFor != operations?.waitsFor { trace.line(now, "the operator waits for \(waitsFor ?? "nothing")") }
+        operations?.waitsFor = waitsFor
+    }
+
+    /// At most one batch of requests a second.
+    mutating func request(_ actions: [CatalogAction], at host: Host) {
+        guard mayRequest() else { return }
+        for action in actions { submit(action, at: host.index) }
+    }
+
+    private mutating func mayRequest() -> Bool {
+        guard let next = operations?.nextRequest, next <= now else { return false }
+        operations?.nextRequest = now + 1_000_000_000
+        return true
+    }
+
+    /// Shuts a machine down for good.
+    mutating func retire(_ node: Int) {
+        crash(node, isSudden: false)
+        hosts[node].isRetired = true
+    }
+
+    private mutating func continueDrains() -> String? {
+        guard let node = operations?.draining.first else { return nil }
+        let (id, region) = (hosts[node].id, hosts[node].region)
+        guard let host = bestInformedHost, let state = host.state.catalog.nodes[id]?.state else { return "a node that knows n\(node + 1)" }
+        // Its replacement may be needed for the machine that was lost.
+        let isCancelled = isFrozen && hosts.contains { $0.region == region && $0.isReplaced }
+        switch state {
+        case .removed:
+            operations?.draining.removeFirst()
+            guard !hosts[node].isReplaced else { break }
+            retire(node)
+            emptyDisk(node)
+            operations?.recovered += 1
+            statistics.coverage.features.insert(.drains)
+        case .active where isCancelled: operations?.draining.removeFirst()
+        case .active: request([.drainNode(id)], at: host)
+        case .draining where isCancelled: request([.resumeNode(id)], at: host)
+        case .draining: if host.state.catalog.isDrained(id) { request([.removeNode(id, force: false)], at: host) }
+        }
+        return "the drain of n\(node + 1), which holds \(host.state.catalog.holdings(of: id) ?? "nothing")"
+    }
+
+    /// A replica that has just restarted would otherwise seem to agree with itself.
+    private func replicaCatchingUp() -> String? {
+        guard isFrozen else { return nil }
+        for host in hosts where !host.isReplaced {
+            guard host.isUp, host.ask({ $0.knowsCatalog }) else { return "n\(host.index + 1) to know the catalog" }
+            let behind = host.ask { $0.recoveryReport }.replicas.first { $0.position?.tail.isEmpty != true }
+            if let behind { return "the replica of \(behind.group) on n\(host.index + 1)" }
+        }
+        return nil
+    }
+
+    /// A volume whose replicated regions are all gone is stored by its caches, or where it was before.
+    private mutating func leaveEmptyRegions() -> String? {
+        guard let place = residency?.place, !filesystems[place].isGone, let scope = residentRecord?.policy.scope,
+            let catalog = bestInformedHost?.state.catalog
+        else { return nil }
+        func exists(_ region: RegionID) -> Bool { catalog.nodes.values.contains { $0.region == region && $0.state == .active } }
+        guard !(scope.stored + scope.onDemand).allSatisfy(exists), operations?.losesDisks == true else { return nil }
+        let (stored, onDemand) = (scope.stored.filter(exists), scope.onDemand.filter(exists))
+        let others = onDemand.isEmpty ? scope.former.filter(exists) : onDemand
+        if !stored.isEmpty || !others.isEmpty, mayRequest() {
+            setRegions(stored.isEmpty ? RegionScope(stored: others) : RegionScope(stored: stored, onDemand: onDemand))
+        }
+        return "the volume to leave the regions that are gone"
+    }
+}

@@ -1,0 +1,142 @@
+import Catalog
+import Primitives
+
+/// The features of a swarm's world, drawn whatever its faults are. Each has a generator of its own.
+///
+/// `DiskLosses` cannot judge which losses a world survives once its replicas move. Such a world has an operator instead, who recovers
+/// from any loss, and it may lose data as long as the cluster reports that.
+struct SwarmFeatures {
+    /// The feature levels of the released versions.
+    private static let releasedLevels = [4, 6, 10].map { FeatureLevel($0) }
+
+    let seed: UInt64
+
+    func draw(_ scenario: inout Scenario) {
+        drawRetention(&scenario)
+        // An operator needs every machine to answer, and short grace periods. A clone needs long ones.
+        if scenario.minority == nil, !drawClones(&scenario) {
+            drawRegions(&scenario)
+            drawDisaster(&scenario)
+            drawDrain(&scenario)
+            if scenario.hasOperator { drawDiskFaults(&scenario) }
+        }
+        drawUpgrade(&scenario)
+        scenario.faults.sort { $0.at < $1.at }
+    }
+
+    private func generator(_ salt: UInt64) -> SeededGenerator { SeededGenerator(seed: SeededGenerator.mix(seed) ^ salt) }
+
+    private func drawRetention(_ scenario: inout Scenario) {
+        var chance = generator(0x74_6167_73)
+        let (tags, prunes) = ([0, 0, 10][chance.below(3)], [0, 0, 5][chance.below(3)])
+        for place in scenario.clients.indices where scenario.filesystems[scenario.clients[place].filesystem].kind == .volume {
+            (scenario.clients[place].tagPercent, scenario.clients[place].prunePercent) = (tags, prunes)
+        }
+    }
+
+    /// A client clones a file system while the others work. Chunks that nobody names must be kept for longer than a clone takes.
+    private func drawClones(_ scenario: inout Scenario) -> Bool {
+        var chance = generator(0x636F_7069_6573)
+        guard chance.below(5) == 0, scenario.options.garbageGrace >= .seconds(600) else { return false }
+        var plan = scenario.clients[chance.below(scenario.clients.count)]
+        plan.regions = [plan.regions[chance.below(plan.regions.count)]]
+        plan.count = 1
+        plan.roamAfter = nil
+        plan.thinkMilliseconds = 300...3_000
+        plan.clones = 1 + chance.below(3)
+        scenario.clients.append(plan)
+        return true
+    }
+
+    /// The volume has regions, which change while clients work, and often fewer replicas than a region has nodes.
+    private func drawRegions(_ scenario: inout Scenario) {
+        var chance = generator(0x72_6567_696F_6E73)
+        guard chance.below(3) == 0, let place = scenario.filesystems.firstIndex(where: { $0.kind == .volume }) else { return }
+        var seen: Set<RegionID> = []
+        let all = scenario.options.machines.map(\.region).filter { seen.insert($0).inserted }
+        func draw(including home: RegionID) -> (stored: [RegionID], onDemand: [RegionID]) {
+            let roles = all.map { $0 == home ? 0 : chance.below(3) }
+            return (all.indices.filter { roles[$0] == 0 }.map { all[$0] }, all.indices.filter { roles[$0] == 1 }.map { all[$0] })
+        }
+        let first = draw(including: scenario.filesystems[place].home)
+        scenario.regions = (place, first.stored, first.onDemand, chance.below(3) == 0 ? 3 : 1)
+        scenario.hireOperator()
+        for _ in 0..<chance.below(4) {
+            let next = draw(including: all[chance.below(all.count)])
+            scenario.add(.setRegions(stored: next.stored, onDemand: next.onDemand), at: scenario.anyTime(&chance))
+        }
+    }
+
+    /// A region, or any set of machines, is destroyed at once.
+    private func drawDisaster(_ scenario: inout Scenario) {
+        var chance = generator(0x72_6563_6F76_6572)
+        guard chance.below(6) == 0 else { return }
+        let (regions, at) = (scenario.founderRegions, scenario.anyTime(&chance))
+        let region = chance.below(3) == 0 ? regions[chance.below(regions.count)] : nil
+        scenario.hireOperator()
+        for node in regions.indices where region.map({ $0 == regions[node] }) ?? (chance.below(5) < 3) { scenario.loseDisk(node, at: at) }
+    }
+
+    /// A machine is replaced: another joins its region, before or after the drain begins.
+    private func drawDrain(_ scenario: inout Scenario) {
+        var chance = generator(0x64_7261_696E)
+        guard chance.below(6) == 0 else { return }
+        let node = chance.below(scenario.founderRegions.count)
+        guard scenario.founderRegions.indices.contains(where: { $0 != node && !scenario.losesDisk($0) }) || !scenario.losesDisks else {
+            return
+        }
+        let replacement = scenario.options.nodeCount
+        scenario.options.machines.append(.init(region: scenario.founderRegions[node], count: 1))
+        scenario.options.late.append(replacement)
+        scenario.hireOperator()
+        scenario.add(.restart(replacement), at: scenario.anyTime(&chance))
+        scenario.add(.drain(node), at: scenario.anyTime(&chance))
+    }
+
+    /// Lost disks and corruption in any order, so that they can take the last copy of a chunk.
+    private func drawDiskFaults(_ scenario: inout Scenario) {
+        var chance = generator(0x64_6973_6B73)
+        let founders = scenario.founderRegions.count
+        if chance.below(3) == 0 { scenario.loseDisk(chance.below(founders), at: scenario.anyTime(&chance)) }
+        guard chance.below(3) == 0 else { return }
+        for _ in 0...chance.below(6) {
+            scenario.add(.decay(chance.below(founders), chunks: 1 + chance.below(60)), at: scenario.anyTime(&chance))
+        }
+    }
+
+    /// The cluster begins at the level of a release, and its machines are upgraded under load.
+    private func drawUpgrade(_ scenario: inout Scenario) {
+        var chance = generator(0x6C_6576_656C)
+        guard chance.below(6) == 0 else { return }
+        let level = Self.releasedLevels[chance.below(Self.releasedLevels.count)]
+        scenario.options.firstLevel = scenario.hasOperator ? max(level, .regionScopes) : level
+        for node in scenario.founderRegions.indices { scenario.add(.raiseLevel(node), at: scenario.anyTime(&chance)) }
+    }
+}
+
+extension Scenario {
+    /// By machine. The founders have the lowest numbers.
+    fileprivate var founderRegions: [RegionID] {
+        options.machines.flatMap { Array(repeating: $0.region, count: $0.count) }.dropLast(options.late.count)
+    }
+
+    fileprivate var losesDisks: Bool { faults.contains { $0.fault.lostDisk != nil } }
+    fileprivate func losesDisk(_ node: Int) -> Bool { faults.contains { $0.fault.lostDisk == node } }
+
+    fileprivate func anyTime(_ chance: inout SeededGenerator) -> Duration {
+        .milliseconds(chance.below(Int(duration.inNanoseconds / 1_000_000)))
+    }
+
+    fileprivate mutating func add(_ fault: Fault, at time: Duration) { faults.append(TimedFault(at: time, fault: fault)) }
+
+    fileprivate mutating func hireOperator() {
+        hasOperator = true
+        (options.upkeepInterval, options.garbageGrace) = (min(options.upkeepInterval, .seconds(3)), min(options.garbageGrace, .seconds(12)))
+    }
+
+    /// Unless no founder would be left.
+    fileprivate mutating func loseDisk(_ node: Int, at time: Duration) {
+        let staying = founderRegions.indices.filter { other in !losesDisk(other) && !faults.contains { $0.fault == .drain(other) } }
+        if !losesDisk(node), staying.contains(where: { $0 != node }) { add(.replaceDisk(node), at: time) }
+    }
+}
