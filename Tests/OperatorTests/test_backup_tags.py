@@ -146,6 +146,17 @@ def test_a_directory_of_format_1_is_raised_by_the_first_tag(cluster, tmp_path):
         assert trees(cluster, f"archived-{number}") == expected
 
 
+def test_a_released_backup_of_format_2_is_restored_and_extended(cluster, tmp_path):
+    subprocess.run(["tar", "-xf", FIXTURES / "backup-format-2.tar.xz", "--no-same-owner", "-C", tmp_path], check=True)
+    assert format_version(tmp_path) == 2
+    cluster.cli("restore", tmp_path, "--as", "released")
+    assert cluster.cli("volume", "get", "released", "/chunked", "-", "--at", "original").stdout == NUMBERS
+    assert test_backup.get(cluster, "main/released", "chunked") == b"replaced\n"
+    assert test_backup.get(cluster, "main/released", "inline") == b"inline\n"
+    cluster.cli("backup", tmp_path, "released")
+    assert json.loads(atoll("backup", tmp_path, "--verify", "--json").stdout) == {"verified": [2, 1]}
+
+
 @pytest.mark.long
 def test_tagged_content_survives_garbage_collection_and_a_snapshot(deploy):
     deployment = deploy()

@@ -54,7 +54,7 @@ def check_tree(client, filesystem, directory):
     assert operation("get_xattr", "inline", name="user.note")["value"] == directory
 
 
-@pytest.mark.parametrize("release", ["first-release", "level-6"])
+@pytest.mark.parametrize("release", ["first-release", "level-6", "level-10"])
 def test_snapshots_of_an_earlier_release_open(deploy, release):
     deployment = deploy()
     node = deployment.nodes[0]
