@@ -121,7 +121,7 @@ struct ChunkPusher {
             var earlier = exchange(&outbox.passedOver, with: [])[...]
             while outbox.passedOver.count < PushOutbox.passedOverLimit, let next = earlier.popFirst() ?? outbox.waiting.pop() {
                 guard let entry = placements[next.placement] else { continue }
-                guard entry.scope.mayHold(next.region) else {
+                guard entry.scope.mayHold(next.region), !entry.hasLeft(region) else {
                     endPush(next, now: now, &requests)
                     continue
                 }

@@ -112,7 +112,9 @@ extension NodeState {
             for tree in session.trees { upkeep.markOnly(.scan(ChunkScan(tree, besides: states[session.group]?.tree))) }
         }
         for (group, tree) in server.openFiles.trees where groups.contains(group) { upkeep.markOnly(.scan(ChunkScan(tree, besides: nil))) }
-        for (_, placement) in pusher.placements where placement.pushesLeft > 0 { upkeep.markOnly(.list(placement.chunks[...])) }
+        for (_, placement) in pusher.placements where placement.pushesLeft > 0 && !placement.hasLeft(settings.region) {
+            upkeep.markOnly(.list(placement.chunks[...]))
+        }
         upkeep.armTimer(now: now, into: &effects)
     }
 

@@ -48,6 +48,9 @@ struct Placement {
 
     var isSatisfied: Bool { unsatisfied == 0 }
 
+    /// Whether the volume has left `region` since the placement began. The move has then verified the copies elsewhere.
+    func hasLeft(_ region: RegionID) -> Bool { targets.scope.mayHold(region) && !scope.mayHold(region) }
+
     mutating func hold(_ indices: [Int], in region: RegionID) {
         // The number of copies at which the region holds a chunk; nil if none of these chunks can reach it yet.
         let most = (indices.map { copies[$0].count }.max() ?? 0) + 1
