@@ -35,7 +35,8 @@ struct ContentExamination {
             let grade: Finding.Grade = failure.needsUpgradeToSurvey ? .note : .doubtful
             out.append(Finding(grade, "content", "not checked for \(Self.list(unchecked.map(\.label))): \(reason)"))
         }
-        return out.isEmpty ? [Finding(.good, "content", "every chunk is on two or more reachable nodes")] : out
+        let scope = "every chunk of the \(surveyed.count == 1 ? "1 file system" : "\(surveyed.count) file systems") checked"
+        return out.isEmpty ? [Finding(.good, "content", "\(scope) is on two or more reachable nodes")] : out
     }
 
     private static func list(_ names: [String]) -> String {

@@ -35,7 +35,21 @@ struct GroupExamination {
         }
         if out.isEmpty { out = [Finding(.good, "groups", "\(replicas.count)/\(replicas.count) Raft groups have a leader; replicas agree")] }
         let available = filesystems.values.filter { !unavailable.contains($0.group) }.sorted { $0.group < $1.group }
+        if !lists.isEmpty, replicas.keys.contains(where: { $0.rawValue != 0 && filesystems[$0] == nil }) {
+            out.append(Finding(.note, "content", "not checked for file systems that are being deleted, or that this token cannot read"))
+        }
+        let regions = await cluster.ask(Array(reporting.prefix(1)), within: .seconds(6)) { client in try await client.nodes() }
+        if let nodes = regions.first?.answer { out += available.compactMap { Self.storage(of: $0, among: nodes) } }
         return await out + ContentExamination(cluster: cluster, rows: rows).findings(for: available)
+    }
+
+    /// A recovery can rebuild a volume in an on-demand region, after its replicated regions were removed.
+    private static func storage(of volume: FilesystemReport, among nodes: [CatalogNodeReport]) -> Finding? {
+        let (stored, onDemand) = (volume.settings.replicateTo, volume.settings.onDemand)
+        let regions = nodes.filter { $0.state != "removed" }.map(\.region.name)
+        guard !regions.contains(where: { stored.isEmpty ? !onDemand.contains($0) : stored.contains($0) }) else { return nil }
+        let advice = "run `atoll volume regions \(volume.id) --replicate-to REGION`"
+        return Finding(.wrong, "volume '\(volume.label)'", "cannot commit: none of its replicated regions has a node; \(advice)")
     }
 
     /// For a group of which no node reports an outage. Gossip takes seconds to notice a failure, and older versions report none.

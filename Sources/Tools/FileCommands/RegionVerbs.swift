@@ -15,10 +15,12 @@ extension FilesystemVerb {
         let report = try await run { connection in
             let (found, client) = (try await find(name, connection), connection.client)
             return try await FailureNames(found, operation).run {
-                var report =
-                    replicateTo == nil && onDemand == nil && home == nil
-                    ? try await client.regions(of: found.id)
-                    : try await client.setRegions(of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home, force: force)
+                var report = try await client.regions(of: found.id)
+                let earlier = report.regions.map(\.name)
+                if replicateTo != nil || onDemand != nil || home != nil {
+                    report = try await client.setRegions(
+                        of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home, force: force)
+                }
                 if waits, report.isChanging { Terminal.error("Waiting for the content to move. Ctrl-C stops waiting; the move continues.") }
                 var polls = 0
                 while waits, report.isChanging {
@@ -30,6 +32,13 @@ extension FilesystemVerb {
                     }
                     try await Task.sleep(for: .milliseconds(500))
                     report = try await client.regions(of: found.id)
+                }
+                let excluded = earlier.filter { name in !report.regions.contains { $0.name == name && $0.role != "leaving" } }
+                for region in excluded {
+                    guard try await client.members().contains(where: { $0.region.name == region && $0.status != "alive" }) else { continue }
+                    Terminal.error(
+                        "warning: \(Terminal.escaped(region)) has unreachable nodes. They keep the volume, and may serve it, "
+                            + "until they reconnect.")
                 }
                 return report
             }

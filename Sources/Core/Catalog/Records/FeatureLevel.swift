@@ -69,6 +69,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let contentSurveys = FeatureLevel(14)
     /// Versions that an import saves its progress in. They do not count toward a volume's retention.
     package static let importCheckpoints = FeatureLevel(14)
+    /// Volumes that name a region without a replica: one on demand, or one whose nodes were removed.
+    package static let emptyRegions = FeatureLevel(14)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

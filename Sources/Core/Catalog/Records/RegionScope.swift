@@ -36,11 +36,11 @@ package struct RegionScope: Hashable, Sendable {
     /// The admitted regions of a restricted volume, for messages.
     package var names: String { (stored + onDemand).map(\.name).joined(separator: ", ") }
 
-    /// Why a volume with this plan cannot have these regions.
-    package func fault(of plan: ReplicaPlan) -> String? {
+    /// Why a volume with this plan cannot have these regions. Each needs a replica, unless it `mayBeEmpty`.
+    package func fault(of plan: ReplicaPlan, mayBeEmpty: (RegionID) -> Bool) -> String? {
         if let both = stored.first(where: onDemand.contains) { return "\(both) cannot be both replicated and on demand" }
         if !stores(plan.home) { return "its home \(plan.home) must be one of the regions that store it" }
-        if let empty = (stored + onDemand).first(where: { !plan.regions.contains($0) }) {
+        if let empty = (stored + onDemand).first(where: { !plan.regions.contains($0) && !mayBeEmpty($0) }) {
             return "no node of \(empty) is up and accepts data"
         }
         return plan.voterRegions.allSatisfy(stores) && plan.regions.allSatisfy(admits) ? nil : "its plan has replicas outside its regions"

@@ -88,7 +88,7 @@ extension CatalogState {
             throw CatalogError(.conflict, operation, object, "the id \(id) is taken", hint: "ask again")
         }
         try check(request.plan, for: GroupPurpose(request.kind), region: request.region, operation, object)
-        if let fault = request.policy.scope.fault(of: request.plan) { throw CatalogError(.invalidArgument, operation, object, fault) }
+        if let fault = fault(of: request.policy.scope, request.plan) { throw CatalogError(.invalidArgument, operation, object, fault) }
         let record = FilesystemRecord(
             id: id, group: GroupID(nextGroup), name: name, environment: request.environment, region: request.region,
             policy: request.policy, plan: request.plan, planRevision: 1, options: request.options, created: command.at,
@@ -216,6 +216,11 @@ extension CatalogState {
         return .filesystem(record, created: false)
     }
 
+    /// A region that stores nothing, because it is on demand or has no nodes left, gets its replicas when it can take them.
+    private func fault(of scope: RegionScope, _ plan: ReplicaPlan) -> String? {
+        scope.fault(of: plan) { featureLevel >= .emptyRegions && (!scope.stores($0) || !regionTable.regions.contains($0)) }
+    }
+
     mutating func setRegions(
         _ group: GroupID, _ wanted: RegionScope, _ plan: ReplicaPlan, expectedRevision: UInt64, _ command: CatalogCommand
     ) throws(CatalogError) -> CatalogOutcome {
@@ -223,7 +228,7 @@ extension CatalogState {
         guard let before = filesystem(of: group), before.isActive, before.kind == .volume else {
             throw CatalogError(.notFound, operation, group.description, "no volume has that group")
         }
-        if let fault = wanted.fault(of: plan) { throw CatalogError(.invalidArgument, operation, "'\(before.label)'", fault) }
+        if let fault = fault(of: wanted, plan) { throw CatalogError(.invalidArgument, operation, "'\(before.label)'", fault) }
         // New replicas learn the group's first voters from its log.
         guard before.settledPlan > 0 else {
             throw CatalogError(.conflict, operation, "'\(before.label)'", "its replicas are still starting", hint: "try again")

@@ -37,6 +37,14 @@ extension NodeState {
         }
     }
 
+    /// What to do about a commit for which too few regions hold the data.
+    func placementAdvice(_ session: SessionContext) -> String {
+        guard let scope = catalogRecord(session.filesystem)?.policy.scope, !regionTable().regions.contains(where: scope.stores) else {
+            return "commit again when more regions are up"
+        }
+        return "none of its replicated regions has a node, so choose another with `atoll volume regions --replicate-to`"
+    }
+
     /// Whom to ask, and whether these regions are enough.
     private func goal(_ wait: CommitWait, _ record: FilesystemRecord) -> (asked: [RegionID], isReached: ([RegionID]) -> Bool)? {
         let wanted: [RegionID]

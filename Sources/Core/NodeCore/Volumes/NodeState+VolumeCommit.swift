@@ -42,7 +42,7 @@ extension NodeState {
                     FileFailure(
                         .unavailable, operation: operation.name, object: session.filesystem.description,
                         cause: "too few regions hold its data",
-                        hint: "nothing was published; commit again when more regions are up"))
+                        hint: "nothing was published; \(placementAdvice(session))"))
             }
             if isOutdated || haveAged(placed) {
                 progress.commit.forgetPlacements()
