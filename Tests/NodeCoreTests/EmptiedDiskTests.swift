@@ -1,7 +1,8 @@
 import Catalog
-import NodeCore
 import Primitives
 import Testing
+
+@testable import NodeCore
 
 /// Nodes that come back without their data (docs/internals/cluster.md#a-node-is-its-disk).
 @Suite struct EmptiedDiskTests {
@@ -24,12 +25,25 @@ import Testing
     @Test func aFounderHasNoReplicaUntilTheCatalogKnowsItsDirectory() throws {
         var wasListedWithout = false
         for seed in 1...6 as ClosedRange<UInt64> {
-            let cluster = TestCluster(
-                ["us", "eu", "ap"].map { .init(name: $0, nodes: 3) }, roundTrip: ClusterTests.roundTrip, seed: seed, grace: .seconds(600))
+            func start(absent: [Int]) -> TestCluster {
+                TestCluster(
+                    ["us", "eu", "ap"].map { .init(name: $0, nodes: 3) }, roundTrip: ClusterTests.roundTrip, seed: seed,
+                    grace: .seconds(600), absent: absent)
+            }
+            let voters = start(absent: []).hosts[0].state.catalogPlan().voters.map { Int($0.node.rawValue) - 1 }
+            // The absent founder makes all voters wait alike. The home's voter then leads, and has not heard from `unheard`.
+            let others = (0..<9).filter { !voters.contains($0) }
+            let (unheard, absent) = (others[0], others[5])
+            let cluster = start(absent: [unheard, absent])
+            cluster.cut = { Set([$0, $1]) == [unheard, voters[0]] }
+            cluster.restart(unheard)
             func unbound() -> [TestCluster.Host] { cluster.hosts.filter { $0.state.catalog.nodes[$0.id]?.store == 0 } }
-            try #require(cluster.run(for: .seconds(30)) { cluster.hosts[0].state.catalog.nodes.count == 9 })
-            if cluster.catalog.nodes.values.contains(where: { $0.store == 0 }) { wasListedWithout = true }
-            let id = try cluster.create(.volume, "v", region: "us", on: 0)
+            let voter = cluster.hosts[voters[0]]
+            try #require(cluster.run(for: .seconds(30)) { voter.state.catalog.nodes.count == 9 })
+            if voter.state.catalog.nodes[cluster.hosts[unheard].id]?.store == 0 { wasListedWithout = true }
+            cluster.cut = { _, _ in false }
+            cluster.restart(absent)
+            let id = try cluster.create(.volume, "v", region: "us", on: voters[0])
             #expect(!cluster.run(for: .seconds(10)) { unbound().contains { $0.state.namespace(of: id) != nil } })
             let plan = try #require(cluster.catalog.filesystems[id]).plan
             #expect(cluster.hosts.allSatisfy { plan.contains($0.id) == ($0.state.namespace(of: id) != nil) })

@@ -156,11 +156,13 @@ import Testing
         _ = try cluster.change(.drainNode(NodeID(1)), on: 2).get()
         cluster.run(for: .seconds(60))
         func told() -> [[Int]] { cluster.hosts.flatMap(\.contentLost).map { [$0.chunks, $0.files] } }
-        #expect(told() == [[1, 2]], "one chunk, of two files")
+        let notices = told()
+        #expect(Set(notices) == [[1, 2]], "one chunk, of two files")
+        #expect(cluster.hosts.allSatisfy { $0.contentLost.count <= 1 }, "the drain changes the leader, and each reports once")
         #expect(cluster.catalog.isDrained(NodeID(1)))
         let early = cluster.fetchesAsked
         cluster.run(for: .seconds(240))
-        #expect(cluster.fetchesAsked == early && told() == [[1, 2]])
+        #expect(cluster.fetchesAsked == early && told() == notices)
         for index in 0..<6 where index != 1 {
             let wanted = cluster.hosts[2].state.holders(of: chunk(index), in: volume).map { Int($0.rawValue) - 1 }
             #expect(wanted.allSatisfy { cluster.hosts[$0].chunks[chunk(index)] != nil }, "the others are where they belong")

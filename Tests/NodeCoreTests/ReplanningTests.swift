@@ -42,24 +42,24 @@ import Testing
 
     /// The last node hears the volume's leader, but not the catalog's, while its region is excluded and admitted again.
     @Test func aNodeWithAnOldCatalogKeepsAReplicaThatTheGroupHasTakenBack() throws {
-        let (cluster, volume) = try start(["a": 1, "b": 1, "c": 1, "d": 1, "e": 1], stored: ["d"], home: "d")
-        try move(volume, to: ["d"], onDemand: ["e"], cluster)
+        let (cluster, volume) = try start(["a": 1, "b": 1, "c": 1, "d": 1, "e": 1], stored: ["a"], home: "a")
+        try move(volume, to: ["a"], onDemand: ["e"], cluster)
         try awaitMove(volume, cluster)
         let leader = try #require(cluster.leader(of: nil))
-        try #require(leader < 3)
+        try #require(leader != 0 && leader != 4)
         cluster.cut = { Set([$0, $1]) == [leader, 4] }
-        try move(volume, to: ["d"], cluster)
+        try move(volume, to: ["a"], cluster)
         try awaitMove(volume, cluster)
         // So many entries arrive in two appends.
         let group = try #require(cluster.catalog.filesystems[volume]).group
-        for _ in 0..<4_200 { _ = try cluster.change(.noteWriters(group, RegionID("d")), on: leader) }
-        try move(volume, to: ["d"], onDemand: ["e"], cluster)
+        for _ in 0..<4_200 { _ = try cluster.change(.noteWriters(group, RegionID("a")), on: leader) }
+        try move(volume, to: ["a"], onDemand: ["e"], cluster)
         try awaitMove(volume, cluster)
-        try commit(volume, cluster, on: 3)
+        try commit(volume, cluster, on: 0)
         cluster.run(for: .seconds(5))
         cluster.cut = { _, _ in false }
         #expect(!cluster.run(for: .seconds(20)) { cluster.hosts[4].state.namespace(of: volume) == nil })
-        let version = try commit(volume, cluster, on: 3)
+        let version = try commit(volume, cluster, on: 0)
         #expect(cluster.run(for: .seconds(20)) { cluster.hosts[4].state.version(of: volume) == version })
     }
 

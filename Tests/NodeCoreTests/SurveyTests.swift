@@ -67,6 +67,16 @@ import Testing
         #expect(found.state == .singleCopy && found.soleHolders == [cluster.catalog.nodes[stranger.id]?.name])
     }
 
+    /// Nothing else would begin a survey of an idle volume within the hour.
+    @Test func corruptionOnANodeWithoutAReplicaBeginsASurvey() throws {
+        #expect(report() == nil)
+        let id = try #require(files.map { SHA256.hash($0) }.first { cluster.hosts[others[0]].chunks[$0] != nil })
+        for host in cluster.hosts { host.chunks[id] = nil }
+        #expect(report() == nil)
+        cluster.handle(.chunks(.decayed), on: others[0])
+        #expect(report()?.state == .lost)
+    }
+
     @Test func aLossInAnOlderVersionIsReportedUntilThatIsPruned() throws {
         let (id, session) = (SHA256.hash(files[0]), try cluster.open(volume, on: replicas[0]))
         _ = try cluster.perform(.remove(path: FilePath("f0")!, recursive: false), session, on: replicas[0])

@@ -91,3 +91,68 @@ def test_a_single_copy_is_not_called_healthy(tmp_path):
         assert usage["content"]["state"] == "single_copy"
         outside = world.cli("check", "content", "lonely", "--json", node=world.nodes[2])
         assert json.loads(outside.stdout)["filesystems"][0]["content"]["state"] == "single_copy"
+
+
+def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path):
+    tree, data = tmp_path / "tree", os.urandom(100_000)
+    tree.mkdir()
+    (tree / "f").write_bytes(data)
+    with Regions(tmp_path, ["berlin"] * 3) as world:
+        world.cli("volume", "create", "v")
+        world.cli("volume", "put", "v", str(tree), "/d")
+        assert world.cli("check", "content", "v", "--at", "99", check=False).returncode == 1
+        for node in world.nodes:
+            node.kill()
+        for path in (path for node in world.nodes for path in node.directory.rglob("*") if path.is_file()):
+            if (offset := path.read_bytes().find(data[500:540])) >= 0:
+                with path.open("r+b") as pack:
+                    pack.seek(offset)
+                    pack.write(bytes(40))
+        world.start().wait_for_members()
+        wait_for(lambda: check(world, "v")[0] == 0)
+        assert world.cli("volume", "get", "v", "/d/f", str(tmp_path / "bad"), check=False).returncode == 1
+        world.cli("volume", "put", "v", str(tree), "/d", "--force")
+        world.cli("volume", "get", "v", "/d/f", str(tmp_path / "good"))
+        assert (tmp_path / "good").read_bytes() == data
+
+
+def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):
+    with Regions(tmp_path, REGIONS) as world:
+        ohio = world.nodes[2]
+        volume = world.json("volume", "create", "v", "--on-demand", "ohio")["id"]
+        world.api(world.nodes[0])("PUT", f"/filesystems/{volume}/files/f", content=(data := os.urandom(100_000)))
+        world.cli("volume", "clone", "v", "inside")
+
+        def lose_ohio():
+            ohio.kill()
+            wait_for(lambda: world.get(world.nodes[0], "/v1/members").json()["members"][2]["status"] == "dead")
+
+        lose_ohio()
+        world.cli("volume", "clone", "v", "copy")
+        exclusion = world.cli("volume", "regions", "inside", "--replicate-to", "berlin,paris", "--on-demand", "none", "--wait")
+        assert "ohio has unreachable nodes" in exclusion.stderr
+        world.restart(ohio)
+        wait_for(lambda: world.cli("volume", "get", "copy", "/f", str(tmp_path / "f"), node=ohio, check=False).returncode == 0)
+        assert (tmp_path / "f").read_bytes() == data
+
+        lose_ohio()
+        world.cli("node", "remove", str(ohio.id), "--force", "--yes")
+        world.cli("volume", "regions", "v", "--home", "paris", "--wait")
+        world.cli("volume", "clone", "v", "later")
+        assert world.json("volume", "regions", "later")["on_demand"] == ["ohio"]
+
+
+def test_a_volume_without_a_replicated_region_names_the_remedy(tmp_path):
+    with Regions(tmp_path, REGIONS) as world:
+        ohio, source = world.nodes[2], tmp_path / "f"
+        source.write_bytes(os.urandom(100_000))
+        world.cli("volume", "create", "v", "--replicate-to", "ohio", "--on-demand", "berlin")
+        world.cli("volume", "put", "v", __file__, "/first")
+        world.cli("volume", "get", "v", "/first", str(tmp_path / "first"))
+        ohio.kill()
+        wait_for(lambda: world.get(world.nodes[0], "/v1/members").json()["members"][2]["status"] == "dead")
+        world.cli("node", "recover", str(ohio.id), "--yes")
+        assert "--replicate-to" in world.cli("doctor", check=False).stdout
+        assert "--replicate-to" in world.cli("volume", "put", "v", str(source), "/f", check=False).stderr
+        world.cli("volume", "regions", "v", "--replicate-to", "berlin", "--wait")
+        world.cli("volume", "put", "v", str(source), "/f")

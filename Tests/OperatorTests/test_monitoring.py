@@ -178,8 +178,8 @@ def test_gauges_and_readiness_follow_the_loss_of_a_majority(deploy):
         wait_for(lambda node=node: get(node, "/readyz").text == "ready\n")
     used = set(re.findall(r"\batoll_\w+", ALERTS + DASHBOARD))
     wait_for(lambda: "atoll_chunks" in Scrape(deployment, survivor).names)
-    # Only a node with a bucket has this metric.
-    assert used - Scrape(deployment, survivor).names == {"atoll_object_store_failing"}
+    # Only a node with a bucket has the first, and only content that lacks copies has the second.
+    assert used - Scrape(deployment, survivor).names == {"atoll_object_store_failing", "atoll_content_at_risk"}
 
     # Idle groups stop their heartbeats, and still have leaders.
     idle_since = gauge("atoll_uptime_seconds")

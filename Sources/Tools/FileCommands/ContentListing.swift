@@ -40,7 +40,9 @@ package struct ContentListing: Sendable {
                 do throws(FileFailure) {
                     row.health = try outcome.get()
                     let version = try await client.resolve(optional: reference, in: filesystem.id)
-                    if row.health?.unreachableChunks != 0 { row.unreachable = try await client.unreachable(in: filesystem.id, at: version) }
+                    if row.health?.unreachableChunks != 0 || version != nil {
+                        row.unreachable = try await client.unreachable(in: filesystem.id, at: version)
+                    }
                 } catch { row.failure = error }
                 rows.append(row)
             }

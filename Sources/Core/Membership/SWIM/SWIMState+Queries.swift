@@ -22,12 +22,13 @@ extension SWIMState {
         index(of: id).flatMap { peers[$0].roundTrips.summary }
     }
 
-    /// The medians of what was measured, by member.
-    package var medianRoundTrips: [(NodeID, Duration)] {
+    /// The round trips that timeouts should allow for, by member. They follow a rise within three samples, and a fall slowly.
+    package var roundTripsForTimeouts: [(NodeID, Duration)] {
         var out: [(NodeID, Duration)] = []
         out.reserveCapacity(peers.count)
         for place in peers.indices where !peers.roundTrips[place].isEmpty {
-            out.append((peers.words(place).id, .microseconds(Int64(peers.roundTrips[place].median))))
+            let micros = max(peers.roundTrips[place].median, peers[place].roundTrips.smoothed)
+            out.append((peers.words(place).id, .microseconds(Int64(micros))))
         }
         return out
     }

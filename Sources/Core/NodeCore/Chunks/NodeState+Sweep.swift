@@ -42,6 +42,7 @@ extension NodeState {
             // A round in progress may have audited the chunk already.
             upkeep.noteMissing()
             hastenUpkeep()
+            announceCorruption(into: &effects)
         case .storeFailed(let reason): effects.append(.publish(.fault(reason)))
         case .survey(let group): requestSurvey(of: group, into: &effects)
         case .collect(let request):

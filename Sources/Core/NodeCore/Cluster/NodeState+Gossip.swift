@@ -12,7 +12,7 @@ extension NodeState {
         case .disk(let capacity, let free):
             rebalancer.budget.measured(capacity: capacity, free: free)
             let told = swim.member(settings.id)?.facts
-            if let facts = told?.withDisk(capacityBytes: capacity, freeBytes: free) { driveSWIM(.updateFacts(facts), into: &effects) }
+            if let facts = told?.withDisk(capacityBytes: capacity, freeBytes: free) { publish(facts, into: &effects) }
         case .gossip(let from, let packet): driveSWIM(.packet(from: from, packet.value), into: &effects)
         case .syncRequest(let token, let payload): driveSWIM(.syncRequest(token, payload), into: &effects)
         case .syncReply(let id, let payload): driveSWIM(.syncReply(id, payload), into: &effects)
@@ -61,7 +61,7 @@ extension NodeState {
 
     /// Once a second: what was measured goes to Raft, whose timers follow it.
     mutating func shareRoundTrips(into effects: inout [Effect]) {
-        let measured = swim.medianRoundTrips
+        let measured = swim.roundTripsForTimeouts
         if !measured.isEmpty { driveRaft(.roundTrips(measured), into: &effects) }
     }
 }

@@ -25,6 +25,8 @@ struct ContentSurvey {
     let number: UInt64
     let outlook: Outlook
     let began: Instant
+    /// `NodeState.corruptionMark` when it began.
+    var corruptionMark: UInt64 = 0
     /// The log index of the surveyed state.
     let applied: UInt64
     /// The chunks that the pass before found nowhere; nil in a first pass. A chunk may have moved, or have been pruned, while a pass ran.
@@ -60,7 +62,8 @@ struct ContentSurvey {
 
     mutating func add(_ tally: Tally) {
         isAsking = false
-        for chunk in tally.lacking where suspects.map({ $0.count == Self.lackingLimit || $0.contains(chunk) }) ?? true {
+        for chunk in tally.lacking {
+            if let suspects, suspects.count < Self.lackingLimit, !suspects.contains(chunk) { continue }
             if lacking.count < Self.lackingLimit { lacking.insert(chunk) } else if !lacking.contains(chunk) { unlisted += 1 }
         }
         totals.soleHolders.formUnion(tally.soleHolders)

@@ -7,6 +7,7 @@ package struct ContentFindings: Sendable {
     /// The unreachable chunks, unless there are too many: then some of them.
     package let lacking: Set<ChunkID>
     package let began: Instant
+    package let corruptionMark: UInt64
     let outlook: ContentSurvey.Outlook
     let applied: UInt64
     /// When a survey is repeated if the file system has changed, or if it lacks copies.
@@ -24,6 +25,8 @@ struct ContentSurveys {
     var requested = OrderedTable<GroupID, Bool>()
     /// The groups led here whose results are out of date.
     var due: [GroupID] = []
+    /// When this node last found a corrupt chunk.
+    var corruptionFoundAt: Instant?
     private var lastNumber: UInt64 = 0
 
     mutating func makeNumber() -> UInt64 {

@@ -47,10 +47,11 @@ extension NodeState {
     /// Runs every second.
     mutating func scheduleSurveys(into effects: inout [Effect]) {
         guard now.nanoseconds / 1_000_000_000 % 5 == 0, supports(.contentSurveys) else { return }
+        let mark = corruptionMark
         rebalancer.surveys.due = groups.keys(where: { $0.isLeader && $0.filesystem != nil }).filter { group in
             guard let last = contentFindings(of: group) else { return true }
             guard last.repeatAt <= now else { return false }
-            let isComplete = last.health.state == .redundant && last.health.gaps.isEmpty
+            let isComplete = last.health.state == .redundant && last.health.gaps.isEmpty && last.corruptionMark == mark
             return !isComplete || last.began + Self.longestSurveyPause <= now || groups.with(group) { $0.applied } != last.applied
         }
         continueSurveys(into: &effects)
@@ -74,7 +75,9 @@ extension NodeState {
             applied > 0
         else { return }
         let (number, outlook) = (rebalancer.surveys.makeNumber(), surveyOutlook(of: group))
-        rebalancer.surveys.running[group] = ContentSurvey(number: number, state, applied: applied, outlook, suspects: suspects, now: now)
+        var survey = ContentSurvey(number: number, state, applied: applied, outlook, suspects: suspects, now: now)
+        survey.corruptionMark = corruptionMark
+        rebalancer.surveys.running[group] = survey
     }
 
     private mutating func advanceSurvey(of group: GroupID, into effects: inout [Effect]) {
@@ -112,7 +115,7 @@ extension NodeState {
         }
         let pause = min(max((now - survey.began) * Self.surveyPauseFactor, Self.shortestSurveyPause), Self.longestSurveyPause)
         rebalancer.surveys.findings[group] = ContentFindings(
-            health: health, lacking: survey.lacking, began: survey.began, outlook: survey.outlook,
+            health: health, lacking: survey.lacking, began: survey.began, corruptionMark: survey.corruptionMark, outlook: survey.outlook,
             applied: survey.applied, repeatAt: now + pause)
     }
 }

@@ -33,7 +33,8 @@ extension RequestForwarder {
     /// start of the response's body.
     @discardableResult
     func call(
-        _ route: APIRoute, on id: FilesystemID, json: String, for request: APIRequest, within: Duration? = nil, service: any NodeService
+        _ route: APIRoute, on id: FilesystemID, json: String, query: [(name: Substring, value: Substring)] = [],
+        for request: APIRequest, within: Duration? = nil, service: any NodeService
     ) async throws -> [UInt8] {
         var head = request.request.head
         head.method = route.method
@@ -42,7 +43,7 @@ extension RequestForwarder {
         head.headerFields[.atollHops] = nil
         let subrequest = APIRequest(
             request: Request(head: head, body: RequestBody(buffer: ByteBuffer(string: json))), principal: request.principal,
-            parameters: ["id": id.description[...]], query: [], within: min(within ?? request.within, request.within))
+            parameters: ["id": id.description[...]], query: query, within: min(within ?? request.within, request.within))
         let response = try await serve(subrequest, route, on: service)
         let body = CollectedBody()
         try await response.body.write(body)

@@ -40,8 +40,15 @@ extension APIRoutes {
         let catalog = await service.catalog()
         let hasRemovals = catalog.nodes.values.contains { $0.state == .removed }
         if hasRemovals, !record.isSettled || record.settledNodes != catalog.nodesRevision { return true }
-        guard try request.flag("content") || hasRemovals, catalog.featureLevel >= .contentSurveys else { return false }
-        let body = try? await forwarder.call(contentRoute, on: record.id, json: "", for: request, within: .seconds(2), service: service)
-        return body.flatMap { try? ContentHealth(json: JSONParser.parse($0)) }.map { $0.unreachableChunks > 0 } ?? hasRemovals
+        let isAsked = try request.flag("content")
+        guard isAsked || hasRemovals, catalog.featureLevel >= .contentSurveys else { return false }
+        func lacksContent(_ query: [(name: Substring, value: Substring)], within: Duration) async -> Bool? {
+            let body = try? await forwarder.call(
+                contentRoute, on: record.id, json: "", query: query, for: request, within: within, service: service)
+            return body.flatMap { try? ContentHealth(json: JSONParser.parse($0)) }.map { $0.unreachableChunks > 0 }
+        }
+        // A new survey of a large file system takes too long. The last one serves, unless a corrupt chunk was found since.
+        if isAsked, let result = await lacksContent([("max_age_ms", "0")], within: .seconds(4)) { return result }
+        return await lacksContent([], within: .seconds(isAsked ? 10 : 2)) ?? true
     }
 }

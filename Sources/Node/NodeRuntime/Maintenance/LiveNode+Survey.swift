@@ -44,10 +44,11 @@ extension LiveNode {
                 cause: "it needs feature level \(FeatureLevel.contentSurveys), and the cluster is at \(level)", hint: "upgrade every node")
         }
         guard let group else { throw Self.noReplica(of: filesystem) }
-        let end = clock.now + within
+        let start = clock.now
         var polls = 0
-        while clock.now < end, !Task.isCancelled {
-            if let found = await loop.read({ $0.contentFindings(of: group) }), found.began >= since ?? found.began { return found }
+        while clock.now < start + within, !Task.isCancelled {
+            let (found, mark) = await loop.read { ($0.contentFindings(of: group), $0.corruptionMark) }
+            if let found, found.began >= since ?? (found.corruptionMark == mark ? found.began : start) { return found }
             if polls == 0 { loop.post(.chunks(.survey(group))) }
             polls += 1
             try? await Task.sleep(for: .milliseconds(min(2 * polls, 100)))

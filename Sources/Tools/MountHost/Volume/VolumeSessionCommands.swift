@@ -111,7 +111,12 @@ package enum VolumeSessionCommands {
 
     /// Replicas report the chunks of new commits only. A region may also lack older ones, after a move or a loss.
     private static func addingGaps(to status: SessionStatus, _ volume: FilesystemReport, _ connection: Connection) async -> SessionStatus {
-        guard let health = try? await connection.client.content(of: volume.id, since: .now, until: .now + .seconds(2)) else {
+        let health: ContentHealth
+        do throws(FileFailure) { health = try await connection.client.content(of: volume.id, since: .now, until: .now + .seconds(2)) } catch
+        {
+            if !error.needsUpgradeToSurvey {
+                Terminal.error("warning: its content was not checked (\(Terminal.escaped(error.cause))); run `atoll check content`")
+            }
             return status
         }
         if health.unreachableChunks > 0 { Terminal.error(Terminal.escaped("warning: it has \(health.condition); \(health.advice)")) }
