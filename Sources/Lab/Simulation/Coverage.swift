@@ -28,7 +28,11 @@ package struct CoverageTable: Sendable {
     package init() {}
 
     package mutating func add(_ run: Coverage) {
-        for feature in run.features { for fault in run.faults { counts[feature, default: [:]][fault, default: 0] += 1 } }
+        for feature in Coverage.Feature.allCases where run.features.contains(feature) {
+            for fault in Coverage.FaultKind.allCases where run.faults.contains(fault) {
+                counts[feature, default: [:]][fault, default: 0] += 1
+            }
+        }
     }
 
     package subscript(feature: Coverage.Feature, fault: Coverage.FaultKind) -> Int { counts[feature]?[fault] ?? 0 }

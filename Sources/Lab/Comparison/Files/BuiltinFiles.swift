@@ -1672,6 +1672,29 @@ expect: {commits_min: 20, recovery_max_s: 60}
 
 """#),
         BuiltinFile(
+            name: "slow-survivors",
+            text: #"""
+# The new round trip exceeds the election timeout, so no leader lasts until Raft has adapted its timing.
+schema: 1
+name: slow-survivors
+title: A voter is down, and the link between the other two becomes slow
+map: aws
+nodes: {us-east-1: 1, us-west-2: 1, eu-west-1: 1}
+filesystems:
+  - {name: data, kind: volume, home: us-east-1}
+clients:
+  - {filesystem: data, regions: [us-east-1], per_region: 3}
+duration_s: 90
+faults:
+  - {at_s: 35, for_s: 55, crash: eu-west-1/1}
+  - {at_s: 45, for_s: 45, shift: [us-east-1, us-west-2], by_ms: 700}
+expect:
+  recovery_max_s: 60
+  gaps:
+    - {work: commit, regions: [us-east-1], max_s: 20}
+
+"""#),
+        BuiltinFile(
             name: "steady-12",
             text: #"""
 schema: 1
@@ -1724,6 +1747,26 @@ clients:
   - {filesystem: data}
 duration_s: 60
 expect: {operations_min: 800, commits_min: 30, recovery_max_s: 60}
+
+"""#),
+        BuiltinFile(
+            name: "surplus-copies",
+            text: #"""
+# The writer's own copy is often the last intact one. It may be freed only after the others have been read and repaired.
+schema: 1
+name: surplus-copies
+title: Chunks decay while their writers free surplus copies
+map: aws
+nodes: {us-east-1: 6}
+filesystems:
+  - {name: data, kind: volume, home: us-east-1}
+clients:
+  - {filesystem: data, per_region: 6, large_one_in: 1, files: 60, think_ms: [500, 2000]}
+duration_s: 40
+nodes_settings: {upkeep_interval_s: 1, garbage_grace_s: 6}
+faults:
+  - {at_s: 8, decay: all, chunks: 100, every_s: 10, times: 3}
+expect: {commits_min: 5, recovery_max_s: 60}
 
 """#),
         BuiltinFile(

@@ -41,6 +41,7 @@ extension World {
             return "the deletion of what is lost"
         }
         for host in members {
+            // any order: an ordered table, and any record will do
             for record in host.state.catalog.filesystems.values where record.isActive && operations.rebuilt.contains(record.group) {
                 if ids.contains(where: record.plan.contains) { return "a plan of \(record.label) without the lost nodes" }
             }
