@@ -117,7 +117,10 @@ def test_an_interrupted_import_publishes_nothing_and_resumes(job, proxy):
     job.put({"00": b"changed since the checkpoint"})
     report = job.run()
     assert report["files"] == 50 and 10_000 < report["copied_bytes"] < 400_000
-    assert job.tree() == job.objects and job.tree(version=report["version"] - 1) == {}
+    assert job.tree() == job.objects
+    # The checkpoint took a version number, and has left the history.
+    kept = [row["version"] for row in job.deployment.json("volume", "history", job.name)["versions"]]
+    assert report["version"] > 1 and [version for version in kept if version > 0] == [report["version"]]
     assert not [path for path in job.paths() if "import-" in path]
 
 
