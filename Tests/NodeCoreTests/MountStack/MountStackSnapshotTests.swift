@@ -67,6 +67,29 @@ import Testing
         }
     }
 
+    /// The session counts inline bytes beneath an extent as allocated. The version need not, and the successor cannot compare the two.
+    @Test func aWriterOutlastsAFailoverInAReloadAfterItsOwnCommit() async throws {
+        try await run { cluster, mount, _ in
+            try await mount.put([UInt8](repeating: 1, count: 3_000), as: "mine")
+            try await mount.commit()
+            let other = TestMount(try await cluster.endpoint(on: cluster.farNode))
+            try await other.put(new, as: "file")
+            try await other.commit()
+            let file = try await mount.open("mine", writes: true)
+            for (offset, count) in [(3_000, 9_000), (0, 100)] {
+                try await mount.write([UInt8](repeating: 2, count: count), at: offset, to: file)
+                try await mount.sync(file)
+            }
+            try await mount.truncate(file, to: 40)
+            try await mount.commit()
+            cluster.injectOnce(.deathAfterExecution) { if case .reload = $0 { true } else { false } }
+            try await mount.reload()
+            try await mount.append([9], to: file)
+            try await mount.close(file)
+            #expect(try await mount.get("mine") == [UInt8](repeating: 2, count: 40) + [9])
+        }
+    }
+
     /// The kernel may have computed the offset before the reload.
     @Test(arguments: [false, true]) func anAppenderContinuesAtTheNewEnd(hasOldOffset: Bool) async throws {
         try await run { _, mount, change in

@@ -103,7 +103,10 @@ final class NodeResolver: Sendable {
     /// Decides from the attributes alone. Any difference counts as a change, which is safe: it only costs a new node id.
     private func infer(_ node: Node, from old: Snapshot, to new: Snapshot) async throws(FileFailure) -> NodeTable.Fate {
         guard let found = try await attributes(of: node, in: new) else { return .gone }
-        if node.type != .file || node.attributes?.looksLike(found) == true && node.size == found.size { return .same }
+        var known = node.attributes
+        // A commit may store the same content in another form.
+        known?.allocated = found.allocated
+        if node.type != .file || known?.looksLike(found) == true && node.size == found.size { return .same }
         guard node.opens > 0 else { return .changed(found) }
         guard old.view != new.view else { return .edited(found) }
         // The session keeps the content of a file that is open for reading, under the number that the node has.
