@@ -63,7 +63,9 @@ def test_lists_both_kinds_with_location_size_and_health(visit, api, environment)
     year = re.compile(r"\b20\d\d\b")
     volume_cells = ["weights", "Volume", environment, "eu-west-1 +2", "3.0 KiB", "Healthy", year]
     expect(row(page, "weights").get_by_role("cell")).to_contain_text(volume_cells)
-    expect(row(page, "cache").get_by_role("cell")).to_contain_text(["cache", "NFS", environment, "ap-northeast-1", "0 B", "Healthy", year])
+    # Its region has one node.
+    share_cells = ["cache", "NFS", environment, "ap-northeast-1", "0 B", "Single copy", year]
+    expect(row(page, "cache").get_by_role("cell")).to_contain_text(share_cells)
     expect(page.get_by_role("row").filter(has_text="Ephemeral").get_by_role("link")).to_have_text([scratch])
     screenshot(page, "storage")
     page.get_by_role("link", name="cache").click()

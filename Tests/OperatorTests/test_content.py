@@ -93,6 +93,15 @@ def test_a_single_copy_is_not_called_healthy(tmp_path):
         assert json.loads(outside.stdout)["filesystems"][0]["content"]["state"] == "single_copy"
 
 
+def test_a_single_replica_is_reported_before_any_survey(tmp_path):
+    with Regions(tmp_path, ["region-1"]) as world:
+        for number in range(3):
+            world.api(world.nodes[0]).create(f"share{number}", "nfs")
+            world.cli("nfs", "ls", f"share{number}")
+            content = world.get(world.nodes[0], "/v1/status").json()["content"]
+            assert [each["state"] for each in content] == ["single_copy"] * (number + 1)
+
+
 def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path):
     tree, data = tmp_path / "tree", os.urandom(100_000)
     tree.mkdir()

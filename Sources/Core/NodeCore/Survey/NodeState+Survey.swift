@@ -22,13 +22,20 @@ extension NodeState {
     /// The file systems led here that lack copies, the most severe first.
     package var contentAtRisk: [ContentHealth] {
         let absent = swim.absentMembers
-        let found = rebalancer.surveys.findings.compactMap { group, found -> ContentHealth? in
+        var found = rebalancer.surveys.findings.compactMap { group, found -> ContentHealth? in
             guard found.health.state != .redundant || !found.health.gaps.isEmpty, groups.with(group, { $0.isLeader }) == true else {
                 return nil
             }
             // An outdated report of missing content stays until the next survey, unless a node has returned.
             let isValid = found.outlook.absent.allSatisfy(absent.contains)
             return isValid ? found.health : nil
+        }
+        // A single replica needs no survey to be known.
+        for group in groups.keys(where: { $0.isLeader && $0.configuration.members == [settings.id] }) {
+            guard !rebalancer.surveys.findings.contains(group), let record = catalog.filesystem(of: group) else { continue }
+            var health = ContentHealth(filesystem: record.id, subject: subject(of: record))
+            health.soleHolders = [nodeName(settings.id)]
+            found.append(health)
         }
         let ordered = ContentHealth.State.allCases.reversed().flatMap { state in found.filter { $0.state == state } }
         return Array(ordered.prefix(Outage.limit))
