@@ -27,7 +27,7 @@ package enum ConflictReason: UInt32, Sendable, Hashable, CaseIterable {
     package var sentence: String {
         switch self {
         case .bothEdited: "modified by both commits; the later change wins"
-        case .deletedAfterEdit: "removed after another commit modified it"
+        case .deletedAfterEdit: "removed or replaced after another commit modified it"
         case .editedAfterDelete: "modified after another commit removed it; restored"
         case .nameTaken: "both commits used this name for different files; the later commit wins"
         case .directoryKept: "not removed because another commit added entries to it"
