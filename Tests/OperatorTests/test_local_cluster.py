@@ -1,5 +1,8 @@
 """Commands on a cluster that `atoll up` started."""
 
+import json
+import shutil
+
 import pytest
 
 from clusters import Cluster
@@ -66,5 +69,25 @@ def test_a_region_is_killed_and_restarted(tmp_path):
         assert [node["state"] for node in cluster.nodes] == ["ready"] * 4
         assert {name for name, process in processes().items() if process != before[name]} == {f"{FAR}-1", f"{FAR}-2"}
         assert cluster.cli("fault", "kill", "eu-west-1", check=False).returncode != 0
+    finally:
+        cluster.cli("down", check=False)
+
+
+def test_down_knows_its_directory_after_a_remount_but_not_a_copy(tmp_path):
+    cluster = Cluster(tmp_path / "cluster")
+    try:
+        cluster.cli("up", "--detach", "--regions", NEAR, "--nodes-per-region", 1, "--map", "none")
+        [ready] = cluster.directory.glob("nodes/*/node.json")
+        original = json.loads(ready.read_text())
+        copy = Cluster(tmp_path / "copy")
+        shutil.copytree(cluster.directory, copy.directory, ignore=shutil.ignore_patterns("data"))
+        copy.cli("down", check=False)
+        assert [node["state"] for node in cluster.nodes] == ["ready"]
+        # A new mount of an overlayfs shows other device and inode numbers.
+        ready.write_text(json.dumps(original | {"place": "1:1"}))
+        try:
+            assert [node["pid"] for node in cluster.nodes] == [original["pid"]]
+        finally:
+            ready.write_text(json.dumps(original))
     finally:
         cluster.cli("down", check=False)

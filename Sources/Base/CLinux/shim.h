@@ -45,6 +45,13 @@ static inline int atoll_stat_anew(int file) {
     return (int)syscall(SYS_statx, file, "", 0x1000 | 0x2000, 0x7ff, status);
 }
 
+// The birth time of a path in nanoseconds, by statx(2) with STATX_BTIME; 0 if its file system keeps none.
+static inline int64_t atoll_birth_time(const char *path) {
+    int64_t status[32];
+    if (syscall(SYS_statx, -100, path, 0, 0x800, status) != 0 || !(((uint32_t *)status)[0] & 0x800)) return 0;
+    return status[10] * 1000000000 + ((uint32_t *)status)[22];
+}
+
 // mount(2) of an empty tmpfs with MS_RDONLY, MS_NOSUID, MS_NODEV and MS_NOEXEC.
 static inline int atoll_mount_empty(const char *source, const char *path) {
     return (int)syscall(SYS_mount, source, path, "tmpfs", 1UL | 2UL | 4UL | 8UL, "mode=0555");

@@ -1,3 +1,4 @@
+import CLinux
 import Foundation
 
 /// Small files of the command line's own: whole or not at all, secrets with mode 0600.
@@ -71,6 +72,12 @@ package enum LocalFiles {
     }
 
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+
+    /// In nanoseconds. Nil if the file system keeps none.
+    package static func birthTime(_ path: String) -> Int64? {
+        let time = atoll_birth_time(path)
+        return time == 0 ? nil : time
+    }
 
     package static func makeDirectory(_ path: String, mode: UInt32 = 0o755) throws {
         var parts = path.hasPrefix("/") ? "/" : ""

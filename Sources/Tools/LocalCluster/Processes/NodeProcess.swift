@@ -88,10 +88,18 @@ package struct ReadyFile: Sendable {
     /// Device and number of the directory of a file.
     private static func place(_ path: String) -> String {
         var status = stat()
-        let folder = (LocalFiles.absolute(path) as NSString).deletingLastPathComponent
-        guard stat(folder, &status) == 0 else { return "" }
+        guard stat(folder(of: path), &status) == 0 else { return "" }
         return "\(status.st_dev):\(status.st_ino)"
     }
+
+    private static func folder(of path: String) -> String { (LocalFiles.absolute(path) as NSString).deletingLastPathComponent }
+
+    /// Each mount of an overlayfs has its own device and inode numbers, but the same birth times.
+    private static func isOriginal(_ json: JSON, at path: String) -> Bool {
+        json["place"]?.text == place(path) || json["born"]?.text.map { $0 == birth(path) } == true
+    }
+
+    private static func birth(_ path: String) -> String? { LocalFiles.birthTime(folder(of: path)).map { String($0) } }
 
     func endpoint(_ name: String) -> String? { endpoints.first { $0.name == name }?.address }
 
@@ -103,6 +111,7 @@ package struct ReadyFile: Sendable {
                 $0.field("start_time", process.startTime)
                 $0.field("boot", process.boot)
                 $0.field("place", Self.place(path))
+                if let birth = Self.birth(path) { $0.field("born", birth) }
                 $0.field("endpoints", endpoints: endpoints)
             }
         }
@@ -113,7 +122,7 @@ package struct ReadyFile: Sendable {
     package static func read(_ path: String) -> ReadyFile? {
         guard let bytes = try? LocalFiles.read(path), let json = try? JSONParser.parse(bytes), let pid = json["pid"]?.int64,
             let start = json["start_time"]?.uint64, let boot = json["boot"]?.text, let id = json["id"]?.uint64,
-            let endpoints = try? json.endpoints("endpoints"), json["place"]?.text == place(path)
+            let endpoints = try? json.endpoints("endpoints"), isOriginal(json, at: path)
         else { return nil }
         return ReadyFile(
             process: NodeProcess(pid: pid_t(truncatingIfNeeded: pid), startTime: start, boot: boot), id: id, endpoints: endpoints)
