@@ -31,6 +31,8 @@ package final class ProgressLine: Sendable {
         if let line { Terminal.errorPart("\r\u{1b}[K\(line)") }
     }
 
+    package func subtract(_ bytes: Int) { state.withLock { $0.done -= UInt64(bytes) } }
+
     /// Takes the line away.
     package func end() {
         if state.withLock({ $0.isVisible }) { Terminal.errorPart("\r\u{1b}[K") }

@@ -3,6 +3,7 @@ import Console
 import Foundation
 import NIOCore
 import Primitives
+import Synchronization
 
 /// Reads a local file or the standard input in pieces, on a thread of its own so that a slow disk or
 /// pipe blocks nobody; the reader waits while two pieces are unread. Of a sparse file the extents are
@@ -14,6 +15,8 @@ final class LocalReader: Sendable {
     private let operation: String
     /// Nil where there are no holes.
     let extents: LocalExtents?
+    /// The bytes that it has added to the progress. Nil once they are withdrawn.
+    private let counted = Mutex<Int?>(0)
     static let pieceBytes = 1 << 18
 
     init(input descriptor: Int32, _ operation: String) {
@@ -60,7 +63,7 @@ final class LocalReader: Sendable {
             mutating func next() async throws -> ByteBuffer? {
                 guard let extents = reader.extents else {
                     let buffer = try await reader.read(LocalReader.pieceBytes, at: nil)
-                    if let buffer { progress.add(buffer.readableBytes) }
+                    if let buffer { reader.count(buffer.readableBytes, in: progress) }
                     return buffer
                 }
                 guard !isOver else { return nil }
@@ -73,7 +76,7 @@ final class LocalReader: Sendable {
                 }
                 offset += UInt64(buffer.readableBytes)
                 left -= UInt64(buffer.readableBytes)
-                progress.add(buffer.readableBytes)
+                reader.count(buffer.readableBytes, in: progress)
                 return buffer
             }
 
@@ -81,7 +84,7 @@ final class LocalReader: Sendable {
             private mutating func begin(_ extents: LocalExtents) -> ByteBuffer {
                 isOver = extent == extents.data.count
                 let next = isOver ? extents.size..<extents.size : extents.data[extent]
-                progress.add(Int(clamping: next.lowerBound - offset))
+                reader.count(Int(clamping: next.lowerBound - offset), in: progress)
                 (offset, left, extent) = (next.lowerBound, UInt64(next.count), extent + 1)
                 return Sparse.head(offset: offset, length: left)
             }
@@ -91,6 +94,17 @@ final class LocalReader: Sendable {
     }
 
     func buffers(_ progress: ProgressLine) -> Buffers { Buffers(reader: self, progress: progress) }
+
+    /// Takes its bytes out of the progress, before another reader sends the file again.
+    func withdraw(from progress: ProgressLine) { progress.subtract(counted.withLock { $0.take() } ?? 0) }
+
+    private func count(_ bytes: Int, in progress: ProgressLine) {
+        counted.withLock { counted in
+            guard let sum = counted else { return }
+            counted = sum + bytes
+            progress.add(bytes)
+        }
+    }
 
     private func read(_ limit: Int, at offset: UInt64?) async throws -> ByteBuffer? {
         try await withCheckedThrowingContinuation { continuation in

@@ -37,6 +37,7 @@ package struct PutVerb: Sendable {
     }
 
     private static let concurrency = 8
+    private static let attempts = 5
     private var operation: String { verb.operation }
 
     /// Whether stored files are replaced. A network file system needs no flag for that.
@@ -200,14 +201,27 @@ package struct PutVerb: Sendable {
             try await files.perform(.setAttributes(path: item.remote, changes: changes))
             return
         }
-        guard let file = LocalReader(item.local, item.status, operation) else { throw LocalFiles.failure(operation, item.local) }
+        try await putContent(item, files, progress)
+        if item.status.isFile { try await putExtended(item, files) }
+    }
+
+    /// A regular file is sent again if a new leader lacks its beginning.
+    private func putContent(_ item: Item, _ files: Files, _ progress: ProgressLine) async throws {
         var options = PutOptions(
             force: force, permissions: item.status.permissions, modified: item.status.modified, session: files.session)
-        options.isSparse = file.extents != nil
-        // Growing or shrinking while it is read, it would break the announced length: then the put fails, whole.
-        _ = try await files.client.put(
-            files.filesystem, item.remote, file.buffers(progress), length: file.length(item.status), options: options)
-        if item.status.isFile { try await putExtended(item, files) }
+        for attempt in 1... {
+            guard let file = LocalReader(item.local, item.status, operation) else { throw LocalFiles.failure(operation, item.local) }
+            options.isSparse = file.extents != nil
+            do throws(FileFailure) {
+                // Growing or shrinking while it is read, it would break the announced length: then the put fails, whole.
+                _ = try await files.client.put(
+                    files.filesystem, item.remote, file.buffers(progress), length: file.length(item.status), options: options)
+                return
+            } catch {
+                guard error.hasLostWritesToNewLeader, item.status.isFile, attempt < Self.attempts else { throw error }
+                file.withdraw(from: progress)
+            }
+        }
     }
 
     private func putExtended(_ item: Item, _ files: Files) async throws {

@@ -219,7 +219,8 @@ extension NodeState {
             // A stage that outlived the leadership would count this write towards a commit of a later term.
             guard groups.with(session.group, { $0.isLeader }) == true else {
                 throw .failure(
-                    FileFailure(.unavailable, operation: "write", object: "group \(session.group)", cause: "leadership has moved"))
+                    FileFailure(.unavailable, operation: "write", object: "group \(session.group)", cause: FileFailure.movedLeadershipCause)
+                )
             }
             let name = ServerStageKey(group: session.group, node: session.node, stage: key)
             guard let stage = server.stages.noteWrite(name, now: now, &identifiers) else {
@@ -245,7 +246,8 @@ extension NodeState {
             guard groups[session.group]?.isLeader == true else {
                 // Stages ended with the leadership, between this compound's own write and now perhaps.
                 throw .failure(
-                    FileFailure(.unavailable, operation: "commit", object: "group \(session.group)", cause: "leadership has moved"))
+                    FileFailure(
+                        .unavailable, operation: "commit", object: "group \(session.group)", cause: FileFailure.movedLeadershipCause))
             }
             let taken = server.stages.take(name)
             guard let stage = taken, stage.writes == writes else {
@@ -254,7 +256,7 @@ extension NodeState {
                 throw .failure(
                     FileFailure(
                         .ioError, operation: "commit", object: "open file \(key.handle.rawValue)",
-                        cause: "the server has changed and lost writes that were not committed", hint: "write the file again"))
+                        cause: FileFailure.lostWritesCause, hint: "write the file again"))
             }
             _ = try? step(place, &progress) { node, token in
                 node.deferred.append(.storeStage(stage.id, inPlace: inPlace, inlineLimit: inlineLimit, token))

@@ -35,7 +35,12 @@ extension APIRoutes {
                 _ = try? await session.perform(.close(handle: handle, abandon: true))
                 throw error
             }
-            cost = try await cost + stored.cost + session.perform(.close(handle: handle, abandon: false)).cost
+            do throws(FileFailure) {
+                cost = try await cost + stored.cost + session.perform(.close(handle: handle, abandon: false)).cost
+            } catch {
+                guard error.hasLostWritesToNewLeader else { throw error }
+                throw FileFailure(.unavailable, operation: "put", object: path.description, cause: error.cause, hint: "send it again")
+            }
             if let modified {
                 cost = try await cost + session.perform(.setAttributes(path: path, changes: AttributeChanges(modified: modified))).cost
             }
