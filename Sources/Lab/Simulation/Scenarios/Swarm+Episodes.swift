@@ -199,11 +199,6 @@ struct SwarmEpisodes {
             let quiet = max(total, Int((scenario.faults.map(\.at).max() ?? .zero).inNanoseconds / 1_000_000))
             // Whoever has left may have to stand in for one that is lost.
             for node in Self.away(scenario) { add(quiet + 500, .restart(node), &scenario) }
-            // On a route this slow the catalog may not keep a leader for long enough to plan a move.
-            for fault in scenario.faults {
-                guard case .shift(let a, let b, let delay) = fault.fault, delay >= 600_000_000 else { continue }
-                add(quiet + 500, .shift(a, b, nanoseconds: 0), &scenario)
-            }
             // A machine that crashes in a loop can stand in for nobody.
             for node in Self.stillPoisoned(scenario) {
                 add(quiet + 500, .upgrade(node, oldest: oldestWire, newest: wire, isPoisoned: false), &scenario)
