@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from clusters import wait_for
+from http_api import API
 from runbooks import FILES, check_stored, lose, refusal, replica, store, wait_for_voters, wait_until_healthy
 
 VERSION_GAP = 1_000_000
@@ -273,3 +274,34 @@ def test_a_volume_that_a_forced_removal_ended_is_rebuilt_without_names(deploymen
     assert versions(deployment, "regional")[0][0] > VERSION_GAP
     assert versions(deployment) == before
     wait_until_healthy(deployment)
+
+
+@pytest.mark.parametrize("survivor_is_up", [True, False])
+def test_founders_that_return_empty_do_not_harm_a_survivor(deployment, survivor_is_up):
+    founders, survivor = list(deployment.nodes), deployment.join("region-1")
+    API(survivor.address, deployment.token).create("kept", replicas_per_region=2)
+    store(deployment, "volume", "kept", node=survivor)
+    check_stored(deployment, "volume", "kept", node=survivor)
+    wait_for((survivor.directory / "data/peers.json").exists)
+    deployment.kill()
+    for node in founders:
+        shutil.rmtree(node.directory / "data")
+    if survivor_is_up:
+        survivor.start()
+    for node in founders:
+        node.start()
+    if not survivor_is_up:
+        # Nobody can tell them that the cluster exists, so they found another, whose groups have the same numbers.
+        for node in founders:
+            wait_for(node.is_ready)
+        for name in ("first", "second", "third"):
+            deployment.cli("volume", "create", name)
+            store(deployment, "volume", name, {"/small": name})
+        survivor.start()
+    for node in founders:
+        assert node.process.wait(timeout=90) == 1
+        assert "joined with another data directory" in node.log
+    lose(deployment, *founders)
+    deployment.cli("node", "recover", *(node.name for node in founders), "--yes", node=survivor)
+    assert {each["name"] for each in deployment.json("volume", "list", node=survivor)["filesystems"]} <= {"data", "kept"}
+    check_stored(deployment, "volume", "kept", node=survivor)

@@ -149,6 +149,16 @@ import Testing
         #expect(try Refusal(xdr: refusal.xdrBytes) == refusal)
     }
 
+    @Test func directoriesAreNamedFromWireVersion5() throws {
+        var hello = Self.sample()
+        (hello.directory, hello.expectedDirectory) = (11, 12)
+        #expect(try Hello(header: hello.xdrBytes) == hello)
+        var older = hello
+        older.newest = 4
+        #expect(older.xdrBytes.count == hello.xdrBytes.count - 16)
+        #expect(try Hello(header: older.xdrBytes).directory == 0)
+    }
+
     @Test func aNewerHelloMayHaveMoreFields() throws {
         var hello = Self.sample()
         hello.newest = 9

@@ -27,6 +27,19 @@ import Testing
         await stop(a, b)
     }
 
+    @Test(arguments: [true, false]) func aNodeWithAnotherDirectoryExchangesNoMessage(strangerDials: Bool) async throws {
+        let member = try await makePeer(1) { $0.directory = 11 }
+        let stranger = try await makePeer(2) { $0.directory = 99 }
+        member.network.expect(directories: [NodeID(1): 11, NodeID(2): 22])
+        let (sender, receiver) = strangerDials ? (stranger, member) : (member, stranger)
+        sender.knows(receiver)
+        sender.network.send(to: receiver.network.node, lane: .control, header: [1])
+        await stranger.disowners.wait("the refusal") { $0.contains(NodeID(1)) }
+        await sender.events.wait("the end") { $0.contains { if case .disconnected = $0 { true } else { false } } }
+        #expect(receiver.events.all == [] && member.disowners.all == [])
+        await stop(member, stranger)
+    }
+
     /// A block that is repeated; its length fits no piece of the wire's, so that no two pieces are alike.
     private func someBytes(_ count: Int, seed: UInt64) -> ByteBuffer {
         var random = SeededGenerator(seed: seed)

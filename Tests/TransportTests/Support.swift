@@ -100,6 +100,7 @@ final class TestPeer: PeerNetworkDelegate {
     let events = Recorder<NetworkEvent>()
     /// Of the attachments, in the order of their arrival.
     let digests = Recorder<Digest>()
+    let disowners = Recorder<NodeID>()
     let network: PeerNetwork
     let port: Int
 
@@ -119,6 +120,7 @@ final class TestPeer: PeerNetworkDelegate {
     func disconnected(_ peer: NodeID, lane: Lane, direction: LinkDirection, reason: String) {
         events.add(.disconnected(peer, lane, direction, reason))
     }
+    func disowned(by peer: NodeID) { disowners.add(peer) }
     func syncRequested(from: NodeID, payload: [UInt8], reply: @escaping @Sendable ([UInt8]) -> Void) {
         events.add(.sync(from, payload))
         reply(payload.reversed())
@@ -146,6 +148,7 @@ final class DelegateBox: PeerNetworkDelegate {
     func disconnected(_ id: NodeID, lane: Lane, direction: LinkDirection, reason: String) {
         peer?.disconnected(id, lane: lane, direction: direction, reason: reason)
     }
+    func disowned(by id: NodeID) { peer?.disowned(by: id) }
     func syncRequested(from: NodeID, payload: [UInt8], reply: @escaping @Sendable ([UInt8]) -> Void) {
         peer?.syncRequested(from: from, payload: payload, reply: reply)
     }
@@ -165,6 +168,7 @@ struct PeerOptions {
     }()
     var clusterSettings = Digest.zero
     var incarnation: UInt64 = 1
+    var directory: UInt64 = 0
     var shaper: LinkShaper?
     var port = 0
 }
@@ -175,7 +179,8 @@ func makePeer(_ id: UInt64, _ change: (inout PeerOptions) -> Void = { _ in }) as
     let network = try PeerNetwork(
         identity: options.identity ?? testAuthority.issue(node: NodeID(id)), region: RegionID(options.region),
         clusterSettings: options.clusterSettings,
-        incarnation: options.incarnation, settings: options.settings, group: testGroup, shaper: options.shaper, logger: testLogger)
+        incarnation: options.incarnation, directory: options.directory, settings: options.settings, group: testGroup,
+        shaper: options.shaper, logger: testLogger)
     let box = DelegateBox()
     let port = try await network.start(host: "127.0.0.1", port: options.port, delegate: box)
     return TestPeer(network, delegate: box, port: port)

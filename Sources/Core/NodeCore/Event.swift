@@ -22,6 +22,8 @@ package enum Event: Sendable {
     case message(from: NodeID, Message, attachment: Payload?)
     case peerConnected(NodeID)
     case peerLost(NodeID)
+    /// A peer knows another data directory under this node's id.
+    case disowned(by: NodeID)
 
     // Gossip.
     /// This node's disk, measured now and then: its size, and what content may still take.

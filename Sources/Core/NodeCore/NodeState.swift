@@ -135,6 +135,7 @@ package struct NodeState {
             driveFetches(.nodeLost(peer))
         case .disk, .gossip, .syncRequest, .syncReply, .syncFailed, .leave: gossip(event, into: &effects)
         case .joinRequest(let token, let from, let request): serveJoin(token, from: from, request, into: &effects)
+        case .disowned(let peer): wasDisowned(by: peer, into: &effects)
         case .joinReply(let reply): belongs(reply, into: &effects)
         case .handOver:
             groupHost.beginHandOver()

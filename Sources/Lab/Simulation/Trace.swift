@@ -42,7 +42,7 @@ extension Event {
         case .message(_, .call, _), .message(_, .tellingCall, _): 7
         case .message(_, .answer, _), .message(_, .tellingAnswer, _): 8
         case .peerConnected: 9
-        case .peerLost: 10
+        case .peerLost, .disowned: 10
         case .gossip: 11
         case .syncRequest: 12
         case .syncReply: 13

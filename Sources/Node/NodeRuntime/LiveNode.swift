@@ -135,7 +135,8 @@ package final class LiveNode: Sendable {
             onHalt: { [weak self] in self?.halted($0) })
         life.withLock { $0.isDiskFull = { interpreter.isDiskFull } }
         loop.start { interpreter.interpret($0) }
-        removedPeers.start(loop: loop, network: network, clock: clock, logger: logger)
+        let directories = PeerDirectories(directory, known: parts.peerDirectories, network: network, logger: logger)
+        removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)
         bucket?.start(directory: directory.store) { [weak self] in self?.failed($0) }
         addMetrics { [certificates] in certificates.metrics }
     }

@@ -28,6 +28,7 @@ struct NodeParts {
     let snapshots: SnapshotExchange
     let syncs: SyncExchange
     let receiver: PeerReceiver
+    let peerDirectories: [NodeID: UInt64]
 
     static func open(_ config: NodeConfig, objects: (any ObjectStore)?, logger: Logger) throws -> NodeParts {
         guard let bits = Base62.decode(config.cluster.id[...]) else {
@@ -56,6 +57,7 @@ struct NodeParts {
         let (log, recovered) = try WriteAheadLog.open(directory.log, identity: identity)
         var restored = try restore(recovered, snapshotStore)
         restored.fenced = try directory.fencedNodes()
+        let peerDirectories = try directory.peerDirectories()
 
         let clock = NodeClock()
         // One loop for the node's state, two for sockets.
@@ -65,8 +67,9 @@ struct NodeParts {
         let incarnation = UInt64(bitPattern: clock.civil.nanoseconds)
         let settings = clusterDigest(config)
         let network = try PeerNetwork(
-            identity: tls, region: region, clusterSettings: settings, incarnation: incarnation, group: group, shaper: shaper, logger: logger
-        )
+            identity: tls, region: region, clusterSettings: settings, incarnation: incarnation, directory: directory.store, group: group,
+            shaper: shaper, logger: logger)
+        network.expect(directories: peerDirectories)
         for node in restored.fenced { RemovedPeers.fence(node, network) }
         let gossip = try GossipSocket(cluster: config.cluster.id, keys: keys, group: group, shaper: shaper, logger: logger)
 
@@ -99,7 +102,7 @@ struct NodeParts {
         return NodeParts(
             clock: clock, group: group, directory: directory, log: log, network: network, gossip: gossip, shaper: shaper, loop: loop,
             data: data,
-            snapshots: snapshots, syncs: syncs, receiver: receiver)
+            snapshots: snapshots, syncs: syncs, receiver: receiver, peerDirectories: peerDirectories)
     }
 
     /// The settings of the node's core, without its introduction.

@@ -42,6 +42,7 @@ package struct StorageIdentity: Hashable, Sendable, CustomStringConvertible {
 /// |---|---|
 /// | `atoll.json` | format version, cluster, node, and the directory's own name: `{"format": 1, "cluster": "…32 hex digits…", "node": 3, "store": "…16 hex digits…"}` |
 /// | `fenced.json` | the nodes that a recovery has declared lost, if any: `{"nodes": "2 3"}` |
+/// | `peers.json` | the data directory with which each node has joined: `{"stores": "1:…16 hex digits… 2:…"}` |
 /// | `lock` | held while a process uses the directory |
 /// | `chunks/` | the chunk store (`ChunkStore`) |
 /// | `log/` | the write-ahead log of all groups (`WriteAheadLog`) |
@@ -102,6 +103,27 @@ package final class DataDirectory: Sendable {
     package func fence(_ nodes: [NodeID], system: any FileSystem = .posix) throws(StorageError) {
         let all = Set(try fencedNodes(system: system) + nodes).sorted().map { String($0.rawValue) }
         try system.replace(path + "/fenced.json", with: FlatJSON([("nodes", .text(all.joined(separator: " ")))]).bytes)
+    }
+
+    package func peerDirectories(system: any FileSystem = .posix) throws(StorageError) -> [NodeID: UInt64] {
+        let name = path + "/peers.json"
+        guard system.exists(name) else { return [:] }
+        let corrupt = StorageError.corrupt(path: name, offset: 0, what: "it does not list data directories; delete it to have it rebuilt")
+        guard let text = FlatJSON(try system.file(name, .read).read(at: 0, count: 1 << 20))?.text("stores") else { throw corrupt }
+        var stores: [NodeID: UInt64] = [:]
+        for fields in text.split(separator: " ").map({ $0.split(separator: ":") }) {
+            guard fields.count == 2, fields[1].count == 16, let node = UInt64(fields[0]), let store = UInt64(fields[1], radix: 16) else {
+                throw corrupt
+            }
+            stores[NodeID(node)] = store
+        }
+        return stores
+    }
+
+    /// Replaces `peerDirectories`, durably. Calls must not overlap.
+    package func save(peerDirectories stores: [NodeID: UInt64], system: any FileSystem = .posix) throws(StorageError) {
+        let pairs = stores.sorted { $0.key < $1.key }.map { "\($0.key.rawValue):\(Self.text($0.value))" }
+        try system.replace(path + "/peers.json", with: FlatJSON([("stores", .text(pairs.joined(separator: " ")))]).bytes)
     }
 
     /// Lets the directory go, for another process or another part of this one.

@@ -24,6 +24,7 @@ extension NodeState {
     mutating func whileJoining(_ event: Event, into effects: inout [Effect]) {
         switch event {
         case .joinReply(let reply): joinAnswered(reply, into: &effects)
+        case .disowned(let peer): wasDisowned(by: peer, into: &effects)
         case .timer(.housekeeping, _):
             beginIfFounded(into: &effects)
             if admission.isJoining { askToJoin(into: &effects) }
@@ -57,6 +58,17 @@ extension NodeState {
         case .later(let why): delayed(why, into: &effects)
         case nil: delayed("no seed node responds", into: &effects)
         }
+    }
+
+    /// This node has lost its first data directory, and must neither found a cluster nor go on with one that it has founded since.
+    mutating func wasDisowned(by peer: NodeID, into effects: inout [Effect]) {
+        admission.isRefused = true
+        // The answer to a join request has a more exact reason, so it gets time to arrive.
+        guard !admission.isJoining || admission.isPastFoundingGrace else { return }
+        let reason =
+            "\(settings.id) joined with another data directory, or on another machine, as \(peer) knows; a node without its data "
+            + "joins under a new number; if most voters of the catalog are lost, run `atoll node recover` on \(peer)"
+        if admission.shouldReport(reason) { effects.append(.publish(.fault(reason))) }
     }
 
     mutating func joined(into effects: inout [Effect]) {

@@ -69,6 +69,8 @@ final class PeerReceiver: PeerNetworkDelegate, GossipSocketDelegate {
         snapshots.lost(peer)
     }
 
+    func disowned(by peer: NodeID) { post(.disowned(by: peer)) }
+
     func syncRequested(from: NodeID, payload: [UInt8], reply: @escaping @Sendable ([UInt8]) -> Void) {
         syncs.requested(payload, from: from, reply: reply)
     }

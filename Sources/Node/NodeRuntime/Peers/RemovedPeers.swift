@@ -6,7 +6,7 @@ import Primitives
 import Synchronization
 import Transport
 
-/// Revokes, on the peer port, the certificates of the nodes that the catalog lists as removed.
+/// Makes the peer port follow the catalog: it revokes the certificates of removed nodes, and expects each other node's data directory.
 final class RemovedPeers: Sendable {
     /// A node that is removed by force while it runs may still vote or lead. It exits by itself within five seconds, and its groups
     /// may need it until then to change their membership.
@@ -14,12 +14,13 @@ final class RemovedPeers: Sendable {
 
     private let task = Mutex<Task<Void, Never>?>(nil)
 
-    func start(loop: NodeLoop, network: PeerNetwork, clock: NodeClock, logger: Logger) {
+    func start(loop: NodeLoop, network: PeerNetwork, directories: PeerDirectories, clock: NodeClock, logger: Logger) {
         let started = clock.civil
         let own = network.node
         let polling = Task<Void, Never> {
             var noticed: [NodeID: Instant] = [:]
             var revoked: Set<NodeID> = [own]
+            var directories = directories
             while !Task.isCancelled {
                 let records: [NodeRecord] = await loop.read { $0.catalog.nodes.values }
                 for record in records where record.state == .removed && !revoked.contains(record.id) {
@@ -30,6 +31,7 @@ final class RemovedPeers: Sendable {
                     Self.revoke(record, network)
                     logger.info("refusing the certificate of a removed node", metadata: ["peer": "\(record.id)"])
                 }
+                await directories.follow(records)
                 try? await Task.sleep(for: .seconds(1))
             }
         }

@@ -107,6 +107,7 @@ final class DialledConnection: FrameEndpoint, @unchecked Sendable {
         let me = context.hello(lane.lane.purpose, flow: flow, expects: lane.peer.id)
         let certified = PeerName(cluster: context.clusterID, node: lane.peer.id)
         if let objection = hello.objection(certified: certified, me: me, dialled: lane.peer.id) { return handler.refuse(objection) }
+        if let conflict = context.directoryConflict(between: me, and: hello) { return handler.refuse(conflict) }
         deadline?.cancel()
         phase = .open
         wasOpen = true

@@ -34,6 +34,12 @@ struct Hello: Hashable, Sendable, XDRCodable {
     var flow: UInt32
     /// Whom the dialler means to reach; nil where it knows an address only (`sync`).
     var expects: NodeID?
+    /// The id of the sender's data directory. 0 where it is unknown, as below wire version 5.
+    var directory: UInt64 = 0
+    /// The id of the data directory with which the receiver has joined, or 0 if the sender does not know it.
+    var expectedDirectory: UInt64 = 0
+
+    private var namesDirectories: Bool { newest >= 5 }
 
     func encode(to writer: inout XDRWriter) {
         writer.write(Self.magic)
@@ -47,6 +53,9 @@ struct Hello: Hashable, Sendable, XDRCodable {
         writer.write(purpose.rawValue)
         writer.write(flow)
         writer.write(expects)
+        guard namesDirectories else { return }
+        writer.write(directory)
+        writer.write(expectedDirectory)
     }
 }
 
@@ -66,6 +75,7 @@ extension Hello {
         self.purpose = purpose
         flow = try reader.uint32()
         expects = try reader.optional()
+        if namesDirectories { (directory, expectedDirectory) = (try reader.uint64(), try reader.uint64()) }
     }
 
     /// Reads a hello of any version: a newer one may have more behind what is known here.
@@ -136,5 +146,11 @@ extension Hello {
                 "cluster settings differ: \(settings) at \(node), \(me.settings) at \(me.node); give both the same cluster configuration")
         }
         return nil
+    }
+
+    /// Whether the sender knows another data directory under the id of the node that has sent `other`. Syncs are exempt: they carry
+    /// the join requests, which the catalog refuses with its own reasons.
+    func disowns(_ other: Hello) -> Bool {
+        purpose != .sync && expectedDirectory != 0 && other.directory != 0 && expectedDirectory != other.directory
     }
 }

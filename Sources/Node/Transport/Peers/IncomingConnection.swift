@@ -72,12 +72,14 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
             if hello.purpose == .sync { handler.send(Frame(.syncReply, header: revocation.syncReply)) }
             return refuse(revocation.refusal, handler, subject: "\(name.node)")
         }
-        let mine = context.hello(hello.purpose, flow: Int(hello.flow))
+        let mine = context.hello(hello.purpose, flow: Int(hello.flow), answering: name.node)
         if let objection = hello.objection(certified: name, me: mine, dialled: nil) {
             return refuse(objection, handler, subject: "\(name.node)")
         }
         handler.open(limits: .open)
         handler.send(Frame(.hello, header: mine.xdrBytes))
+        // After the hello, from which the dialler learns whether the conflict is its own.
+        if let conflict = context.directoryConflict(between: mine, and: hello) { return refuse(conflict, handler, subject: "\(name.node)") }
         deadline?.cancel()
         switch hello.purpose {
         case .sync: phase = .syncing(hello.node, asked: false)

@@ -11,6 +11,7 @@ final class PeerContext: Sendable {
     let node: NodeID
     let clusterSettings: Digest
     let incarnation: Incarnation
+    let directory: UInt64
     let settings: NetworkSettings
     let shaper: LinkShaper?
     let logger: Logger
@@ -25,6 +26,7 @@ final class PeerContext: Sendable {
         /// The node at the other end of each accepted channel that has passed the hello.
         var admitted: [ObjectIdentifier: NodeID] = [:]
         var revoked: [NodeID: Revocation] = [:]
+        var directories: [NodeID: UInt64] = [:]
         var said: [String: String] = [:]
         var random: SeededGenerator
         var whenEmpty: [EventLoopPromise<Void>] = []
@@ -34,13 +36,14 @@ final class PeerContext: Sendable {
     private static let saidLimit = 1_024
 
     init(
-        identity: TLSIdentity, region: RegionID, clusterSettings: Digest, incarnation: Incarnation, settings: NetworkSettings,
-        shaper: LinkShaper?, logger: Logger
+        identity: TLSIdentity, region: RegionID, clusterSettings: Digest, incarnation: Incarnation, directory: UInt64,
+        settings: NetworkSettings, shaper: LinkShaper?, logger: Logger
     ) throws(TransportError) {
         node = identity.node
         me = LinkEnd(node: identity.node, region: region)
         self.clusterSettings = clusterSettings
         self.incarnation = incarnation
+        self.directory = directory
         self.settings = settings
         self.shaper = shaper
         var logger = logger
@@ -64,10 +67,20 @@ final class PeerContext: Sendable {
         }
     }
 
-    func hello(_ purpose: Purpose, flow: Int = 0, expects: NodeID? = nil) -> Hello {
+    func hello(_ purpose: Purpose, flow: Int = 0, expects: NodeID? = nil, answering: NodeID? = nil) -> Hello {
         Hello(
             cluster: clusterID, node: node, region: me.region, incarnation: incarnation, settings: clusterSettings, purpose: purpose,
-            flow: UInt32(flow), expects: expects)
+            flow: UInt32(flow), expects: expects, directory: directory,
+            expectedDirectory: (expects ?? answering).flatMap { peer in state.withLock { $0.directories[peer] } } ?? 0)
+    }
+
+    func expect(directories: [NodeID: UInt64]) { state.withLock { $0.directories = directories } }
+
+    /// Refuses a connection if either side has another data directory than the other side knows. Tells the delegate if it is this one.
+    func directoryConflict(between mine: Hello, and theirs: Hello) -> Refusal? {
+        if theirs.disowns(mine) { delegate?.disowned(by: theirs.node) }
+        guard let stranger = theirs.disowns(mine) ? mine.node : mine.disowns(theirs) ? theirs.node : nil else { return nil }
+        return Refusal(.identity, "\(stranger) joined with another data directory, or on another machine")
     }
 
     func random<Result: Sendable>(_ draw: (inout SeededGenerator) -> Result) -> Result { state.withLock { draw(&$0.random) } }

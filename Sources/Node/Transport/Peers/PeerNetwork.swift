@@ -42,15 +42,16 @@ package final class PeerNetwork: Sendable {
     /// - Parameters:
     ///   - clusterSettings: a digest of what all nodes must agree on; peers with another are refused.
     ///   - incarnation: a number for this run of the process, told to peers.
+    ///   - directory: the id of this node's data directory, or 0.
     ///   - group: where connections live. With two or more loops the first is kept for control.
     package init(
-        identity: TLSIdentity, region: RegionID, clusterSettings: Digest, incarnation: UInt64,
+        identity: TLSIdentity, region: RegionID, clusterSettings: Digest, incarnation: UInt64, directory: UInt64 = 0,
         settings: NetworkSettings = NetworkSettings(),
         group: any EventLoopGroup, shaper: LinkShaper? = nil, logger: Logger
     ) throws(TransportError) {
         context = try PeerContext(
-            identity: identity, region: region, clusterSettings: clusterSettings, incarnation: incarnation, settings: settings,
-            shaper: shaper,
+            identity: identity, region: region, clusterSettings: clusterSettings, incarnation: incarnation, directory: directory,
+            settings: settings, shaper: shaper,
             logger: logger)
         self.settings = settings
         self.group = group
@@ -162,6 +163,9 @@ package final class PeerNetwork: Sendable {
         old?.control.stop("\(id) was removed")
         old?.bulk.stop("\(id) was removed")
     }
+
+    /// From now on, no connection for messages opens to or from a node that has another data directory than the one given here.
+    package func expect(directories: [NodeID: UInt64]) { context.expect(directories: directories) }
 
     /// Closes all connections with a node and refuses its certificate from now on. Each of its syncs gets `syncReply`, and never
     /// reaches the delegate.

@@ -76,6 +76,8 @@ package protocol PeerNetworkDelegate: AnyObject, Sendable {
     /// A connection is gone, or could not be made: messages accepted for it may be lost. For `bulk`
     /// every flow says so.
     func disconnected(_ peer: NodeID, lane: Lane, direction: LinkDirection, reason: String)
+    /// A peer knows another data directory under this node's id, and has exchanged no message with this one.
+    func disowned(by peer: NodeID)
     /// Somebody of this cluster asks for push/pull. `reply` is to be called once, on any thread.
     func syncRequested(from: NodeID, payload: [UInt8], reply: @escaping @Sendable ([UInt8]) -> Void)
 }
