@@ -6,9 +6,9 @@ import socket
 import socketserver
 import threading
 
-import atoll
 import pytest
 
+import atoll
 from clusters import wait_for
 from regional import MIB, Regions
 from runbooks import replica
