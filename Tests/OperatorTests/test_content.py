@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+import atoll
 from clusters import wait_for
 from regional import Regions
 
@@ -102,27 +103,51 @@ def test_a_single_replica_is_reported_before_any_survey(tmp_path):
             assert [each["state"] for each in content] == ["single_copy"] * (number + 1)
 
 
-def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path):
+def corrupt_everywhere(world, data):
+    for node in world.nodes:
+        node.kill()
+    for path in (path for node in world.nodes for path in node.directory.rglob("*") if path.is_file()):
+        if (offset := path.read_bytes().find(data[500:540])) >= 0:
+            with path.open("r+b") as pack:
+                pack.seek(offset)
+                pack.write(bytes(40))
+    world.start().wait_for_members()
+
+
+@pytest.mark.parametrize("client", ["command", "sdk"])
+def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path, client):
     tree, data = tmp_path / "tree", os.urandom(100_000)
     tree.mkdir()
     (tree / "f").write_bytes(data)
+    (tree / "g").write_bytes(os.urandom(100_000))
     with Regions(tmp_path, ["berlin"] * 3) as world:
         world.cli("volume", "create", "v")
         world.cli("volume", "put", "v", str(tree), "/d")
         assert world.cli("check", "content", "v", "--at", "99", check=False).returncode == 1
-        for node in world.nodes:
-            node.kill()
-        for path in (path for node in world.nodes for path in node.directory.rglob("*") if path.is_file()):
-            if (offset := path.read_bytes().find(data[500:540])) >= 0:
-                with path.open("r+b") as pack:
-                    pack.seek(offset)
-                    pack.write(bytes(40))
-        world.start().wait_for_members()
+        corrupt_everywhere(world, data)
         wait_for(lambda: check(world, "v")[0] == 0)
         assert world.cli("volume", "get", "v", "/d/f", str(tmp_path / "bad"), check=False).returncode == 1
-        world.cli("volume", "put", "v", str(tree), "/d", "--force")
+        if client == "command":
+            world.cli("volume", "put", "v", str(tree), "/d", "--force")
+        else:
+            volume = atoll.Volume.from_name("v", client=atoll.Client(endpoint=world.nodes[0].address, token=world.token))
+            with volume.batch_upload(force=True) as batch:
+                batch.put_directory(tree, "/d")
         world.cli("volume", "get", "v", "/d/f", str(tmp_path / "good"))
         assert (tmp_path / "good").read_bytes() == data
+
+
+def test_a_new_file_is_not_deduplicated_against_a_corrupt_copy(tmp_path):
+    (tmp_path / "f").write_bytes(data := os.urandom(100_000))
+    with Regions(tmp_path, ["berlin"]) as world:
+        for name in ("old", "new"):
+            world.cli("volume", "create", name)
+        world.cli("volume", "put", "old", tmp_path / "f", "/f")
+        corrupt_everywhere(world, data)
+        world.cli("volume", "put", "new", tmp_path / "f", "/f")
+        world.restart(world.nodes[0])
+        world.cli("volume", "get", "new", "/f", tmp_path / "copy")
+        assert (tmp_path / "copy").read_bytes() == data
 
 
 def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):

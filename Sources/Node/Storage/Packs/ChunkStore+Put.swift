@@ -43,7 +43,7 @@ extension ChunkStore {
         return references
     }
 
-    /// Stores the bytes without waiting for the disk; `sync(through:)` makes them durable. Bytes that are stored already cost a look-up.
+    /// Stores the bytes without waiting for the disk; `sync(through:)` makes them durable. Bytes that are stored already cost a read.
     package func stage(_ bytes: UnsafeRawBufferPointer) throws(StorageError) -> StagedChunk {
         guard bytes.count <= ChunkPolicy.largestChunk else {
             throw .tooLarge(what: "a chunk", size: bytes.count, limit: ChunkPolicy.largestChunk)
@@ -65,7 +65,7 @@ extension ChunkStore {
         var borrowed = [compressors.borrow()]
         defer { borrowed.forEach(compressors.giveBack) }
         for (id, bytes) in chunks where !frames.contains(where: { $0.id == id }) {
-            tickets[id] = try known(id)
+            tickets[id] = try reusable(id)
             guard tickets[id] == nil else { continue }
             let compressed = borrowed[borrowed.count - 1].compress(bytes)
             frames.append(
@@ -84,6 +84,14 @@ extension ChunkStore {
             return StagedChunk(
                 reference: ChunkReference(id: id, length: UInt32(bytes.count)), ticket: tickets[id]!, isNew: new.contains(id))
         }
+    }
+
+    /// As `known`, for a caller that has the chunk's bytes. A corrupt copy does not count, so that those bytes replace it.
+    func reusable(_ id: ChunkID) throws(StorageError) -> StageTicket? {
+        guard let ticket = try known(id) else { return nil }
+        // A new chunk is not read back, and a write does not wait for the bucket.
+        guard state.withLock({ pending[id] == nil }), !isCold([id], usingMemory: false) else { return ticket }
+        return try isIntact(id) ? ticket : nil
     }
 
     /// The ticket of a chunk that is in the store; nil where it is not.

@@ -72,7 +72,7 @@ extension ChunkStore {
 
     /// Takes in a chunk that another node had stored. Throws `.invalid` where it is not the chunk that it claims to be.
     package func stage(_ chunk: StoredChunk) throws(StorageError) -> StagedChunk {
-        if let ticket = try known(chunk.reference.id) { return StagedChunk(reference: chunk.reference, ticket: ticket, isNew: false) }
+        if let ticket = try reusable(chunk.reference.id) { return StagedChunk(reference: chunk.reference, ticket: ticket, isNew: false) }
         return try append([ReceivedChunk(chunk)], verified: [SharedBytes(try proved(chunk))])[0]
     }
 
@@ -97,7 +97,7 @@ extension ChunkStore {
         var (new, seen): ([ReceivedChunk], Set<ChunkID>) = ([], [])
         for chunk in batch where seen.insert(chunk.reference.id).inserted {
             // A known chunk may not be durable yet.
-            if let ticket = try known(chunk.reference.id) { last = try last.merged(with: ticket) } else { new.append(chunk) }
+            if let ticket = try reusable(chunk.reference.id) { last = try last.merged(with: ticket) } else { new.append(chunk) }
         }
         // With a bucket, the upload is about to read them again.
         let isDirect = options.directBytes != nil && bucket == nil && new.map(\.payload).byteCount > Self.directBatchBytes

@@ -33,7 +33,7 @@ extension ChunkStore {
         return zip(ids, areStored).map { $1 || added.contains($0) }
     }
 
-    private func isIntact(_ id: ChunkID) throws(StorageError) -> Bool {
+    func isIntact(_ id: ChunkID) throws(StorageError) -> Bool {
         do throws(StorageError) { _ = try load(id, isScan: true) } catch {
             switch error {
             case .corruptChunk, .missingChunk: return false
