@@ -68,11 +68,11 @@ package struct ForgetJob: Sendable {
         }
         guard ids.contains(where: { !forgotten.contains($0) }) else { throw noneWouldRemain }
         let deleting = Set(try await store.unfinishedDeletions() + forgotten).sorted()
-        if !forgotten.isEmpty {
-            let text = JSONWriter.text { writer in writer.array { for id in deleting { $0.value(id) } } }
-            try await store.write(Array(text.utf8), to: .unfinishedDeletion)
-        }
+        let record = Array(JSONWriter.text { writer in writer.array { for id in deleting { $0.value(id) } } }.utf8)
+        // The record only lets an interrupted command be repeated, and a full disk has no room for it until the manifests are gone.
+        let isRecorded = forgotten.isEmpty ? true : (try? await store.write(record, to: .unfinishedDeletion)) != nil
         for id in forgotten { try await store.delete(.manifest(id)) }
+        if !isRecorded { try? await store.write(record, to: .unfinishedDeletion) }
         let unused = contents.filter { !needed.keys.contains($0.key) }
         for start in stride(from: 0, to: unused.count, by: 256) {
             try Task.checkCancellation()
