@@ -61,12 +61,7 @@ package final class S3Server: Sendable {
     package func stop(within: Duration) async {
         expiry.cancel()
         await group.triggerGracefulShutdown()
-        let deadline = Task { [running] in
-            try await Task.sleep(for: within)
-            running.cancel()
-        }
-        _ = await running.result
-        deadline.cancel()
+        await running.finish(within: within)
         await responder.shutdown()
     }
 }

@@ -55,16 +55,7 @@ struct APIListener: Sendable {
     /// Takes no new connections, and waits at most `within` for the requests in progress.
     func stop(within: Duration) async {
         await group.triggerGracefulShutdown()
-        let running = running
-        await withTaskGroup(of: Void.self) { tasks in
-            tasks.addTask { _ = try? await running.value }
-            tasks.addTask {
-                try? await Task.sleep(for: within)
-                if !Task.isCancelled { running.cancel() }
-            }
-            await tasks.next()
-            tasks.cancelAll()
-        }
+        await running.finish(within: within)
     }
 }
 
