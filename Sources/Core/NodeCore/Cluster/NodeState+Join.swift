@@ -147,6 +147,7 @@ extension NodeState {
                 .publish(.fault("node \(settings.id) was removed from the cluster; its data directory may be deleted")))
             return
         }
+        seekListedNodes(into: &effects)
         guard knowsCatalog else {
             if let seed = swim.seedsToAsk.isEmpty ? nil : swim.seedsToAsk[Int(now.nanoseconds / 5_000_000_000) % swim.seedsToAsk.count] {
                 admission.noteCheck(now: now)
@@ -161,6 +162,17 @@ extension NodeState {
         admission.noteCheck(now: now)
         guard isKnown != true else { return }
         tellCatalog(.registerNode(introduction, number: settings.id), into: &effects)
+    }
+
+    /// Makes seeds of the catalog's nodes that gossip does not know. After a restart, the configured seeds may all be gone.
+    private mutating func seekListedNodes(into effects: inout [Effect]) {
+        var unknown: [Endpoint] = []
+        for (id, record) in catalog.nodes where record.state != .removed && swim.member(id) == nil && !admission.fenced.contains(id) {
+            guard let peer = record.endpoints.first(where: { $0.key == "peer" }) else { continue }
+            let endpoint = Endpoint(host: peer.host, port: peer.port)
+            if !swim.seedsToAsk.contains(endpoint) { unknown.append(endpoint) }
+        }
+        if !unknown.isEmpty { driveSWIM(.join(unknown), into: &effects) }
     }
 
     mutating func belongs(_ reply: JoinReply?, into effects: inout [Effect]) {
