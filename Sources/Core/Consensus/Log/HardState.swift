@@ -1,7 +1,7 @@
 package import Primitives
 
 /// What a node must not forget (thesis figure 3.1, "persistent state"). `commit` is a hint that
-/// spares a restarted node the wait for its leader; it is written along with other changes only.
+/// spares a restarted node the wait for its leader; it is written along with other changes, and by `MultiRaft.saveCommits`.
 package struct HardState: Hashable, Sendable, XDRCodable, CustomStringConvertible {
     package var term: UInt64
     package var votedFor: NodeID?

@@ -15,6 +15,17 @@ extension MultiRaft {
         finish(from: start, into: &effects)
     }
 
+    /// Writes every commit index that has advanced since its group's last write. Otherwise a node that restarts without a leader would
+    /// not apply the last entries again.
+    package mutating func saveCommits(into effects: inout [MultiRaftEffect]) {
+        let start = effects.count
+        for place in states.indices where states[place].commitIndex > states[place].persistence.savedCommit {
+            states[place].persistence.isCommitDue = true
+            touch(place)
+        }
+        finish(from: start, into: &effects)
+    }
+
     private mutating func step(_ event: MultiRaftEvent, now: Instant, into effects: inout [MultiRaftEffect]) {
         switch event {
         case .group(let group, let event): deliver(event, to: group, now: now, into: &effects)

@@ -9,6 +9,10 @@ struct Persistence: Sendable {
     var truncateFrom: UInt64?
     /// Term or vote changed since the last `persist`.
     var isHardStateDirty = false
+    /// The commit index of the last `persist`.
+    var savedCommit: UInt64 = 0
+    /// The commit index is to be written even if nothing else has changed.
+    var isCommitDue = false
     var nextToken: UInt64 = 1
     var durableToken: UInt64 = 0
     /// The newest token that carries a term or a vote.
@@ -53,7 +57,8 @@ extension RaftState {
 
     /// One write for all that has changed, then what need not wait for it.
     mutating func writePending(into effects: inout [RaftEffect]) {
-        if persistence.nextToWrite <= log.lastIndex || persistence.truncateFrom != nil || persistence.isHardStateDirty {
+        let isLogChanged = persistence.nextToWrite <= log.lastIndex || persistence.truncateFrom != nil
+        if isLogChanged || persistence.isHardStateDirty || persistence.isCommitDue {
             let token = persistence.nextToken
             persistence.nextToken += 1
             let entries =
@@ -64,6 +69,7 @@ extension RaftState {
                     RaftPersist(token: token, hardState: hardState, truncateFrom: persistence.truncateFrom, entries: entries)))
             if persistence.isHardStateDirty { persistence.hardStateToken = token }
             persistence.isHardStateDirty = false
+            (persistence.savedCommit, persistence.isCommitDue) = (commitIndex, false)
             persistence.truncateFrom = nil
             persistence.nextToWrite = log.lastIndex + 1
             persistence.writes.append((token, log.lastIndex))

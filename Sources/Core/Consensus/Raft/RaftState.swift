@@ -122,6 +122,7 @@ package struct RaftState: Sendable {
         appliedIndex = base
         persistence = Persistence(durableIndex: log.lastIndex, nextToWrite: log.lastIndex + 1)
         persistence.isHardStateDirty = term != restored.hardState.term
+        persistence.savedCommit = commitIndex
         if let last = restored.entries.last, log.entries.isEmpty, (last.index, last.term) != (log.baseIndex, log.baseTerm) {
             // What the snapshot made void must not stay before what is appended next.
             persistence.truncateFrom = 1

@@ -62,6 +62,19 @@ struct HostedGroup {
         self.configuration = configuration
         snapshots = SnapshotSchedule(index: snapshotIndex, size: machine.loadedBytes)
         noteMachine()
+        noteMembers(configuration.members)
+    }
+
+    mutating func restart(from machine: GroupMachine, members: [NodeID]) {
+        self.machine = machine
+        lag.joinedAt = OrderedTable()
+        noteMembers(members)
+    }
+
+    private mutating func noteMembers(_ members: [NodeID]) {
+        var joinedAt = OrderedTable<NodeID, VersionID>()
+        for member in members { joinedAt[member] = lag.joinedAt[member] ?? version ?? VersionID(0) }
+        lag.joinedAt = joinedAt
     }
 
     var isLeader: Bool { role == .leader }
@@ -88,6 +101,7 @@ struct HostedGroup {
                 proposals.keepChanges(directories, of: entry.index)
             }
         }
+        if entry.kind == .configuration, let new = try? RaftConfiguration(xdr: entry.payload) { noteMembers(new.members) }
         applied = entry.index
         return .success(result)
     }

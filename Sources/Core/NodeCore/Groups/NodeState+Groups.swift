@@ -59,11 +59,17 @@ extension NodeState {
             groupHost.takeRestored(record.group)?.starting(from: configuration) ?? RaftRestored(initialConfiguration: configuration)
         _ = groups.update(record.group) {
             $0.filesystem = record.id
-            if restored.snapshot == nil { $0.machine = GroupMachine(files: record) }
+            if restored.snapshot == nil { $0.restart(from: GroupMachine(files: record), members: configuration.members) }
         }
         addToRaft(record.group, restored, into: &effects)
         if record.planRevision > 1 { hastenUpkeep() }
         followPlan(record, into: &effects)
+    }
+
+    mutating func saveCommits(into effects: inout [Effect]) {
+        var out: [MultiRaftEffect] = []
+        raft.saveCommits(into: &out)
+        interpret(&out, into: &effects)
     }
 
     mutating func leaveRaft(_ id: GroupID, into effects: inout [Effect]) {
@@ -395,12 +401,11 @@ extension NodeState {
             _ = groupHost.applying.remove(id)
             discardMachine(of: id)
             _ = groups.update(id) {
-                $0.machine = machine
+                $0.restart(from: machine, members: metadata.configuration.members)
                 $0.applied = metadata.index
                 $0.snapshots.noteReceived(index: metadata.index, size: machine.loadedBytes)
                 $0.configuration = metadata.configuration
-                $0.lag.incoming = OrderedTable()
-                $0.lag.awaited = OrderedTable()
+                ($0.lag.incoming, $0.lag.awaited) = (OrderedTable(), OrderedTable())
             }
             driveRaft(.group(id, .snapshotReceived(metadata)), into: &effects)
             // What the entries that it stands for named was never adopted.

@@ -77,9 +77,9 @@ extension NodeState {
             let index = try patientReadIndex(.catalog, &progress, into: &effects)
             try waitApplied(.catalog, index, Step(.applied), &progress)
         }
-        if filesystem.kind == .volume, options.version == nil, let group = group(of: filesystem), groups[group] != nil,
+        if filesystem.kind == .volume, let group = group(of: filesystem), groups[group] != nil,
             // The replica of a new clone looks unfinished until it has caught up.
-            options.catchesUp || groups[group]?.version == VersionID(0)
+            options.version == nil && (options.catchesUp || groups[group]?.version == VersionID(0)) || isNewReplica(of: group)
         {
             let isConfirmed = try catchUp(group, &progress, into: &effects)
             progress.session.endCatchUp(isConfirmed: isConfirmed)
@@ -88,6 +88,17 @@ extension NodeState {
         do throws(FileFailure) { return try makeSession(filesystem, options, isConfirmed: !progress.session.isUnconfirmed) } catch {
             throw .failure(error)
         }
+    }
+
+    /// Whether this replica has yet to apply the entry that added it. Until then it has only the beginning of the volume's history.
+    private func isNewReplica(of group: GroupID) -> Bool {
+        groups.with(group) { !$0.lag.joinedAt.contains(settings.id) } == true
+            && withRecord(of: group) { $0.plan.contains(settings.id) } == true
+    }
+
+    /// Whether the volume looks empty here only because this replica has not applied its log.
+    private func seemsEmpty(_ hosted: HostedGroup) -> Bool {
+        hosted.version == VersionID(0) && hosted.applied < max(1, raft.lastIndex(of: hosted.id) ?? 0)
     }
 
     /// Releases the locks of the session that this one replaces, and fences its requests. The log does both, because its node may be gone.
@@ -168,6 +179,9 @@ extension NodeState {
         case .volume:
             guard let hosted = groups[record.group], let files = hosted.machine.files else {
                 throw refuse(.unavailable, "this node holds no replica of it", "use a node that does, or wait until it has one")
+            }
+            guard isConfirmed || !isNewReplica(of: record.group) && !seemsEmpty(hosted) else {
+                throw refuse(.unavailable, "this node's replica has not caught up with a leader yet", "try again, or see `atoll status`")
             }
             guard record.options.origin == nil || files.namespace.version > VersionID(0) else { throw refuseUnfinished(record) }
             let state = isConfirmed ? files.namespace : wholeState(of: files.namespace, record.group)

@@ -53,6 +53,8 @@ struct LagTable {
     /// The last complete version that this region's other replicas were sent at once.
     var announced = VersionID(0)
     var reports = OrderedTable<NodeID, VolumeProgress>()
+    /// The members as of the applied log, each with the version at which it became one, or with that of the snapshot that lists it.
+    var joinedAt = OrderedTable<NodeID, VersionID>()
     /// What was told last, and when.
     var told: VolumeProgress?
     var toldAt = Instant.zero
@@ -292,7 +294,7 @@ extension NodeState {
     /// those see who can not, or will not, ask. Later ones may be read by those who do ask, from the regions that the
     /// durability keeps their content in.
     func wholeState(of state: NamespaceState, _ group: GroupID, atLeast version: VersionID = VersionID(0)) -> NamespaceState {
-        guard let whole = wholeVersion(of: group) else { return state }
+        guard let whole = wholeVersion(of: group, ignoringFills: true) else { return state }
         let wanted = max(whole, version)
         // Of those that are kept, the first that is not older.
         return state.asOf(state.history.versions.first { $0.id >= wanted }?.id ?? wanted)
@@ -304,15 +306,19 @@ extension NodeState {
         return version <= whole && scope(of: group).stores(settings.region)
     }
 
-    func wholeVersion(of group: GroupID) -> VersionID? {
+    /// `ignoringFills`: a new replica does not count as lacking the versions from before it joined, which would turn its region back.
+    func wholeVersion(of group: GroupID, ignoringFills: Bool = false) -> VersionID? {
         guard let record = catalog.filesystem(of: group), let own = progress(of: group) else { return nil }
-        var whole = own.complete
+        func floor(_ node: NodeID) -> VersionID {
+            ignoringFills ? groups.with(group) { $0.lag.joinedAt[node] ?? own.applied } ?? own.applied : VersionID(0)
+        }
+        var whole = max(own.complete, floor(settings.id))
         for replica in record.plan.replicas where replica.region == settings.region && replica.node != settings.id {
             // Who has said nothing since this node started may have everything: a volume never seems empty for that.
             guard swim.member(replica.node)?.status == .alive,
                 let report = groups.with(group, { $0.lag.reports[replica.node] }) ?? nil
             else { continue }
-            whole = min(whole, report.complete)
+            whole = min(whole, max(report.complete, floor(replica.node)))
         }
         return whole
     }

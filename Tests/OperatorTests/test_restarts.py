@@ -1,0 +1,77 @@
+"""What nodes serve after a restart or in a new replica, and how they stop."""
+
+import os
+import subprocess
+import time
+
+from clusters import wait_for
+from regional import MIB, Regions
+from runbooks import check_stored, lose, refusal, replica, store
+
+
+def test_a_killed_node_keeps_its_version_without_a_majority(deploy):
+    deployment = deploy(3).start()
+    volume, last = deployment.json("volume", "create", "data")["id"], deployment.nodes[2]
+    # A later entry would carry the commit index to the disk.
+    time.sleep(3)
+    store(deployment, "volume", "data")
+    check_stored(deployment, "volume", "data", node=last)
+    # The commit index is saved once a second.
+    time.sleep(5)
+    deployment.kill()
+    last.start()
+    wait_for(lambda: last.is_ready() and replica(deployment, last, volume))
+    check_stored(deployment, "volume", "data", node=last)
+
+
+def test_a_replica_that_never_met_a_leader_does_not_serve_an_empty_volume(tmp_path):
+    with Regions(tmp_path, ["berlin", "paris", "ohio"]) as world:
+        berlin, _, ohio = world.nodes
+        volume = world.json("volume", "create", "data", "--replicate-to", "ohio", node=ohio)["id"]
+        store(world, "volume", "data", node=ohio)
+        # The first change is refused until the replicas have started.
+        wait_for(lambda: world.cli("volume", "regions", "data", "--on-demand", "paris", "--wait", check=False).returncode == 0)
+        lose(world, ohio)
+        world.cli("volume", "regions", "data", "--replicate-to", "ohio,berlin")
+        wait_for(lambda: replica(world, berlin, volume))
+        assert "has not caught up" in refusal(world, "volume", "get", "data", "/", tmp_path / "copy")
+        ohio.start()
+        world.cli("volume", "regions", "data", "--wait")
+        check_stored(world, "volume", "data")
+
+
+def test_restarted_nodes_meet_although_their_seeds_are_down(deploy):
+    deployment = deploy(3).start()
+    founders, joiner = list(deployment.nodes), deployment.join("region-1")
+    joiner.config["seeds"] = joiner.config["seeds"][:1]
+    wait_for(lambda: len(deployment.json("status", node=founders[2])["nodes"]) == 4)
+    for node in deployment.nodes:
+        node.process.terminate()
+        node.process.wait()
+    for node in (founders[2], joiner):
+        node.start()
+    wait_for(joiner.is_ready)
+
+    def alive():
+        return {each["id"] for each in deployment.get(joiner, "/v1/members").json()["members"] if each["status"] == "alive"}
+
+    wait_for(lambda: alive() == {founders[2].id, joiner.id})
+
+
+def test_a_node_stops_during_an_upload_through_it(tmp_path):
+    with Regions(tmp_path, ["berlin"] * 3) as world:
+        share = world.json("nfs", "create", "share")["id"]
+        number = wait_for(lambda: (replica(world, world.nodes[0], share) or {}).get("leader"))
+        leader = next(node for node in world.nodes if node.id == number)
+        variables = {**os.environ, "ATOLL_ENDPOINT": leader.address, "ATOLL_TOKEN": world.token}
+        command = [os.environ["ATOLL_BINARY"], "nfs", "put", "share", "/dev/stdin", "/endless"]
+        with subprocess.Popen(["cat", "/dev/urandom"], stdout=subprocess.PIPE) as source:
+            with subprocess.Popen(command, env=variables, stdin=source.stdout, stderr=subprocess.DEVNULL) as upload:
+                try:
+                    wait_for(lambda: sum(path.stat().st_size for path in leader.directory.rglob("*.pack")) > 4 * MIB)
+                    leader.process.terminate()
+                    assert leader.process.wait(timeout=45) == 0
+                    assert upload.wait(timeout=45) != 0
+                finally:
+                    upload.kill()
+                    source.kill()
