@@ -65,13 +65,15 @@ def test_a_node_stops_during_an_upload_through_it(tmp_path):
         leader = next(node for node in world.nodes if node.id == number)
         variables = {**os.environ, "ATOLL_ENDPOINT": leader.address, "ATOLL_TOKEN": world.token}
         command = [os.environ["ATOLL_BINARY"], "nfs", "put", "share", "/dev/stdin", "/endless"]
-        with subprocess.Popen(["cat", "/dev/urandom"], stdout=subprocess.PIPE) as source:
-            with subprocess.Popen(command, env=variables, stdin=source.stdout, stderr=subprocess.DEVNULL) as upload:
-                try:
-                    wait_for(lambda: sum(path.stat().st_size for path in leader.directory.rglob("*.pack")) > 4 * MIB)
-                    leader.process.terminate()
-                    assert leader.process.wait(timeout=45) == 0
-                    assert upload.wait(timeout=45) != 0
-                finally:
-                    upload.kill()
-                    source.kill()
+        with (
+            subprocess.Popen(["cat", "/dev/urandom"], stdout=subprocess.PIPE) as source,
+            subprocess.Popen(command, env=variables, stdin=source.stdout, stderr=subprocess.DEVNULL) as upload,
+        ):
+            try:
+                wait_for(lambda: sum(path.stat().st_size for path in leader.directory.rglob("*.pack")) > 4 * MIB)
+                leader.process.terminate()
+                assert leader.process.wait(timeout=45) == 0
+                assert upload.wait(timeout=45) != 0
+            finally:
+                upload.kill()
+                source.kill()

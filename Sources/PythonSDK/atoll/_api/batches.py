@@ -80,7 +80,8 @@ class BatchedUpload:
         if not paths:
             return {}
         # Digests outlive chunks that were lost with their nodes, so a stored file with the right ones may be unreadable.
-        lookup = Request("GET", f"/filesystems/{self._files.record.id}", f"look up {self._files.record.label}", query={"content": True}, timeout=30)
+        record = self._files.record
+        lookup = Request("GET", f"/filesystems/{record.id}", f"look up {record.label}", query={"content": True}, timeout=30)
         if session.transport.send(session.address, lookup).get("may_lack_content"):
             return {}
         if self._files.record.kind == "volume":
