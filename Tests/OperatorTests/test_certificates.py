@@ -102,7 +102,8 @@ def hello(cluster, node):
         return struct.pack(">I", len(value)) + value.encode() + bytes(-len(value) % 4)
 
     header = b"ATOL" + struct.pack(">II", 1, 1_000) + text(cluster.id) + struct.pack(">Q", node.id) + text(node.region)
-    return frame(HELLO, header + struct.pack(">Q", 1) + hashlib.sha256(cluster.id.encode()).digest() + struct.pack(">III", 1, 1, 0))
+    header += struct.pack(">Q", 1) + hashlib.sha256(cluster.id.encode()).digest()
+    return frame(HELLO, header + struct.pack(">IIIQQ", 1, 1, 0, 0, 0))
 
 
 @pytest.mark.parametrize(
