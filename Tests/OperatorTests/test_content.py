@@ -190,3 +190,22 @@ def test_a_volume_without_a_replicated_region_names_the_remedy(tmp_path):
         assert "--replicate-to" in world.cli("volume", "put", "v", str(source), "/f", check=False).stderr
         world.cli("volume", "regions", "v", "--replicate-to", "berlin", "--wait")
         world.cli("volume", "put", "v", str(source), "/f")
+
+
+def test_lost_content_of_an_old_version_does_not_hold_back_new_ones(tmp_path):
+    (tmp_path / "f").write_bytes(data := os.urandom(100_000))
+    with Regions(tmp_path, ["berlin"]) as world:
+        world.cli("volume", "create", "v")
+        world.cli("volume", "put", "v", tmp_path / "f", "/f")
+        world.cli("volume", "rm", "v", "/f")
+        time.sleep(2)
+        corrupt_everywhere(world, data)
+        assert world.cli("volume", "get", "v", "/f", tmp_path / "bad", "--at", 1, check=False).returncode == 1
+        world.restart(world.nodes[0])
+
+        def current():
+            return world.json("volume", "watch", "v", "--count", 1)["version"]
+
+        assert current() == 2
+        world.cli("volume", "put", "v", "-", "/g", input="new")
+        wait_for(lambda: current() == 3)

@@ -77,3 +77,20 @@ def test_a_node_stops_during_an_upload_through_it(tmp_path):
             finally:
                 upload.kill()
                 source.kill()
+
+
+def test_a_returning_node_does_not_turn_its_region_back(tmp_path):
+    with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"]) as world:
+        steady, returning, *others = world.nodes
+        volume = world.api(steady).create("data", replicas_per_region=2).rpartition("/")[2]
+        wait_for(lambda: (replica(world, returning, volume) or {}).get("leader"))
+        time.sleep(3)
+        lose(world, returning)
+        store(world, "volume", "data")
+        check_stored(world, "volume", "data")
+        lose(world, *others)
+        returning.start()
+        wait_for(lambda: returning.is_ready() and replica(world, returning, volume))
+        # Its first report arrives within this time.
+        time.sleep(4)
+        check_stored(world, "volume", "data")

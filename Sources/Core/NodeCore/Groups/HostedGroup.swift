@@ -127,6 +127,7 @@ struct HostedGroup {
         version = machine.files?.namespace.version
         knowsCluster = machine.catalog.cluster != nil
         hasUploads = machine.hasUploads
+        if applied < lag.restoredCommit, let version { lag.floor = version }
         noteProgress()
     }
 

@@ -21,6 +21,7 @@ extension NodeState {
             groups[id] = HostedGroup(
                 id: id, filesystem: machine?.filesystem, machine: machine ?? GroupMachine(), applied: raft.snapshot?.index ?? 0,
                 configuration: raft.snapshot?.configuration ?? raft.initialConfiguration, snapshotIndex: raft.snapshot?.index ?? 0)
+            _ = groups.update(id) { $0.lag.restoredCommit = min(raft.hardState.commit, raft.entries.last?.index ?? 0) }
             groupHost.restore(id, raft)
         }
     }

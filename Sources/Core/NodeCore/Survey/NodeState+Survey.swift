@@ -51,6 +51,22 @@ extension NodeState {
         continueSurveys(into: &effects)
     }
 
+    /// The chunks of the versions up to `version` that no node has, and which therefore must not keep later versions from being complete.
+    /// With `isOverdue` it requests the survey that finds them.
+    mutating func lostChunks(of group: GroupID, through version: VersionID, isOverdue: Bool) -> Set<ChunkID> {
+        let request = groups.with(group) { $0.lag.surveyRequest } ?? nil
+        let found = contentFindings(of: group).flatMap { found in
+            request.map { found.began >= $0.time && version <= $0.version } == true ? found : nil
+        }
+        let isPending = rebalancer.surveys.requested.contains(group) || rebalancer.surveys.running.contains(group)
+        if isOverdue, !isPending, found.map({ $0.repeatAt <= now }) ?? true, supports(.contentSurveys), swim.absentMembers.isEmpty {
+            let time = now
+            _ = groups.update(group) { $0.lag.surveyRequest = (time, $0.version ?? version) }
+            rebalancer.surveys.requested[group] = true
+        }
+        return found?.health.state == .lost ? found?.lacking ?? [] : []
+    }
+
     /// Runs every second.
     mutating func scheduleSurveys(into effects: inout [Effect]) {
         guard now.nanoseconds / 1_000_000_000 % 5 == 0, supports(.contentSurveys) else { return }

@@ -55,6 +55,12 @@ struct LagTable {
     var reports = OrderedTable<NodeID, VolumeProgress>()
     /// The members as of the applied log, each with the version at which it became one, or with that of the snapshot that lists it.
     var joinedAt = OrderedTable<NodeID, VersionID>()
+    /// No reader is given an older version: this one has been complete in the region, or was applied before the node restarted.
+    var floor = VersionID(0)
+    /// The commit index that the disk had when the node started.
+    var restoredCommit: UInt64 = 0
+    /// When a survey was last requested for chunks that do not arrive, and the newest version at that time.
+    var surveyRequest: (time: Instant, version: VersionID)?
     /// What was told last, and when.
     var told: VolumeProgress?
     var toldAt = Instant.zero
@@ -143,7 +149,8 @@ extension NodeState {
             }
             // What placement wants elsewhere, as the nodes are now, nobody brings here.
             if wanted == nil, !missing.isEmpty { wanted = targets(of: group) }
-            guard let wanted, missing.contains(where: { wanted.checks($0.id) }) else { return }
+            let lost = missing.isEmpty ? [] : lostChunks(of: group, through: version, isOverdue: round >= 10)
+            guard let wanted, missing.contains(where: { wanted.checks($0.id) && !lost.contains($0.id) }) else { return }
             let isArriving = round > 0 && missing.count < left.count && supports(.promptProgress)
             left = missing
             let later = groups.with(group) { $0.lag.awaited[version]?.dropLast(chunks.count) } ?? nil
@@ -219,6 +226,9 @@ extension NodeState {
     /// With the housekeeping: what is new, and now and then what is not.
     mutating func tellAllProgress(into effects: inout [Effect]) {
         for id in groups.keys(where: { !$0.lag.awaited.isEmpty && !$0.lag.isLooking }) { awaitNext(id, into: &effects) }
+        for id in groups.keys(where: { $0.tellsProgress && $0.lag.floor < $0.version ?? VersionID(0) }) {
+            if let readable = readableVersion(of: id) { _ = groups.update(id) { $0.lag.floor = readable } }
+        }
         // A replica that has died no longer holds a version back.
         for id in groups.keys(where: { $0.lag.isWatched }) { wakeWatchers(of: id) }
         let time = now
@@ -294,10 +304,16 @@ extension NodeState {
     /// those see who can not, or will not, ask. Later ones may be read by those who do ask, from the regions that the
     /// durability keeps their content in.
     func wholeState(of state: NamespaceState, _ group: GroupID, atLeast version: VersionID = VersionID(0)) -> NamespaceState {
-        guard let whole = wholeVersion(of: group, ignoringFills: true) else { return state }
+        guard let whole = readableVersion(of: group) else { return state }
         let wanted = max(whole, version)
         // Of those that are kept, the first that is not older.
         return state.asOf(state.history.versions.first { $0.id >= wanted }?.id ?? wanted)
+    }
+
+    /// The newest complete version for readers. Unlike `wholeVersion`, it does not fall when a replica returns or a chunk decays: a read
+    /// that needs a missing chunk then fails, where an older version would silently lack whole files.
+    func readableVersion(of group: GroupID) -> VersionID? {
+        wholeVersion(of: group, ignoringFills: true).map { whole in max(whole, groups.with(group) { $0.lag.floor } ?? whole) }
     }
 
     /// Whether all content of this version lies in this region, as far as is known here.
