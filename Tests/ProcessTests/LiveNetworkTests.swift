@@ -144,7 +144,8 @@ extension Processes {
             defer { cluster.end() }
             let workload = CompareTests.workload.replacingOccurrences(of: "repetitions: 2", with: "repetitions: 1")
             let file = try cluster.write("tiny.yaml", workload)
-            let result = cluster.run(["compare", "--both", "-w", file, "--primary", "north", "--no-faults", "--report", "out", "--json"])
+            let arguments = ["compare", "--both", "-w", file, "--primary", "north", "--no-faults", "--report", "out", "--json"]
+            let result = LocalCluster.run(arguments, environment: cluster.variables, in: cluster.folder, limit: 300)
             #expect(result.status == 0, "\(result.errors)")
             let prediction = try #require(LocalCluster.json(result)["prediction"] as? [String: Any])
             let rows = prediction["rows"] as? [[String: Any]] ?? []
