@@ -54,6 +54,8 @@ import Testing
             941_402,
             // A machine with an emptied disk fails to start shortly before the faults end.
             941_859,
+            // A node keeps a removed open file for the second time.
+            8_201_435,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

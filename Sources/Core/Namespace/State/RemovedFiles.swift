@@ -10,6 +10,8 @@ package struct RemovedFiles: Sendable {
     /// Copies a file from the last tree that had it.
     package mutating func keep(_ id: InodeID, from source: NamespaceTree) {
         guard var inode = source.inode(id), inode.type == .file else { return }
+        // The content of an earlier copy is not counted in `inode`.
+        if tree.inode(id) != nil { drop(id) }
         let content = source.content(of: id, inode)
         (inode.links, inode.parent, inode.nameHash, inode.allocated) = (0, InodeID(0), 0, 0)
         tree.setContent(content, of: id, &inode)
