@@ -114,6 +114,10 @@ def main() -> int:
     for seconds, name in slowest(results):
         print(f"{seconds:6.0f} s  {name}")
     failed = [result.job.name for result in results if result.failure]
+    # Repeated here, because a long log is read from its end.
+    for result in results:
+        if result.failure:
+            report(result)
     print(f"Failed: {', '.join(failed)}. The full output is in {logs}." if failed else "All tests passed.")
     return 1 if failed else 0
 
