@@ -52,6 +52,16 @@ class Regions(Deployment):
         wait_for(node.is_ready)
         self.wait_for_members()
 
+    def corrupt_everywhere(self, data):
+        """Damages every copy of the chunk that begins with `data`, while the nodes are down."""
+        self.kill()
+        for path in (path for node in self.nodes for path in node.directory.rglob("*") if path.is_file()):
+            if (offset := path.read_bytes().find(data[500:540])) >= 0:
+                with path.open("r+b") as pack:
+                    pack.seek(offset)
+                    pack.write(bytes(40))
+        self.start().wait_for_members()
+
     def metric(self, node, name):
         return float(wait_for(lambda: re.search(rf"^atoll_{name} (\S+)$", self.get(node, "/metrics").text, re.MULTILINE))[1])
 

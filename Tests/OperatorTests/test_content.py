@@ -103,17 +103,6 @@ def test_a_single_replica_is_reported_before_any_survey(tmp_path):
             assert [each["state"] for each in content] == ["single_copy"] * (number + 1)
 
 
-def corrupt_everywhere(world, data):
-    for node in world.nodes:
-        node.kill()
-    for path in (path for node in world.nodes for path in node.directory.rglob("*") if path.is_file()):
-        if (offset := path.read_bytes().find(data[500:540])) >= 0:
-            with path.open("r+b") as pack:
-                pack.seek(offset)
-                pack.write(bytes(40))
-    world.start().wait_for_members()
-
-
 @pytest.mark.parametrize("client", ["command", "sdk"])
 def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path, client):
     tree, data = tmp_path / "tree", os.urandom(100_000)
@@ -124,7 +113,7 @@ def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path, client):
         world.cli("volume", "create", "v")
         world.cli("volume", "put", "v", str(tree), "/d")
         assert world.cli("check", "content", "v", "--at", "99", check=False).returncode == 1
-        corrupt_everywhere(world, data)
+        world.corrupt_everywhere(data)
         wait_for(lambda: check(world, "v")[0] == 0)
         assert world.cli("volume", "get", "v", "/d/f", str(tmp_path / "bad"), check=False).returncode == 1
         if client == "command":
@@ -143,7 +132,7 @@ def test_a_new_file_is_not_deduplicated_against_a_corrupt_copy(tmp_path):
         for name in ("old", "new"):
             world.cli("volume", "create", name)
         world.cli("volume", "put", "old", tmp_path / "f", "/f")
-        corrupt_everywhere(world, data)
+        world.corrupt_everywhere(data)
         world.cli("volume", "put", "new", tmp_path / "f", "/f")
         world.restart(world.nodes[0])
         world.cli("volume", "get", "new", "/f", tmp_path / "copy")
@@ -199,7 +188,7 @@ def test_lost_content_of_an_old_version_does_not_hold_back_new_ones(tmp_path):
         world.cli("volume", "put", "v", tmp_path / "f", "/f")
         world.cli("volume", "rm", "v", "/f")
         time.sleep(2)
-        corrupt_everywhere(world, data)
+        world.corrupt_everywhere(data)
         assert world.cli("volume", "get", "v", "/f", tmp_path / "bad", "--at", 1, check=False).returncode == 1
         world.restart(world.nodes[0])
 

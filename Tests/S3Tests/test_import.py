@@ -10,6 +10,7 @@ import pytest
 from clusters import wait_for
 from gateways import MIB, concurrently
 from http_api import API
+from regional import Regions
 
 ODD_KEYS = ["a b", "a+b&c", "100%", "%2F", "a?b=c#d", "é日本😀", "<'\">", "line\nbreak", "bell\a", "...", " x /-y", "n" * 255]
 
@@ -70,6 +71,17 @@ def test_a_prefix_becomes_one_version_and_later_runs_copy_only_changes(job, prox
     job.api("PUT", f"{job.url}/files/edited", content=b"volume", force="true")
     assert job.run() == {"version": 3, "files": 3, "unchanged": 1, "copied_bytes": 10}
     assert job.tree() == job.objects
+
+
+def test_a_later_run_copies_a_file_whose_content_is_lost(minio, name, tmp_path):
+    with Regions(tmp_path, ["berlin"]) as world:
+        job = Import(world, minio, name)
+        job.put({"lost": os.urandom(100_000), "intact": os.urandom(100_000)})
+        job.run()
+        world.corrupt_everywhere(job.objects["lost"])
+        assert world.cli("volume", "get", name, "/lost", tmp_path / "lost", check=False).returncode == 1
+        assert job.run() == {"version": 2, "files": 1, "unchanged": 1, "copied_bytes": 100_000}
+        assert job.tree() == job.objects
 
 
 def test_odd_keys_keep_their_names_below_a_directory(job):

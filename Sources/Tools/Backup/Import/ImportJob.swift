@@ -25,6 +25,7 @@ package struct ImportJob: Sendable {
     private let source: ImportSource
     private let session: TreeSession
     private let staging: FilePath
+    private let damaged: DamagedFiles
     private let progress: ProgressLine
 
     package static func run(
@@ -34,6 +35,7 @@ package struct ImportJob: Sendable {
     {
         try await resumable(operation) {
             let source = try await ImportSource(url, into: path)
+            let damaged = try await DamagedFiles(in: volume, connection.client)
             var options = connection.client.options
             options.streamsOperations = true
             let client = connection.client.sibling(connection.client.address, options: options)
@@ -41,7 +43,7 @@ package struct ImportJob: Sendable {
             try await TreeSession.with(client, volume, readOnly: false, asCaller: true) { session in
                 let name = "import-" + SHA256.hash(Array(source.url.utf8) + [0] + path.bytes).hex.prefix(32)
                 let job = ImportJob(
-                    source: source, session: session, staging: FilePath.s3Staging.appending(Array(name.utf8)),
+                    source: source, session: session, staging: FilePath.s3Staging.appending(Array(name.utf8)), damaged: damaged,
                     progress: ProgressLine("import \(source.url)", total: nil))
                 try await job.run(message: message ?? "import of \(source.url.prefix(1_000))", json: json)
             }
@@ -52,6 +54,9 @@ package struct ImportJob: Sendable {
         defer { progress.end() }
         let hadUploads = try await session.find(.s3Staging) != nil
         var (files, unchanged) = (UInt64(0), UInt64(0))
+        if damaged.hasAny(in: staging), try await session.find(staging) != nil {
+            try await session.perform(.remove(path: staging, recursive: true))
+        }
         let hasCheckpoints = try await copyAll()
         try await source.forEachPage { items in
             for case let isNew? in try await items.concurrentMap(width: 16, { try await publish($0) }) {
@@ -95,7 +100,7 @@ package struct ImportJob: Sendable {
                         group.append(item)
                         bytes += min(item.object.size, Self.groupBytes)
                     }
-                    try await group.concurrentMap { if try await !isCurrent($0, at: $0.path) { try await stage($0) } }
+                    try await group.concurrentMap { if try await !isImported($0) { try await stage($0) } }
                 }
             }
         } catch {
@@ -116,6 +121,10 @@ package struct ImportJob: Sendable {
         let value = try await session.client.perform(.commit(options), session: session.id, within: .seconds(600)).outcome.value
         guard case .receipt(let receipt) = value else { throw CommandFailure(Self.operation, source.url, "unexpected response") }
         return receipt
+    }
+
+    private func isImported(_ item: Item) async throws -> Bool {
+        damaged.contains(item.path) ? false : try await isCurrent(item, at: item.path)
     }
 
     /// Whether the file is a copy of this version of the object, and has not been modified since.
@@ -149,7 +158,7 @@ package struct ImportJob: Sendable {
 
     /// Returns whether a file was replaced; nil for a directory. An object that has changed since the first pass is copied now.
     private func publish(_ item: Item) async throws -> Bool? {
-        if !item.isDirectory, try await isCurrent(item, at: item.path) { return false }
+        if !item.isDirectory, try await isImported(item) { return false }
         do {
             let directory = item.isDirectory ? item.path : item.path.parent
             if !directory.isRoot { try await session.perform(.makeDirectory(path: directory, mode: 0o755, parents: true)) }
