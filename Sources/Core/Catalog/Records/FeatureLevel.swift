@@ -71,6 +71,8 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let importCheckpoints = FeatureLevel(14)
     /// Volumes that name a region without a replica: one on demand, or one whose nodes were removed.
     package static let emptyRegions = FeatureLevel(14)
+    /// Plans that give a draining node a vote, in a group that has lost its majority.
+    package static let rebuildsOnDrainingNodes = FeatureLevel(14)
 
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)

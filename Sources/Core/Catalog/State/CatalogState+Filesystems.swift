@@ -115,12 +115,16 @@ extension CatalogState {
             throw CatalogError(.invalidArgument, operation, object, "its plan is for another purpose or region")
         }
         if let fault = plan.fault { throw CatalogError(.invalidArgument, operation, object, "bad plan: \(fault)") }
+        // A group that has lost its majority is rebuilt from its newest replica, even one that was about to leave a draining node.
+        let isRebuilt =
+            featureLevel >= .rebuildsOnDrainingNodes
+            && old.map { old in old.voters.count { nodes[$0.node]?.state != .removed } < old.majority } == true
         for replica in plan.replicas {
             guard let node = nodes[replica.node], node.region == replica.region, node.state != .removed else {
                 throw CatalogError(.conflict, operation, object, "\(replica) is no node of the cluster (any more)", hint: "ask again")
             }
             let isNew = !(old?.contains(node.id) ?? false)
-            guard node.state == .active || !isNew || purpose == .catalog && !plan.isVoter(node.id) else {
+            guard node.state == .active || !isNew || (plan.isVoter(node.id) ? isRebuilt : purpose == .catalog) else {
                 throw CatalogError(.conflict, operation, object, "\(replica.node) is \(node.state.word)", hint: "ask again")
             }
         }
