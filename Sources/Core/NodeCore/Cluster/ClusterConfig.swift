@@ -100,4 +100,10 @@ package enum NodeMutant: Hashable, Sendable {
     case remoteReferencesIgnored
     /// A survey ignores the chunks that no node has.
     case lossesUnreported
+    /// Readers follow the region's complete version when it falls.
+    case readersWithoutFloor
+    /// A replica serves readers before it has applied the entry that added it.
+    case newReplicaServed
+    /// The commit index reaches the disk only with the next entry.
+    case commitNotSaved
 }

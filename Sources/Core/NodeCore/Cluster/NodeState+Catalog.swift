@@ -269,7 +269,7 @@ extension NodeState {
         let seconds = now.nanoseconds / 1_000_000_000
         // Medians of many samples move slowly; the first ones are what timers wait for.
         if seconds % 5 == 0 || clock.startedAt + .seconds(30) > now { shareRoundTrips(into: &effects) }
-        saveCommits(into: &effects)
+        if settings.mutant != .commitNotSaved { saveCommits(into: &effects) }
         presentMyself(into: &effects)
         bindDirectory(into: &effects)
         followWriters(into: &effects)

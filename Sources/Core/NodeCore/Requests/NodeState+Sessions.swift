@@ -4,7 +4,7 @@ import FileAPI
 import FileServer
 import Membership
 import Namespace
-import Primitives
+package import Primitives
 
 /// A client's attachment to a file system, at the node that it talks to.
 struct ClientSession {
@@ -96,9 +96,18 @@ extension NodeState {
             && withRecord(of: group) { $0.plan.contains(settings.id) } == true
     }
 
-    /// Whether the volume looks empty here only because this replica has not applied its log.
-    private func seemsEmpty(_ hosted: HostedGroup) -> Bool {
-        hosted.version == VersionID(0) && hosted.applied < max(1, raft.lastIndex(of: hosted.id) ?? 0)
+    /// Whether a session can begin without a leader: the replica is not new, and does not look empty only because its log is unapplied.
+    private func servesWithoutLeader(_ group: GroupID) -> Bool {
+        let seemsEmpty = groups.with(group) { $0.version == VersionID(0) && $0.applied < max(1, raft.lastIndex(of: group) ?? 0) }
+        return seemsEmpty == false && !isNewReplica(of: group) || settings.mutant == .newReplicaServed
+    }
+
+    /// The version that a session would begin with if no leader answered; nil if it would be refused.
+    package func versionWithoutLeader(of volume: FilesystemID) -> VersionID? {
+        guard let record = catalogRecord(volume), record.isActive, record.policy.scope.admits(settings.region),
+            servesWithoutLeader(record.group), let version = readableVersion(of: record.group)
+        else { return nil }
+        return record.options.origin == nil || version > VersionID(0) ? version : nil
     }
 
     /// Releases the locks of the session that this one replaces, and fences its requests. The log does both, because its node may be gone.
@@ -177,10 +186,10 @@ extension NodeState {
             }
             session.nfs = NFSClient(caches: NFSCaches(lifetime: options.attributeCache))
         case .volume:
-            guard let hosted = groups[record.group], let files = hosted.machine.files else {
+            guard let files = groups[record.group]?.machine.files else {
                 throw refuse(.unavailable, "this node holds no replica of it", "use a node that does, or wait until it has one")
             }
-            guard isConfirmed || !isNewReplica(of: record.group) && !seemsEmpty(hosted) else {
+            guard isConfirmed || servesWithoutLeader(record.group) else {
                 throw refuse(.unavailable, "this node's replica has not caught up with a leader yet", "try again, or see `atoll status`")
             }
             guard record.options.origin == nil || files.namespace.version > VersionID(0) else { throw refuseUnfinished(record) }

@@ -226,9 +226,7 @@ extension NodeState {
     /// With the housekeeping: what is new, and now and then what is not.
     mutating func tellAllProgress(into effects: inout [Effect]) {
         for id in groups.keys(where: { !$0.lag.awaited.isEmpty && !$0.lag.isLooking }) { awaitNext(id, into: &effects) }
-        for id in groups.keys(where: { $0.tellsProgress && $0.lag.floor < $0.version ?? VersionID(0) }) {
-            if let readable = readableVersion(of: id) { _ = groups.update(id) { $0.lag.floor = readable } }
-        }
+        for id in groups.keys(where: { $0.tellsProgress && $0.lag.floor < $0.version ?? VersionID(0) }) { raiseFloor(of: id) }
         // A replica that has died no longer holds a version back.
         for id in groups.keys(where: { $0.lag.isWatched }) { wakeWatchers(of: id) }
         let time = now
@@ -303,8 +301,8 @@ extension NodeState {
     /// The newest version whose content this region has as well, so that reading it asks nobody else: what
     /// those see who can not, or will not, ask. Later ones may be read by those who do ask, from the regions that the
     /// durability keeps their content in.
-    func wholeState(of state: NamespaceState, _ group: GroupID, atLeast version: VersionID = VersionID(0)) -> NamespaceState {
-        guard let whole = readableVersion(of: group) else { return state }
+    mutating func wholeState(of state: NamespaceState, _ group: GroupID, atLeast version: VersionID = VersionID(0)) -> NamespaceState {
+        guard let whole = raiseFloor(of: group) else { return state }
         let wanted = max(whole, version)
         // Of those that are kept, the first that is not older.
         return state.asOf(state.history.versions.first { $0.id >= wanted }?.id ?? wanted)
@@ -313,7 +311,16 @@ extension NodeState {
     /// The newest complete version for readers. Unlike `wholeVersion`, it does not fall when a replica returns or a chunk decays: a read
     /// that needs a missing chunk then fails, where an older version would silently lack whole files.
     func readableVersion(of group: GroupID) -> VersionID? {
-        wholeVersion(of: group, ignoringFills: true).map { whole in max(whole, groups.with(group) { $0.lag.floor } ?? whole) }
+        guard let whole = wholeVersion(of: group, ignoringFills: true) else { return nil }
+        return groups.with(group) { max(whole, $0.lag.floor, $0.lag.joinedAt[settings.id] ?? whole) }
+    }
+
+    /// Returns the readable version, and gives no later reader an older one.
+    @discardableResult
+    mutating func raiseFloor(of group: GroupID) -> VersionID? {
+        guard let readable = readableVersion(of: group) else { return nil }
+        if settings.mutant != .readersWithoutFloor { _ = groups.update(group) { $0.lag.floor = readable } }
+        return readable
     }
 
     /// Whether all content of this version lies in this region, as far as is known here.

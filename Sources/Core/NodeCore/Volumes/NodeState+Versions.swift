@@ -27,7 +27,7 @@ extension NodeState {
             return .tags([])
         case .awaitVersions(let first, let limit, let wait):
             let state = try latest(session, operation)
-            if let complete = readableVersion(of: session.group), first ?? complete <= complete {
+            if let complete = raiseFloor(of: session.group), first ?? complete <= complete {
                 let found = state.summaries(in: (first ?? complete)...complete, limit: limit)
                 if !found.isEmpty { return .history(found) }
             }

@@ -274,6 +274,10 @@ extension NodeState {
     package func version(of filesystem: FilesystemID) -> VersionID? {
         group(of: filesystem).flatMap { groups.with($0) { $0.version } ?? nil }
     }
+    /// The members of a volume's group and its version, both as of the log that this node has applied.
+    package func members(of volume: FilesystemID) -> (nodes: [NodeID], version: VersionID)? {
+        group(of: volume).flatMap { groups.with($0) { ($0.lag.joinedAt.keys, $0.version ?? VersionID(0)) } }
+    }
     /// How far this node has applied its log.
     package func applied(of filesystem: FilesystemID) -> UInt64 { group(of: filesystem).flatMap { groups.with($0) { $0.applied } } ?? 0 }
 }

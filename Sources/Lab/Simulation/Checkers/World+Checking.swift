@@ -25,6 +25,7 @@ extension World {
         }
         checkNames()
         for place in histories.volumeKeys { witnessVersions(place) }
+        checkReaderFloors()
         forgetContents()
     }
 
@@ -165,7 +166,7 @@ extension World {
         return older.isEmpty ? [] : (0..<count).map { older[older.count * (2 * $0 + 1) / (2 * count)] }
     }
 
-    private func newestHost(of id: FilesystemID) -> Int? {
+    func newestHost(of id: FilesystemID) -> Int? {
         // A network file system has no versions, and one that stays cut off is behind.
         var newest: (place: Int, applied: UInt64)?
         for place in hosts.indices where hosts[place].isUp {

@@ -85,6 +85,12 @@ package enum Mutant: String, CaseIterable, Sendable {
     case tagOnAnother = "tag-on-another"
     /// A recovery rebuilds a group from the survivor with the oldest log.
     case rebuildFromOldest = "rebuild-from-oldest"
+    /// Readers without a leader get an older version when a lagging replica returns to their region.
+    case readersWithoutFloor = "readers-without-floor"
+    /// A new replica serves readers from the part of the log that it has.
+    case newReplicaServed = "new-replica-served"
+    /// A node that restarts without a leader serves the version before its last.
+    case commitNotSaved = "commit-not-saved"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -96,7 +102,9 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .ackBeforeSync, .chunkAckBeforeSync, .pushAckBeforeStore, .commitBeforeChunks, .lostWrite, .sweepWithoutGrace, .vouchIgnored,
             .rollbackToAnother, .changesDropped, .voteForShorterLog, .rebuildFromOldest:
             .durability
-        case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten, .tagOnAnother: .volume
+        case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten, .tagOnAnother, .readersWithoutFloor,
+            .newReplicaServed, .commitNotSaved:
+            .volume
         case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
             .remoteReferencesIgnored, .copiesNotRead, .lossesUnreported:
             .content
@@ -152,6 +160,9 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .plansIgnoreRegions: .plansIgnoreRegions
         case .remoteReferencesIgnored: .remoteReferencesIgnored
         case .lossesUnreported: .lossesUnreported
+        case .readersWithoutFloor: .readersWithoutFloor
+        case .newReplicaServed: .newReplicaServed
+        case .commitNotSaved: .commitNotSaved
         case .changesDropped: .changesDropped
         case .olderVersionsUnmarked: .olderVersionsUnmarked
         default: nil

@@ -49,6 +49,8 @@ final class Host {
     var namesOfLastRound: [Int: NamespaceState] = [:]  // looked up only
     /// When those two sweeps began.
     var sweepsBegan: (last: Int64, this: Int64) = (0, 0)
+    /// By the place of the volume; looked up only.
+    var readerFloors: [Int: ReaderFloor] = [:]
 
     // Gone with the process.
     /// When each chunk was stored here, or vouched for, last.

@@ -1,0 +1,51 @@
+import FileAPI
+import NodeCore
+import Primitives
+
+/// The oldest version of a volume that one machine may give a reader who cannot reach the leader.
+///
+/// Such a reader may get a stale version. But a node never goes back behind a version that it has offered, even after a restart, and a
+/// new replica never offers a version from before it joined.
+struct ReaderFloor {
+    /// A node records a version with its next housekeeping, and then syncs it. In nanoseconds.
+    static let grace: Int64 = 3_000_000_000
+
+    private(set) var version: UInt64 = 0
+    /// The oldest of the latest offers. It becomes the floor if the machine runs undisturbed for the grace period.
+    private var pending: (version: UInt64, since: Int64, life: UInt32)?
+
+    mutating func raise(to version: UInt64) { self.version = max(self.version, version) }
+
+    mutating func note(offered: UInt64, by host: Host, at now: Int64) {
+        if let pending, pending.life == host.life, max(host.pausedUntil, host.disk.stalledUntil) < pending.since, !host.disk.isFull,
+            host.disk.slowness == 1
+        {
+            self.pending?.version = min(pending.version, offered)
+            guard pending.since + Self.grace <= now else { return }
+            raise(to: min(pending.version, offered))
+        }
+        pending = (offered, now, host.life)
+    }
+}
+
+extension World {
+    mutating func checkReaderFloors() {
+        // A rebuild may take versions back.
+        for place in filesystems.indices where filesystems[place].kind == .volume && filesystems[place].survivingVersion == nil {
+            guard let id = filesystems[place].id else { continue }
+            let newest = newestHost(of: id).flatMap { node in hosts[node].ask { $0.members(of: id) } }
+            for host in hosts where host.isUp && !host.isReplaced {
+                if let newest, !newest.nodes.contains(host.id), host.ask({ $0.version(of: id) }) == nil {
+                    host.readerFloors[place, default: ReaderFloor()].raise(to: newest.version.rawValue)
+                }
+                guard let offered = host.ask({ $0.versionWithoutLeader(of: id) })?.rawValue else { continue }
+                statistics.checks.count(.volume)
+                if let floor = host.readerFloors[place]?.version, offered < floor {
+                    violate(.volume, "\(filesystems[place].name): n\(host.index + 1) offers readers v\(offered), older than v\(floor)")
+                    host.readerFloors[place] = nil
+                }
+                host.readerFloors[place, default: ReaderFloor()].note(offered: offered, by: host, at: now)
+            }
+        }
+    }
+}
