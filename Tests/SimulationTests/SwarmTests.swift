@@ -56,6 +56,12 @@ import Testing
             941_859,
             // A node keeps a removed open file for the second time.
             8_201_435,
+            // A volume is rebuilt from a draining node that its plan no longer names.
+            8_200_431,
+            // A new replica's neighbour lacks the version at which it joined.
+            9_000_243,
+            // A single replica's chunk decays between its verification and the removal of a drained machine, which has the other copy.
+            9_100_087,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

@@ -36,7 +36,20 @@ extension World {
 
     /// No disk and no cache has the chunk, after a fault took a copy of it. Sweeps are checked when they happen.
     func isLegitimatelyLost(_ chunk: ChunkID) -> Bool {
-        operations?.losesDisks == true && takenCopies[chunk] != nil && !isReachable(chunk)
+        guard let operations, operations.losesDisks || operations.drainedAway.contains(chunk) else { return false }
+        return takenCopies[chunk] != nil && !isReachable(chunk)
+    }
+
+    /// A machine that was drained and removed has no last intact copy, unless a fault took another after the drain could have verified it.
+    mutating func checkDrained(_ node: Int) {
+        let last = hosts[node].disk.stored.filter { chunk in !hosts.indices.contains { $0 != node && liesDurably(chunk, $0) } }
+        let since = options.firstLevel >= .verifiedCopies ? operations?.drainsBegan ?? now : 0
+        for (chunk, place) in namedCopies(among: last, node) where !filesystems[place].isGone {
+            guard takenCopies[chunk]?.contains(where: { $0.at >= since }) == true else {
+                return violate(.content, "n\(node + 1) was removed with the last copy of chunk \(chunk) of \(filesystems[place].name)")
+            }
+            operations?.drainedAway.insert(chunk)
+        }
     }
 
     private func isReachable(_ chunk: ChunkID) -> Bool {
@@ -46,7 +59,7 @@ extension World {
 
     /// The files of a version, or of the present, that cannot be read because of such a chunk.
     func unreadableFiles(of place: Int, at version: UInt64?) -> Set<Int> {
-        guard operations?.losesDisks == true, let state = newestReplica(of: place)?.namespace,
+        guard let operations, operations.losesDisks || !operations.drainedAway.isEmpty, let state = newestReplica(of: place)?.namespace,
             let tree = version == nil ? state.tree : try? state.tree(at: VersionID(version ?? 0)),
             let directory = try? tree.walk(Client.directory, followLast: true),
             let page = try? tree.readDirectory(directory.inode, limit: .max)

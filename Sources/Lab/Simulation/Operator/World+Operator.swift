@@ -10,6 +10,10 @@ struct Operations {
     /// Whether the scenario loses disks. It may then lose content and commits too, provided that the cluster reports it.
     let losesDisks: Bool
     var draining: [Int] = []
+    /// When the first drain was requested.
+    var drainsBegan: Int64?
+    /// Chunks whose last intact copy went with a drained machine, because a fault took the others after they were verified.
+    var drainedAway: Set<ChunkID> = []  // looked up only
     /// The number of lost machines that the last complete recovery has dealt with.
     var recovered = 0
     var rebuilt: [GroupID] = []
@@ -50,7 +54,8 @@ extension World {
 
     private mutating func continueDrains() -> String? {
         guard let node = operations?.draining.first else { return nil }
-        let (id, region) = (hosts[node].id, hosts[node].region)
+        let (id, region, began) = (hosts[node].id, hosts[node].region, operations?.drainsBegan ?? now)
+        operations?.drainsBegan = began
         guard let host = bestInformedHost, let state = host.state.catalog.nodes[id]?.state else { return "a node that knows n\(node + 1)" }
         // Its replacement may be needed for the machine that was lost.
         let isCancelled = isFrozen && hosts.contains { $0.region == region && $0.isReplaced }
@@ -58,6 +63,7 @@ extension World {
         case .removed:
             operations?.draining.removeFirst()
             guard !hosts[node].isReplaced else { break }
+            checkDrained(node)
             retire(node)
             emptyDisk(node)
             operations?.recovered += 1
