@@ -22,13 +22,15 @@ extension NamespaceTree {
         FileAttributes(id, try told { () throws(NamespaceError) in try attributes(of: id) })
     }
 
-    /// Whether a file here and one of another tree have the same content.
+    /// Whether a file here and one of another tree have the same content. A commit may drop the zeros at the end of inline content.
     package func holdsSame(_ id: InodeID, as other: InodeID, in tree: NamespaceTree) -> Bool {
         guard let mine = inode(id), let its = tree.inode(other), mine.type == .file, its.type == .file, mine.size == its.size,
             let content = try? (inlineContent(of: id), extents(of: id, in: 0..<max(1, mine.size))),
             let itsContent = try? (tree.inlineContent(of: other), tree.extents(of: other, in: 0..<max(1, its.size)))
         else { return false }
-        return content == itsContent
+        let shared = min(content.0.count, itsContent.0.count)
+        return content.1 == itsContent.1 && content.0[..<shared] == itsContent.0[..<shared]
+            && (content.0[shared...] + itsContent.0[shared...]).allSatisfy { $0 == 0 }
     }
 
     package func child(_ name: [UInt8], of directory: InodeID) throws(FileFailure) -> FileAttributes {

@@ -67,8 +67,9 @@ import Testing
         }
     }
 
-    /// The session counts inline bytes beneath an extent as allocated. The version need not, and the successor cannot compare the two.
-    @Test func aWriterOutlastsAFailoverInAReloadAfterItsOwnCommit() async throws {
+    /// The session counts inline bytes beneath an extent as allocated. The version need not keep them.
+    @Test(arguments: [false, true], [false, true])
+    func aWriterOutlastsAReloadAfterItsOwnCommit(hasReader: Bool, hasFailover: Bool) async throws {
         try await run { cluster, mount, _ in
             try await mount.put([UInt8](repeating: 1, count: 3_000), as: "mine")
             try await mount.commit()
@@ -82,8 +83,10 @@ import Testing
             }
             try await mount.truncate(file, to: 40)
             try await mount.commit()
-            cluster.injectOnce(.deathAfterExecution) { if case .reload = $0 { true } else { false } }
+            let reader = hasReader ? try await mount.open("mine", writes: false) : nil
+            if hasFailover { cluster.injectOnce(.deathAfterExecution) { if case .reload = $0 { true } else { false } } }
             try await mount.reload()
+            if let reader { try await mount.close(reader) }
             try await mount.append([9], to: file)
             try await mount.close(file)
             #expect(try await mount.get("mine") == [UInt8](repeating: 2, count: 40) + [9])
