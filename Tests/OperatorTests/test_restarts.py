@@ -94,3 +94,4 @@ def test_a_returning_node_does_not_turn_its_region_back(tmp_path):
         # Its first report arrives within this time.
         time.sleep(4)
         check_stored(world, "volume", "data")
+        check_stored(world, "volume", "data", node=returning)

@@ -79,7 +79,8 @@ extension NodeState {
         }
         if filesystem.kind == .volume, let group = group(of: filesystem), groups[group] != nil,
             // The replica of a new clone looks unfinished until it has caught up.
-            options.version == nil && (options.catchesUp || groups[group]?.version == VersionID(0)) || isNewReplica(of: group)
+            options.version == nil && (options.catchesUp || groups[group]?.version == VersionID(0) || !substitutes(for: filesystem).isEmpty)
+                || isNewReplica(of: group)
         {
             let isConfirmed = try catchUp(group, &progress, into: &effects)
             progress.session.endCatchUp(isConfirmed: isConfirmed)
@@ -96,16 +97,20 @@ extension NodeState {
             && withRecord(of: group) { $0.plan.contains(settings.id) } == true
     }
 
-    /// Whether a session can begin without a leader: the replica is not new, and does not look empty only because its log is unapplied.
+    /// Whether a session can begin without a leader: the replica is not new, and does not look empty only because it lags.
     private func servesWithoutLeader(_ group: GroupID) -> Bool {
-        let seemsEmpty = groups.with(group) { $0.version == VersionID(0) && $0.applied < max(1, raft.lastIndex(of: group) ?? 0) }
+        let seemsEmpty = groups.with(group) { hosted in
+            hosted.version == VersionID(0)
+                && (hosted.applied < max(1, raft.lastIndex(of: group) ?? 0)
+                    || hosted.lag.reports.values.contains { $0.applied > VersionID(0) })
+        }
         return seemsEmpty == false && !isNewReplica(of: group) || settings.mutant == .newReplicaServed
     }
 
     /// The version that a session would begin with if no leader answered; nil if it would be refused.
     package func versionWithoutLeader(of volume: FilesystemID) -> VersionID? {
         guard let record = catalogRecord(volume), record.isActive, record.policy.scope.admits(settings.region),
-            servesWithoutLeader(record.group), let version = readableVersion(of: record.group)
+            servesWithoutLeader(record.group), neighbours(aheadIn: record.group).isEmpty, let version = readableVersion(of: record.group)
         else { return nil }
         return record.options.origin == nil || version > VersionID(0) ? version : nil
     }
@@ -131,7 +136,10 @@ extension NodeState {
     private mutating func catchUp(_ group: GroupID, _ progress: inout RequestProgress, into effects: inout [Effect]) throws(Interrupt)
         -> Bool
     {
-        if isCutOff(from: group) { return false }
+        if isCutOff(from: group) {
+            try awaitNeighbours(in: group, &progress)
+            return false
+        }
         let limit = Step(.wait, in: .catchUp)
         requests.startTimer(limit, until: now + .seconds(5), &progress)
         do throws(Interrupt) {
@@ -189,7 +197,8 @@ extension NodeState {
             guard let files = groups[record.group]?.machine.files else {
                 throw refuse(.unavailable, "this node holds no replica of it", "use a node that does, or wait until it has one")
             }
-            guard isConfirmed || servesWithoutLeader(record.group) else {
+            let isStale = options.version ?? options.startsAt == nil && !neighbours(aheadIn: record.group).isEmpty
+            guard isConfirmed || servesWithoutLeader(record.group) && !isStale else {
                 throw refuse(.unavailable, "this node's replica has not caught up with a leader yet", "try again, or see `atoll status`")
             }
             guard record.options.origin == nil || files.namespace.version > VersionID(0) else { throw refuseUnfinished(record) }

@@ -64,7 +64,7 @@ final class RequestRouter: Sendable {
         else { return nil }
         let record = try await service.filesystem(id, request.request.method.rawValue)
         guard !record.plan.contains(await ownID()) else {
-            return route.prefersLeader ? try await otherLeader(of: id, for: request) : nil
+            return route.prefersLeader ? try await otherLeader(of: id, for: request) : try await substitutes(for: id, request)
         }
         return try await addresses(of: record.plan.replicas.map(\.node), for: request)
     }
@@ -84,6 +84,13 @@ final class RequestRouter: Sendable {
         let status = await service.status()
         guard let leader = status.groups.first(where: { $0.filesystem == id })?.leader, leader != status.node else { return nil }
         let found = try await addresses(of: [leader], for: request)
+        return found.isEmpty ? nil : found
+    }
+
+    /// Nil unless this node's replica lags behind a neighbour's, and cannot catch up.
+    private func substitutes(for id: FilesystemID, _ request: APIRequest) async throws(FileFailure) -> [String]? {
+        let nodes = request.request.headers[.atollNode] == nil ? await service.substitutes(for: id) : []
+        let found = nodes.isEmpty ? [] : try await addresses(of: nodes, for: request)
         return found.isEmpty ? nil : found
     }
 

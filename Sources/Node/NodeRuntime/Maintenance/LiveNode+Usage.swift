@@ -23,6 +23,8 @@ extension LiveNode: VolumeUsageService {
         data.store.options.readCache.map { ($0.bytes(of: group), $0.capacity) } ?? (0, 0)
     }
 
+    package func substitutes(for volume: FilesystemID) async -> [NodeID] { await loop.read { $0.substitutes(for: volume) } }
+
     package func filesystem(ofSession session: SessionID) async -> FilesystemID? {
         await loop.read { $0.catalogRecord(ofSession: session)?.id }
     }
