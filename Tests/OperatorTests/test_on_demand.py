@@ -2,7 +2,10 @@
 
 import contextlib
 import os
+import shutil
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -80,6 +83,36 @@ def test_the_cache_is_bounded_and_ends_with_the_volume(volume):
     assert volume.world.stored([volume.node]) == [0]
     volume.world.cli("volume", "delete", "data", "--yes")
     volume.world.collect_until(lambda: not volume.cache_files())
+
+
+def test_warming_restores_what_only_memory_still_has(tmp_path):
+    with Regions(tmp_path, ["home", "edge"], read_cache_bytes=CACHE) as world:
+        volume = Volume(world)
+        evicted = volume.put("evicted", 2 * MIB)
+        volume.put("large", 16 * MIB)
+        for path in ("/evicted", "/large", "/evicted"):
+            world.cli("volume", "warm", "data", path, node=volume.node)
+        world.restart(volume.node)
+        assert volume.fetched_by_reading("evicted", evicted) < 0.05
+
+
+def test_warming_warns_if_the_disk_has_no_space(tmp_path):
+    if os.geteuid() != 0:
+        pytest.skip("mounting a tmpfs needs root")
+    world = Regions(tmp_path, ["home", "edge"], disk_reserve_bytes=64 * MIB)
+    disk = Path(world.nodes[1].config["data_dir"])
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", f"size={128 * MIB},mode=700", "none", disk], check=True)
+    try:
+        with world:
+            volume = Volume(world)
+            data = volume.put("file", 2 * MIB)
+            (disk / "filler").write_bytes(bytes(shutil.disk_usage(disk).free - 70 * MIB))
+            assert "warning" in world.cli("volume", "warm", "data", node=volume.node).stderr
+            (disk / "filler").unlink()
+            assert "warning" not in world.cli("volume", "warm", "data", node=volume.node).stderr
+            assert sum(volume.cache_files().values()) >= len(data)
+    finally:
+        subprocess.run(["umount", "--lazy", disk], check=True)
 
 
 def test_the_region_writes_but_never_counts_for_durability(volume):

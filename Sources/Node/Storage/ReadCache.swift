@@ -1,3 +1,4 @@
+import Chunks
 package import Primitives
 
 /// Chunks that readers needed and that belong on other nodes, one file each. The store never reports them as durable.
@@ -23,6 +24,13 @@ package final class ReadCache: @unchecked Sendable {
     /// Near, then remote.
     private var parts: [Part]
     private var bytesByGroup: [GroupID: UInt64] = [:]
+    /// The last chunk did not fit on the disk without evicting others.
+    private var isShortOfDisk = false
+    /// The latest chunks that were left out or evicted for space. They may still be in memory, where a read would not fetch them again.
+    private var dropped = LRUTable<ChunkID, (group: GroupID, isNear: Bool)>()
+    /// Guards `dropped`. Unlike `monitor`, it is never held during a system call.
+    private let droppedMonitor = Monitor()
+    private static let droppedLimit = 65_536
 
     /// A nil `capacity` is a tenth of the disk.
     package init(_ directory: String, capacity: UInt64?) throws(StorageError) {
@@ -39,8 +47,8 @@ package final class ReadCache: @unchecked Sendable {
         }
     }
 
-    /// The bytes available to chunks from other regions.
-    package var capacity: UInt64 { monitor.withLock { parts[1].capacity } }
+    /// The bytes available to chunks from other regions. On a full disk, those that they have.
+    package var capacity: UInt64 { monitor.withLock { isShortOfDisk ? parts[1].bytes : parts[1].capacity } }
 
     var totalBytes: UInt64 { monitor.withLock { parts.reduce(0) { $0 + $1.bytes } } }
 
@@ -65,11 +73,35 @@ package final class ReadCache: @unchecked Sendable {
     func store(_ chunk: StoredChunk, for group: GroupID, isNear: Bool, keepingFree reserve: UInt64) {
         let (id, bytes, part) = (chunk.reference.id, chunk.xdrBytes, isNear ? 0 : 1)
         let entry = Entry(group: group, size: UInt64(bytes.count + 4_095) & ~4_095)
-        guard !contains(id), freeDisk(reserve + entry.size) else { return }
+        guard !contains(id) else { return }
+        noteDropped(id, entry, part)
+        let isShort = (try? system.space(directory).free) ?? 0 < reserve + entry.size
+        monitor.withLock { isShortOfDisk = isShort }
+        guard !isShort || freeDisk(reserve + entry.size) else { return }
         let path = monitor.withLock { self.path(id, entry, part) }
         guard let file = try? system.file(path, .create) else { return }
         guard (try? file.write(bytes, at: 0)) != nil else { return (try? system.remove(path)) ?? () }
+        droppedMonitor.withLock { _ = dropped.remove(id) }
         monitor.withLock { insert(id, entry, part) }
+    }
+
+    /// Nil unless the chunk belongs in the cache, and was left out or evicted for space.
+    func origin(ofDropped id: ChunkID) -> (group: GroupID, isNear: Bool)? { droppedMonitor.withLock { dropped[id] } }
+
+    private func noteDropped(_ id: ChunkID, _ entry: Entry, _ part: Int) {
+        droppedMonitor.withLock {
+            dropped.insert(id, (entry.group, part == 0))
+            if dropped.count > Self.droppedLimit, let oldest = dropped.oldest?.key { dropped.remove(oldest) }
+        }
+    }
+
+    /// False if that part is empty.
+    @discardableResult
+    private func dropOldest(of part: Int) -> Bool {
+        guard let (id, entry) = parts[part].entries.oldest else { return false }
+        noteDropped(id, entry, part)
+        evict(id, part)
+        return true
     }
 
     func remove(_ id: ChunkID) { monitor.withLock { for part in parts.indices { evict(id, part) } } }
@@ -88,15 +120,18 @@ package final class ReadCache: @unchecked Sendable {
                 ? [] : parts.flatMap { $0.entries.filter { !groups.contains($0.value.group) }.map(\.key) }
         }
         for id in victims { remove(id) }
-        return victims
+        return droppedMonitor.withLock {
+            let earlier = dropped.filter { !groups.contains($0.value.group) }.map(\.key)
+            for id in earlier { dropped.remove(id) }
+            return victims + earlier
+        }
     }
 
     /// Evicts until the disk has this much free space. False if it never does.
     func freeDisk(_ bytes: UInt64) -> Bool {
         while let free = try? system.space(directory).free {
             if free >= bytes { return true }
-            guard let oldest = monitor.withLock({ parts.compactMap(\.entries.oldest?.key).first }) else { break }
-            remove(oldest)
+            guard monitor.withLock({ dropOldest(of: 0) || dropOldest(of: 1) }) else { break }
         }
         return false
     }
@@ -115,7 +150,7 @@ package final class ReadCache: @unchecked Sendable {
         parts[part].entries.insert(id, entry)
         parts[part].bytes += entry.size
         bytesByGroup[entry.group, default: 0] += entry.size
-        while parts[part].bytes > parts[part].capacity, let oldest = parts[part].entries.oldest?.key { evict(oldest, part) }
+        while parts[part].bytes > parts[part].capacity { dropOldest(of: part) }
     }
 
     private func evict(_ id: ChunkID, _ part: Int) {
@@ -131,7 +166,18 @@ extension ChunkStore {
     /// Verifies a fetched chunk, and makes it readable without storing it.
     package func putInReadCache(_ chunk: StoredChunk, for group: GroupID, isNear: Bool) throws(StorageError) {
         cache.put(chunk.reference.id, try proved(chunk))
-        options.readCache?.store(chunk, for: group, isNear: isNear, keepingFree: options.reserveBytes + (16 << 20))
+        options.readCache?.store(chunk, for: group, isNear: isNear, keepingFree: readCacheReserve)
+    }
+
+    private var readCacheReserve: UInt64 { options.reserveBytes + (16 << 20) }
+
+    /// Counts a read from memory as a use of the read cache, and puts the chunk back if the cache has dropped it.
+    func refreshReadCache(_ id: ChunkID, _ bytes: [UInt8]) {
+        guard let readCache = options.readCache, !readCache.contains(id), let origin = readCache.origin(ofDropped: id),
+            (try? has([id])) == [false]
+        else { return }
+        let chunk = StoredChunk(reference: ChunkReference(id: id, length: UInt32(bytes.count)), codec: .stored, payload: bytes)
+        readCache.store(chunk, for: origin.group, isNear: origin.isNear, keepingFree: readCacheReserve)
     }
 
     /// As `has`, but a copy in the read cache counts too.

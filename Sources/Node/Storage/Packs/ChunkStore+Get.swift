@@ -28,7 +28,10 @@ extension ChunkStore {
     package func get(_ id: ChunkID) throws(StorageError) -> [UInt8] { try get(id, isScan: false) }
 
     func get(_ id: ChunkID, isScan: Bool) throws(StorageError) -> [UInt8] {
-        if let cached = cache.get(id) { return cached }
+        if let cached = cache.get(id) {
+            refreshReadCache(id, cached)
+            return cached
+        }
         let bytes = try loadForReading(id, isScan: isScan)
         cache.put(id, bytes)
         return bytes
@@ -38,7 +41,7 @@ extension ChunkStore {
     /// what `out` holds.
     package func readKept(_ extents: [Extent], at offset: UInt64, into out: UnsafeMutableRawBufferPointer) throws(StorageError) -> Bool {
         try assemble(extents, at: offset, into: out) { id, place, target throws(StorageError) in
-            guard let bytes = cache.look(id) else { throw .missingChunk(id) }
+            guard options.readCache?.origin(ofDropped: id) == nil, let bytes = cache.look(id) else { throw .missingChunk(id) }
             try copy(id, bytes, from: place, into: target)
         }.isEmpty
     }
