@@ -19,6 +19,8 @@ package struct StagedSessions {
         var session: UInt64
         /// The node's process: its sessions end with it.
         var process: UInt64
+        /// Something was staged since the last commit.
+        var hasChanges: Bool
 
         func write(to writer: inout JSONWriter) {
             writer.object {
@@ -27,6 +29,7 @@ package struct StagedSessions {
                 $0.field("node", node)
                 $0.field("session", identifier: session)
                 $0.field("process", process)
+                $0.field("has_changes", hasChanges)
             }
         }
     }
@@ -56,7 +59,8 @@ package struct StagedSessions {
         return try json.rows("sessions") { json throws(FileFailure) in
             Entry(
                 volume: try json.string("volume"), region: try json.string("region"), node: try json.string("node"),
-                session: try json.identifier("session"), process: try json.unsigned("process"))
+                session: try json.identifier("session"), process: try json.unsigned("process"),
+                hasChanges: json["has_changes"]?.flag ?? true)
         }
     }
 
@@ -74,15 +78,32 @@ package struct StagedSessions {
             .map { SessionID($0.session) }
     }
 
-    /// As `find`; fails, once, where there was one that ended with its node's process, and what was staged with it.
+    /// As `find`, but fails if this region's staged changes are not on this node. If they ended with their node's process, it fails once.
     package func findOrTellLost(_ volume: FilesystemReport) throws -> SessionID? {
-        if let session = try find(volume) { return session }
-        guard connection.directory != nil else { return nil }
+        guard let directory = connection.directory else { return nil }
         let entries = try read()
-        let others = entries.filter { $0.volume != volume.id.description || $0.node != connection.node }
-        guard others.count < entries.count else { return nil }
-        try write(others)
-        throw lost(volume)
+        for entry in entries where entry.volume == volume.id.description && entry.region == connection.region && entry.hasChanges {
+            guard let process = ReadyFile.read(directory.ready(entry.node))?.process, process.startTime == entry.process,
+                process.state != .gone
+            else {
+                try write(entries.filter { $0 != entry })
+                throw lost(volume)
+            }
+            guard entry.node == connection.node else {
+                throw CommandFailure(
+                    operation, "'\(volume.label)'", "its staged changes are on \(entry.node), and \(connection.node) is serving the region",
+                    hint: "see `atoll status`; resume \(entry.node), or commit the region's other staged volumes first")
+            }
+        }
+        return try find(volume)
+    }
+
+    private func setHasChanges(_ hasChanges: Bool, of session: SessionID) throws {
+        guard connection.directory != nil else { return }
+        var entries = try read()
+        guard let index = entries.firstIndex(where: { $0.session == session.rawValue && $0.node == connection.node }) else { return }
+        entries[index].hasChanges = hasChanges
+        try write(entries)
     }
 
     private func lost(_ volume: FilesystemReport) -> CommandFailure {
@@ -102,16 +123,26 @@ package struct StagedSessions {
         }
     }
 
-    package func open(_ volume: FilesystemReport) async throws -> SessionID {
+    /// `toStage`: the caller adds changes. It then fails, once, if earlier ones are lost, because a commit would publish only the rest.
+    package func open(_ volume: FilesystemReport, toStage: Bool = false) async throws -> SessionID {
         let names = FailureNames(volume, operation)
-        if let session = try find(volume), try await isOpen(Files(connection, names, session: session)) { return session }
+        if let session = try toStage ? findOrTellLost(volume) : find(volume) {
+            if try await isOpen(Files(connection, names, session: session)) {
+                if toStage { try setHasChanges(true, of: session) }
+                return session
+            }
+            if toStage, try read().contains(where: { $0.session == session.rawValue && $0.node == connection.node && $0.hasChanges }) {
+                try setHasChanges(false, of: session)
+                throw lost(volume)
+            }
+        }
         let options = SessionOptions(userID: geteuid(), groupID: getegid(), idleLimit: .seconds(86_400))
         let session = try await names.run { try await connection.client.openSession(volume.id, options: options) }
         var entries = try read().filter { $0.volume != volume.id.description || $0.node != connection.node }
         entries.append(
             Entry(
                 volume: volume.id.description, region: connection.region, node: connection.node, session: session.rawValue,
-                process: try process()))
+                process: try process(), hasChanges: toStage))
         try write(entries)
         return session
     }
@@ -135,6 +166,11 @@ package struct StagedSessions {
             try write(try read().filter { $0.session != session.rawValue || $0.node != connection.node })
             throw lost(volume)
         }
-        return try await files.names.run { try result.get() }
+        let value = try await files.names.run { try result.get() }
+        switch operation {
+        case .commit, .reload: try setHasChanges(false, of: session)
+        default: break
+        }
+        return value
     }
 }

@@ -41,7 +41,9 @@ package struct Connection: Sendable {
         if case .region(let region) = choice {
             if let region, !cluster.regions.contains(region) { throw cluster.unknownRegion(region, operation) }
             place = region ?? cluster.regions[0]
-            candidates = candidates.filter { $0.region == place }
+            // A node with staged changes comes first, so that later commands find them.
+            let (local, holders) = (candidates.filter { $0.region == place }, nodesWithStagedChanges(in: directory))
+            candidates = local.filter { holders.contains($0.name) } + local.filter { !holders.contains($0.name) }
         }
         _ = try LiveNetwork.require(cluster, directory, operation)
         if case .any = choice {
@@ -58,6 +60,14 @@ package struct Connection: Sendable {
             return Connection(client: client, region: node.region, directory: directory, node: node.name, end: end)
         }
         throw nobody(candidates, place, directory, operation)
+    }
+
+    /// As `StagedSessions` has recorded them.
+    private static func nodesWithStagedChanges(in directory: ClusterDirectory) -> [String] {
+        guard LocalFiles.exists(directory.sessions),
+            let rows = try? JSONParser.parse(try LocalFiles.read(directory.sessions)).array("sessions")
+        else { return [] }
+        return rows.filter { $0["has_changes"]?.flag == true }.compactMap { $0["node"]?.text }
     }
 
     /// Why nobody of `candidates` can be asked.
