@@ -52,10 +52,10 @@ class Regions(Deployment):
         wait_for(node.is_ready)
         self.wait_for_members()
 
-    def corrupt_everywhere(self, data):
-        """Damages every copy of the chunk that begins with `data`, while the nodes are down."""
+    def corrupt_everywhere(self, data, besides=None):
+        """Damages every copy of the chunk that begins with `data`, but that of one node, while the nodes are down."""
         self.kill()
-        for path in (path for node in self.nodes for path in node.directory.rglob("*") if path.is_file()):
+        for path in (path for node in self.nodes if node is not besides for path in node.directory.rglob("*") if path.is_file()):
             if (offset := path.read_bytes().find(data[500:540])) >= 0:
                 with path.open("r+b") as pack:
                     pack.seek(offset)

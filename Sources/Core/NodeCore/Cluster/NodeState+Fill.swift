@@ -74,8 +74,11 @@ extension NodeState {
     /// Whether copies will be freed because this fill has found them on `node`, without a check of surplus copies.
     private func fillReleasesCopies(of group: GroupID, relyingOn node: NodeID) -> Bool {
         guard let record = catalog.filesystem(of: group) else { return false }
-        // A node that loses its replica deletes the chunks.
-        guard record.kind == .volume else { return !record.isSettled && record.planRevision > 1 }
+        guard record.kind == .volume else {
+            // A node that loses its replica deletes the chunks. One that has lost it earlier may still have them.
+            return !record.isSettled && record.planRevision > 1
+                || directory.values.contains { $0.state == .draining && $0.region == record.region }
+        }
         // The second round of a change of regions ends it.
         let scope = record.policy.scope
         if scope.isChanging, record.isSettled, !scope.former.isEmpty { return true }

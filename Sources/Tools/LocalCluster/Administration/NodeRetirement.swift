@@ -37,13 +37,14 @@ package enum NodeRetirement {
         )
     }
 
-    /// Lists on standard error the file systems that lose their majority or some content with the node. Returns their number.
-    package static func listLosses(withoutNode name: String, _ client: APIClient) async throws -> Int {
+    /// Lists on standard error the file systems that lose their majority or some content with the node, and those that cannot be checked.
+    /// Returns their number. Without `force` it fails if data would be lost: other nodes may have failed since the drain.
+    package static func listLosses(withoutNode name: String, force: Bool, _ client: APIClient) async throws -> Int {
         let nodes = try await client.nodes()
         let members = nodes.filter { $0.state != "removed" }
         let numbered = members.first { name == "\($0.id.rawValue)" || name == "\($0.id)" }
-        // The removal itself reports an unknown node.
-        guard let node = members.first(where: { $0.name == name }) ?? numbered else { return 0 }
+        // The removal itself reports an unknown node, and one that is not drained.
+        guard let node = members.first(where: { $0.name == name }) ?? numbered, force || node.state == "drained" else { return 0 }
         let remaining = Set(members.map(\.id)).subtracting([node.id])
         let (filesystems, present) = (try await client.filesystems(fresh: true), try await client.presentVoters())
         let lost = filesystems.filter { filesystem in
@@ -65,7 +66,12 @@ package enum NodeRetirement {
         }
         list(endangered, "\(node.name) may have the last copies of content of these file systems:")
         list(unchecked, "The content of these file systems could not be checked:")
-        return lost.count + endangered.count
+        guard force || endangered.isEmpty else {
+            throw CommandFailure(
+                "node remove", name, "it may have the last copies of some content",
+                hint: "start the nodes that are down, or undo the drain; `--force` gives that content up")
+        }
+        return lost.count + endangered.count + unchecked.count
     }
 
     private static func list(_ filesystems: [(FilesystemReport, String)], _ title: String) {

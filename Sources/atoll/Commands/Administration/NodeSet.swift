@@ -94,8 +94,8 @@ struct NodeRemove: AsyncParsableCommand {
         if !force { try Terminal.confirm("Remove \(node)? Its id cannot be reused.", yes: confirm.yes, operation: operation, object: node) }
         var endangered = 0
         let (report, directory) = try await Connection.run(cluster, .any, operation) { connection in
+            endangered = try await NodeRetirement.listLosses(withoutNode: node, force: force, connection.client)
             if force {
-                endangered = try await NodeRetirement.listLosses(withoutNode: node, connection.client)
                 let question = "Force removal of \(node)? Data stored only on this node will be lost."
                 try Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node)
             }
