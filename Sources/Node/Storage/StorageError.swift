@@ -49,7 +49,7 @@ extension StorageError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .noSpace(let operation, let path):
-            "\(operation) \(path): no space left on the device; free some space or add a disk; reads still work"
+            "\(operation) \(path): no space left on the device; free some space or add a disk"
         case .io(let operation, let path, let errno):
             "\(operation) \(path): \(SystemCall.message(errno)); check the disk and its permissions"
         case .corrupt(let path, let offset, let what):

@@ -201,7 +201,8 @@ package struct RestoreJob: Sendable {
             return try await body()
         } catch let failure as FileFailure {
             let cause = failure.isMissingRoute ? "its node runs an older version" : failure.cause
-            throw CommandFailure(operation, "'\(item.name)'", cause, hint: "fix that, then run the same command again to resume")
+            let remedy = failure.code == .unavailable ? "; if restored content was lost, delete '\(item.staging)' first" : ""
+            throw CommandFailure(operation, "'\(item.name)'", cause, hint: "fix that, then run the same command again to resume" + remedy)
         }
     }
 

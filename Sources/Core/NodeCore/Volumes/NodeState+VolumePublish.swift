@@ -176,6 +176,11 @@ extension NodeState {
             throw .failure(failure.about(operation))
         }
         guard case .committed(let commit) = result else { throw .failure(unexpected(operation)) }
+        guard groups.contains(session.group) else {
+            throw refusal(
+                .unavailable, operation, "it is published as \(commit.version), but the replica has left this node",
+                hint: "do not commit it again; continue in a new session")
+        }
         try waitApplied(session.group, index, Step(.applied, in: scope), &progress)
         return (commit, index)
     }
