@@ -62,6 +62,8 @@ import Testing
             9_000_243,
             // A single replica's chunk decays between its verification and the removal of a drained machine, which has the other copy.
             9_100_087,
+            // A replica leaves the machine that the verifying client has chosen.
+            9_103_582,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

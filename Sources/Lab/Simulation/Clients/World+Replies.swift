@@ -76,7 +76,7 @@ extension World {
             statistics.failedOperations += 1
             lostIsGone(index, failure)
             // Another node of the region may have a replica.
-            if residency != nil { return move(index) }
+            if residency != nil || clients[index].script != nil && hasLostReplica(index) { return move(index) }
             return schedule(index, after: 500_000_000)
         }
         if job.kind == .names { return namesFailed(index, failure) }
@@ -105,6 +105,11 @@ extension World {
         // Whatever the session has staged by now is not known for sure: a new one begins.
         leaveSession(index)
         schedule(index, after: Int64(50 + clients[index].chance.below(450)) * 1_000_000)
+    }
+
+    private func hasLostReplica(_ index: Int) -> Bool {
+        guard let id = filesystems[clients[index].plan.filesystem].id, id.kind == .volume else { return false }
+        return hosts[clients[index].node].ask { $0.version(of: id) } == nil
     }
 
     enum JobEnd { case success, absent, exists, refused }
