@@ -51,12 +51,13 @@ def test_staged_changes_are_committed_or_reported_as_lost(tmp_path):
         def stage(volume, path):
             return cluster.cli("volume", "put", volume, tmp_path / "f", path, "--stage", check=False)
 
-        for volume in ("committed", "continued", "finished"):
+        for volume in ("committed", "reloaded", "continued", "finished"):
             cluster.cli("volume", "create", volume)
             assert stage(volume, "/first").returncode == 0
         cluster.cli("volume", "commit", "finished")
         cluster.cli("fault", "kill", "a-1")
-        for lost in (cluster.cli("volume", "commit", "committed", check=False), stage("continued", "/second")):
+        losses = [cluster.cli("volume", *words, check=False) for words in (("commit", "committed"), ("reload", "reloaded"))]
+        for lost in (*losses, stage("continued", "/second")):
             assert lost.returncode == 1 and "staged changes are lost" in lost.stderr, lost
 
         # These are on another node than the one that commands prefer.

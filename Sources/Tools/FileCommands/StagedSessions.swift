@@ -98,12 +98,17 @@ package struct StagedSessions {
         return try find(volume)
     }
 
-    private func setHasChanges(_ hasChanges: Bool, of session: SessionID) throws {
-        guard connection.directory != nil else { return }
+    /// Returns whether the record has changed.
+    @discardableResult
+    private func setHasChanges(_ hasChanges: Bool, of session: SessionID) throws -> Bool {
+        guard connection.directory != nil else { return false }
         var entries = try read()
-        guard let index = entries.firstIndex(where: { $0.session == session.rawValue && $0.node == connection.node }) else { return }
+        guard let index = entries.firstIndex(where: { $0.session == session.rawValue && $0.node == connection.node }),
+            entries[index].hasChanges != hasChanges
+        else { return false }
         entries[index].hasChanges = hasChanges
         try write(entries)
+        return true
     }
 
     private func lost(_ volume: FilesystemReport) -> CommandFailure {
@@ -123,26 +128,25 @@ package struct StagedSessions {
         }
     }
 
-    /// `toStage`: the caller adds changes. It then fails, once, if earlier ones are lost, because a commit would publish only the rest.
-    package func open(_ volume: FilesystemReport, toStage: Bool = false) async throws -> SessionID {
+    package enum Purpose { case stage, reload, discard }
+
+    /// Unless it is to discard them, it fails once if staged changes are lost. A later commit would succeed without them.
+    package func open(_ volume: FilesystemReport, to purpose: Purpose) async throws -> SessionID {
         let names = FailureNames(volume, operation)
-        if let session = try toStage ? findOrTellLost(volume) : find(volume) {
+        if let session = try purpose == .discard ? find(volume) : findOrTellLost(volume) {
             if try await isOpen(Files(connection, names, session: session)) {
-                if toStage { try setHasChanges(true, of: session) }
+                if purpose == .stage { try setHasChanges(true, of: session) }
                 return session
             }
-            if toStage, try read().contains(where: { $0.session == session.rawValue && $0.node == connection.node && $0.hasChanges }) {
-                try setHasChanges(false, of: session)
-                throw lost(volume)
-            }
+            if try setHasChanges(false, of: session), purpose != .discard { throw lost(volume) }
         }
         let options = SessionOptions(userID: geteuid(), groupID: getegid(), idleLimit: .seconds(86_400))
         let session = try await names.run { try await connection.client.openSession(volume.id, options: options) }
-        var entries = try read().filter { $0.volume != volume.id.description || $0.node != connection.node }
+        var entries = try read().filter { $0.volume != volume.id.description || $0.region != connection.region }
         entries.append(
             Entry(
                 volume: volume.id.description, region: connection.region, node: connection.node, session: session.rawValue,
-                process: try process(), hasChanges: toStage))
+                process: try process(), hasChanges: purpose == .stage))
         try write(entries)
         return session
     }

@@ -65,7 +65,7 @@ package enum VolumeSessionCommands {
             let volume = try await verb.find(mount?.record.filesystem ?? name, connection)
             let sessions = StagedSessions(connection, verb.operation)
             let own = try mount?.session(connection, verb.operation)
-            let session = if let own { own } else { try await sessions.open(volume) }
+            let session = if let own { own } else { try await sessions.open(volume, to: discard ? .discard : .reload) }
             do {
                 mount?.borrow()
                 defer { mount?.giveBack() }

@@ -162,7 +162,7 @@ struct VolumePut: AsyncParsableCommand {
         try await verb.run { connection in
             let options = try commit.options(verb.operation)
             let volume = try await verb.find(name, connection)
-            let session = stage ? try await StagedSessions(connection, verb.operation).open(volume, toStage: true) : nil
+            let session = stage ? try await StagedSessions(connection, verb.operation).open(volume, to: .stage) : nil
             let put = PutVerb(verb, paths: [local] + rest, force: force, commit: options, stage: session)
             try put.check()
             let clock = ContinuousClock.now
