@@ -51,6 +51,8 @@ struct Disk {
     var stalledUntil: Int64 = 0
     /// Latencies are multiplied by this.
     var slowness = 1
+    /// When the last sync ends that began while the disk was slow.
+    var slowUntil: Int64 = 0
     var isFull = false { didSet { storage?.isFull = isFull } }
     private(set) var chunks: [ChunkID: Bool] = [:]  // whether intact; looked up only
     /// Chunks that are not what their names say, and that nobody has noticed; a mutant's.

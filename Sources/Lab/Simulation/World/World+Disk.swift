@@ -9,6 +9,7 @@ extension World {
     mutating func diskDelay(_ node: Int, bytes: Int64) -> Int64 {
         let range = options.disk.syncMicroseconds
         let latency = Int64(range.lowerBound + chance.below(range.count)) * 1_000 * Int64(hosts[node].disk.slowness)
+        if hosts[node].disk.slowness > 1 { hosts[node].disk.slowUntil = max(hosts[node].disk.slowUntil, now + latency) }
         let start = max(now, hosts[node].disk.stalledUntil)
         // The product exceeds 64 bits for a write of 8.6 GiB or more.
         return start - now + latency + Int64(Int128(bytes) * 1_000_000_000 / Int128(options.disk.bytesPerSecond))

@@ -17,7 +17,8 @@ struct ReaderFloor {
     mutating func raise(to version: UInt64) { self.version = max(self.version, version) }
 
     mutating func note(offered: UInt64, by host: Host, at now: Int64) {
-        if let pending, pending.life == host.life, max(host.pausedUntil, host.disk.stalledUntil) < pending.since, !host.disk.isFull,
+        if let pending, pending.life == host.life, max(host.pausedUntil, host.disk.stalledUntil, host.disk.slowUntil) < pending.since,
+            !host.disk.isFull,
             host.disk.slowness == 1
         {
             self.pending?.version = min(pending.version, offered)
