@@ -213,6 +213,36 @@ import Testing
         #expect(intactCopies(on: 5...7).allSatisfy { $0 >= 2 })
     }
 
+    /// The volume's voters are in `eu`. Its last commit comes after the observed node's last listing.
+    @Test func aNodeWithoutAReplicaCollectsBesideALeaderlessVolume() throws {
+        try #require(cluster.settle())
+        let stuck = try cluster.create(.volume, "stuck", region: "eu", on: 0, policy: ReplicationPolicy(durability: .region))
+        let gone = try cluster.create(.volume, "gone", region: "us", on: 0)
+        cluster.run(for: .seconds(10))
+        func commit(_ seeds: Range<UInt64>, to id: FilesystemID) throws -> Set<ChunkID> {
+            let (session, contents) = (try cluster.open(id, on: 5), seeds.map { ClusterDriver.bytes(9_000, seed: $0) })
+            for (seed, bytes) in zip(seeds, contents) { try cluster.put(bytes, as: "f\(seed)", session, on: 5) }
+            _ = try cluster.perform(.commit(CommitOptions(wait: .all)), session, on: 5)
+            cluster.post(.closeSession(session), to: 5, after: .zero)
+            return Set(contents.map { SHA256.hash($0) })
+        }
+        let (listed, garbage) = (try commit(100..<130, to: stuck), try commit(200..<230, to: gone))
+        cluster.run(for: .seconds(200))
+        let host = try #require(cluster.hosts[0...4].first { $0.state.namespace(of: stuck) == nil })
+        let rounds = host.state.counters.sweeps
+        try #require(cluster.run(for: .seconds(60)) { host.state.counters.sweeps > rounds })
+        let unlisted = try commit(300..<330, to: stuck)
+        cluster.run(for: .seconds(2))
+        for node in 5...7 { cluster.fail(node) }
+        let needed = listed.union(unlisted).intersection(host.chunks.keys)
+        try #require([listed, unlisted, garbage].allSatisfy { !$0.isDisjoint(with: host.chunks.keys) })
+
+        cluster.run(for: .seconds(30))
+        _ = try cluster.change(.deleteFilesystem(.id(gone), allowMissing: false), on: 0)
+        cluster.run(for: .seconds(400))
+        #expect(Set(host.chunks.keys) == needed)
+    }
+
     /// One of the two copies of some chunks has gone with the node.
     @Test func aCommitDoesNotCountCopiesOnARemovedNode() throws {
         let id = try start(scope(["us"], ["eu"]))

@@ -52,6 +52,7 @@ struct ChunkUpkeep {
         enum Names {
             case scan(ChunkScan)
             case list(ArraySlice<ChunkReference>)
+            case prefixes(ArraySlice<UInt64>)
         }
     }
 
@@ -191,8 +192,10 @@ struct ChunkUpkeep {
             if since == startedAt { isKnown = false }
             serving?.outcome.unconfirmed.append(replica.name)
         }
-        touches.expire(confirmed: confirmed, staleSince: stale, grace: grace)
         staleSince = stale
+        // Any listing may still fail in this round.
+        for (group, time) in remote.last.times { stale[group] = min(stale[group] ?? time, time) }
+        touches.expire(confirmed: confirmed, staleSince: stale, grace: grace)
         previousConfirmation = confirmed
         return isKnown
     }
@@ -222,11 +225,24 @@ struct ChunkUpkeep {
         if let before = earlier[scan.group] { markOnly(.scan(ChunkScan(before))) }
     }
 
+    mutating func notePage(_ page: ReferencePage, of scan: RemoteScan) {
+        remote.positions[scan.group] = page.index
+        if let confirmation { remote.last.add(page, of: scan, begunAt: confirmation.at) }
+    }
+
+    /// The sweep then keeps what the volume's last listing named, and what was touched for it since.
+    mutating func failListing(of volume: StaleReplica, startedAt: Instant) {
+        if serving?.outcome.unconfirmed.contains(volume.name) == false { serving?.outcome.unconfirmed.append(volume.name) }
+        guard let last = remote.last.complete(of: volume.group) else { return lackReferences() }
+        markOnly(.prefixes(last.prefixes[...]))
+        staleSince[volume.group] = min(staleSince[volume.group] ?? last.time, last.time)
+        if last.time - grace <= startedAt || volume.isUnfinishedClone { horizon = min(horizon, last.time - grace) }
+    }
+
     /// Any chunk here may belong to a volume whose references are unknown.
-    mutating func failListing(of name: String?) {
+    mutating func lackReferences() {
         maySweep = false
         remote.fail()
-        if let name { serving?.outcome.unconfirmed.append(name) }
     }
 
     mutating func beginCheck() { remote.checks += 1 }
@@ -263,6 +279,9 @@ struct ChunkUpkeep {
         case .list(let chunks):
             names = Array(chunks.prefix(limit))
             if chunks.count > limit { markOnly(.list(chunks.dropFirst(limit))) }
+        case .prefixes(let prefixes):
+            remote.keep(prefixes: prefixes.prefix(limit))
+            if prefixes.count > limit { markOnly(.prefixes(prefixes.dropFirst(limit))) }
         case .scan(var scan):
             if let portion = scan.next(limit: limit) {
                 names = portion

@@ -98,6 +98,10 @@ package enum NodeMutant: Hashable, Sendable {
     case plansIgnoreRegions
     /// A node deletes the chunks of volumes without a replica on it.
     case remoteReferencesIgnored
+    /// A node takes a failed listing for an empty one.
+    case failedListingIgnored
+    /// A drain ends without moving content.
+    case drainWithoutContent
     /// A survey ignores the chunks that no node has.
     case lossesUnreported
     /// Readers follow the region's complete version when it falls.

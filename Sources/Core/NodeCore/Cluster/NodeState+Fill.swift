@@ -43,6 +43,7 @@ extension NodeState {
                 continue
             }
             guard !isAlone, !chunks.isEmpty, let wanted = placement(of: id) else { continue }
+            if settings.mutant == .drainWithoutContent, directory.values.contains(where: { $0.state == .draining }) { continue }
             for chunk in chunks {
                 let living = wanted.destinations(of: chunk.id).filter { swim.member($0.node)?.status.isPresent ?? false }
                 if wanted.scope.isChanging, !wanted.rule.isSatisfied(copiesIn: living.map(\.region)) { state.fail() }

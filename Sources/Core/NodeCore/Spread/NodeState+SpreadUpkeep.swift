@@ -22,7 +22,7 @@ extension NodeState {
                 upkeep.remote.forget(group)
             } else if local.contains(group) {
                 // A new replica that has not caught up does not reference the chunks that were here before it.
-                upkeep.failListing(of: nil)
+                upkeep.lackReferences()
             }
         }
         for record in volumes where !local.contains(record.group) && settings.mutant != .remoteReferencesIgnored {
@@ -31,7 +31,7 @@ extension NodeState {
             let near = alive.filter { $0.region == here }
             let (choices, id) = (near.isEmpty ? alive : near, generator.next())
             guard !choices.isEmpty else {
-                upkeep.failListing(of: record.label)
+                failListing(of: record.group)
                 continue
             }
             let placement = ChunkPlacement(plan: record.plan, policy: record.policy, table: table)
@@ -49,6 +49,11 @@ extension NodeState {
         let groups = stranded.map(\.group)
         let earlier = exchange(&upkeep.remote.stranded, with: groups)
         guard !groups.isEmpty else { return }
+        // The cache may have chunks of commits that no listing has named, and storing them records no touch.
+        for group in groups where upkeep.remote.unreplicated.contains(group) {
+            upkeep.remote.last.discard(group)
+            upkeep.lackReferences()
+        }
         // A shared chunk is cached for one volume only, so the whole cache is stored once. What is not needed is freed as surplus.
         effects.append(.chunks(.storeCached(groups.allSatisfy(earlier.contains) ? groups : catalog.filesystems.values.map(\.group))))
     }
@@ -62,14 +67,22 @@ extension NodeState {
 
     mutating func endListing(_ scan: RemoteScan, _ result: StepValue?, into effects: inout [Effect]) {
         upkeep.endCheck(keeping: [], of: scan.group)
-        guard case .computed(let page as ReferencePage)? = result else {
-            return upkeep.failListing(of: withRecord(of: scan.group) { $0.label })
-        }
-        upkeep.remote.positions[scan.group] = page.index
+        guard case .computed(let page as ReferencePage)? = result else { return failListing(of: scan.group) }
+        upkeep.notePage(page, of: scan)
         maintain(page.chunks, of: scan.group, scan.placement, into: &effects)
         var next = scan
         next.page += 1
         if !page.isLast { upkeep.remote.waiting.append(next) }
+    }
+
+    /// Without a replica, the node cannot know that a clone is finished.
+    private mutating func failListing(of group: GroupID) {
+        guard settings.mutant != .failedListingIgnored else { return }
+        let volume = withRecord(of: group) {
+            ChunkUpkeep.StaleReplica(group: group, name: $0.label, isUnfinishedClone: $0.options.origin != nil)
+        }
+        guard let volume else { return upkeep.lackReferences() }
+        upkeep.failListing(of: volume, startedAt: clock.startedAt)
     }
 
     mutating func referencePage(

@@ -11,6 +11,42 @@ struct RemoteScan {
     var page: UInt32 = 0
 }
 
+/// Each volume's latest listing, which stands in for a failed one as the state of a replica without a leader does (`GroupTouches`).
+struct LastListings {
+    struct Listing {
+        /// It covers every commit before this time.
+        let time: Instant
+        /// The first 64 bits of each chunk's id.
+        var prefixes: [UInt64] = []
+        var isComplete = false
+    }
+
+    /// Prefixes of all volumes together. A listing that does not fit is discarded.
+    private static let capacity = 8 << 20
+
+    private var listings = OrderedTable<GroupID, Listing>()
+    private var count = 0
+
+    var times: [(group: GroupID, time: Instant)] { listings.map { ($0.key, $0.value.time) } }
+
+    func complete(of group: GroupID) -> Listing? { listings[group].flatMap { $0.isComplete ? $0 : nil } }
+
+    mutating func add(_ page: ReferencePage, of scan: RemoteScan, begunAt time: Instant) {
+        if scan.page == 0 {
+            discard(scan.group)
+            listings[scan.group] = Listing(time: time)
+        }
+        guard listings.contains(scan.group), count + page.chunks.count <= Self.capacity else { return discard(scan.group) }
+        count += page.chunks.count
+        listings.update(scan.group) { listing in
+            listing.prefixes += page.chunks.map(\.id.words.0)
+            listing.isComplete = page.isLast
+        }
+    }
+
+    mutating func discard(_ group: GroupID) { count -= listings.remove(group)?.prefixes.count ?? 0 }
+}
+
 /// What maintenance knows of the volumes whose content this node stores without having a replica.
 struct RemoteReferences {
     /// The scans of this round that are ready for their next page.
@@ -18,6 +54,7 @@ struct RemoteReferences {
     /// Listings and checks of surplus copies in flight.
     var checks = 0
     var served = ServedScans()
+    var last = LastListings()
     /// The on-demand volumes that had no node left in their replicated regions at the last check.
     var stranded: [GroupID] = []
     /// The log index of each volume's last listing.
@@ -32,7 +69,10 @@ struct RemoteReferences {
 
     mutating func noteUnreplicated(_ group: GroupID) { unreplicated[group] = true }
 
-    mutating func forget(_ group: GroupID) { (unreplicated[group], positions[group]) = (nil, nil) }
+    mutating func forget(_ group: GroupID) {
+        (unreplicated[group], positions[group]) = (nil, nil)
+        last.discard(group)
+    }
 
     /// After an incomplete round the marks accumulate, because they would not cover all volumes.
     mutating func beginRound(isRequested: Bool) {
@@ -45,6 +85,8 @@ struct RemoteReferences {
     mutating func fail() { hasFailed = true }
 
     mutating func keep(_ chunks: [ChunkReference]) { for chunk in chunks { current.insert(chunk.id.words.0) } }
+
+    mutating func keep(prefixes: ArraySlice<UInt64>) { for prefix in prefixes { current.insert(prefix) } }
 
     func wasKept(_ chunk: ChunkID) -> Bool { [current, previous, earlierRequested].contains { $0.contains(chunk.words.0) } }
 }

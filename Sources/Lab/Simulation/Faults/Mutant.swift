@@ -77,6 +77,10 @@ package enum Mutant: String, CaseIterable, Sendable {
     case strayCopies = "stray-copies"
     /// A node deletes the chunks of volumes without a replica on it.
     case remoteReferencesIgnored = "remote-references-ignored"
+    /// A node takes a failed listing for an empty one.
+    case failedListingIgnored = "failed-listing-ignored"
+    /// A drain ends without moving content.
+    case drainWithoutContent = "drain-without-content"
     /// A node confirms its copy without reading it, so that another frees the last intact one.
     case copiesNotRead = "copies-not-read"
     /// A survey ignores the chunks that no node has.
@@ -106,7 +110,7 @@ package enum Mutant: String, CaseIterable, Sendable {
             .newReplicaServed, .commitNotSaved:
             .volume
         case .copiesUnverified, .serveDecay, .olderVersionsUnmarked, .marksLost, .plansIgnoreRegions, .strayCopies,
-            .remoteReferencesIgnored, .copiesNotRead, .lossesUnreported:
+            .remoteReferencesIgnored, .failedListingIgnored, .drainWithoutContent, .copiesNotRead, .lossesUnreported:
             .content
         case .readWithoutConfirmation, .leaseWithoutBound, .leaseWithoutDrift, .lockShared, .sharedBesideExclusive, .unlockIgnored,
             .renameInTwo:
@@ -159,6 +163,8 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .vouchIgnored: .copiesTakenForFresh
         case .plansIgnoreRegions: .plansIgnoreRegions
         case .remoteReferencesIgnored: .remoteReferencesIgnored
+        case .failedListingIgnored: .failedListingIgnored
+        case .drainWithoutContent: .drainWithoutContent
         case .lossesUnreported: .lossesUnreported
         case .readersWithoutFloor: .readersWithoutFloor
         case .newReplicaServed: .newReplicaServed
