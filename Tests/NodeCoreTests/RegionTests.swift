@@ -243,6 +243,30 @@ import Testing
         #expect(Set(host.chunks.keys) == needed)
     }
 
+    @Test(arguments: [Durability.all, .majority, .bounded(lag: .seconds(5), bytes: nil)])
+    func aRegionThatWasDownAtTheCreationStillCounts(durability: Durability) throws {
+        try #require(cluster.settle())
+        for node in 8...10 { cluster.fail(node) }
+        cluster.run(for: .seconds(60))
+        let policy = ReplicationPolicy(durability: durability)
+        let id = try cluster.create(.volume, "v", region: "us", on: 0, policy: policy, avoiding: (8...10).map { cluster.hosts[$0].id })
+        cluster.run(for: .seconds(10))
+        try #require(cluster.catalog.filesystems[id]?.plan.regions.contains(RegionID("ap")) == false)
+        let (session, wait) = (try cluster.open(id, on: 5), durability == .majority ? CommitWait.all : .policy)
+        if durability.isBounded {
+            try cluster.put(files[0], as: "first", session, on: 5)
+            _ = try cluster.commit(session, on: 5)
+        }
+        try cluster.put(files[1], as: "f", session, on: 5)
+        #expect(throws: FileFailure.self) { try cluster.perform(.commit(CommitOptions(wait: wait)), session, on: 5) }
+
+        for node in 8...10 { cluster.restart(node) }
+        cluster.run(for: .seconds(60))
+        try cluster.put(files[2], as: "g", session, on: 5)
+        _ = try cluster.perform(.commit(CommitOptions(wait: .all)), session, on: 5)
+        #expect((8...10).contains { cluster.hosts[$0].chunks[SHA256.hash(files[2])] != nil })
+    }
+
     /// One of the two copies of some chunks has gone with the node.
     @Test func aCommitDoesNotCountCopiesOnARemovedNode() throws {
         let id = try start(scope(["us"], ["eu"]))

@@ -70,12 +70,14 @@ extension TestCluster {
 
     func create(
         _ kind: FilesystemKind, _ name: String, region: String, on node: Int, replicasPerRegion: UInt32? = nil,
-        keptVersions: UInt32 = 1_000, policy: ReplicationPolicy? = nil, options: FilesystemOptions = FilesystemOptions()
+        keptVersions: UInt32 = 1_000, policy: ReplicationPolicy? = nil, options: FilesystemOptions = FilesystemOptions(),
+        avoiding: [NodeID] = []
     ) throws -> FilesystemID {
         var policy = policy ?? .standard(kind)
         if let replicasPerRegion { policy.replicasPerRegion = replicasPerRegion }
         let plan = try ReplicaPlanner(
-            group: GroupID(1_000), purpose: GroupPurpose(kind), policy: policy, table: hosts[node].state.catalog.regionTable
+            group: GroupID(1_000), purpose: GroupPurpose(kind), policy: policy, table: hosts[node].state.catalog.regionTable,
+            avoiding: avoiding
         ).plan(home: RegionID(region))
         var options = options
         options.keptVersions = keptVersions

@@ -1,6 +1,7 @@
 import Catalog
 import FileAPI
 import Membership
+import Namespace
 import Placement
 import Primitives
 
@@ -19,12 +20,44 @@ extension NodeState {
         }
     }
 
+    /// The nodes of replicated regions that have no replica, because none of them was up when the plan was made.
+    func unplannedNodes(of record: FilesystemRecord) -> [NodeRecord] {
+        let planned = record.plan.regions
+        return catalog.nodes.values.filter { $0.state == .active && record.policy.scope.stores($0.region) && !planned.contains($0.region) }
+    }
+
+    private func replicatedRegions(of record: FilesystemRecord) -> [RegionID] {
+        record.storingRegions + Set(unplannedNodes(of: record).map(\.region)).sorted()
+    }
+
+    /// Gives the catalog ten seconds to place a replica in a region that has just joined or returned, if the commit must reach it.
+    mutating func awaitPlan(_ wait: CommitWait, _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt) {
+        guard let record = catalogRecord(session.filesystem), wait == .all || record.policy.durability == .all,
+            unplannedNodes(of: record).contains(where: { swim.isPresent($0.id) })
+        else { return }
+        for round in 0..<40 { try backOff(Step(.wait, round, in: .region), for: .milliseconds(250), &progress) }
+    }
+
+    /// A region that is down and has no replica has missed everything since the volume was created.
+    func requireBoundedLag(ofUnplannedRegionsOf record: FilesystemRecord) throws(Interrupt) {
+        let (nodes, age) = (unplannedNodes(of: record), Duration.nanoseconds(civil.nanoseconds - record.created.nanoseconds))
+        guard let away = nodes.first(where: { node in !nodes.contains { $0.region == node.region && swim.isPresent($0.id) } }),
+            let state = groups[record.group]?.machine.files?.namespace, state.version > VersionID(0),
+            !record.policy.durability.allows(lag: age, bytes: state.statistics.bytes)
+        else { return }
+        throw .failure(
+            FileFailure(
+                .unavailable, operation: "commit", object: label(record.id),
+                cause: "\(away.region) has no replica yet, and lags by more than the volume allows (\(record.policy.durability))",
+                hint: "nothing was published; commit again when the region is back; see `atoll status`"))
+    }
+
     /// Refuses a commit that every region must hold while one of them is not there: it would be published and
     /// then wait for that region.
     func requireAllRegions(_ session: SessionContext) throws(Interrupt) {
         guard let record = catalogRecord(session.filesystem), record.policy.durability == .all else { return }
         // One that is only suspected may answer yet.
-        let away = record.storingRegions.filter { region in
+        let away = replicatedRegions(of: record).filter { region in
             !record.plan.replicas.contains { $0.region == region && swim.isPresent($0.node) }
         }.map(\.name)
         guard away.isEmpty else {
@@ -54,7 +87,7 @@ extension NodeState {
         case .majority:
             let rule = CommitRule(durability: .majority, plan: record.plan)
             return (record.storingRegions, { rule.isSatisfied(regionsHolding: $0) })
-        case .all: wanted = record.storingRegions
+        case .all: wanted = replicatedRegions(of: record)
         case .regions(let named): wanted = named
         }
         return (wanted, { held in wanted.allSatisfy { held.contains($0) } })

@@ -348,8 +348,9 @@ extension NodeState {
 
     /// Refuses a commit while a region lags by more than the volume allows.
     func requireBoundedLag(_ session: SessionContext) throws(Interrupt) {
-        guard let durability = catalogRecord(session.filesystem)?.policy.durability, durability.isBounded else { return }
-        let scope = scope(of: session.group)
+        guard let record = catalogRecord(session.filesystem), record.policy.durability.isBounded else { return }
+        let (durability, scope) = (record.policy.durability, record.policy.scope)
+        try requireBoundedLag(ofUnplannedRegionsOf: record)
         for region in lag(of: session.group) where scope.stores(region.region) && !durability.allows(lag: region.time, bytes: region.bytes)
         {
             throw .failure(

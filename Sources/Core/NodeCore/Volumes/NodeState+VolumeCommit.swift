@@ -26,6 +26,7 @@ extension NodeState {
         // Every chunk that the commit names is durable where the volume's rule wants it, before the
         // commit is proposed: whoever sees the version can read it.
         if progress.commit.placements == nil {
+            try awaitPlan(options.wait, session, &progress)
             let fresh = try commitPlacements(session, volume, &progress, into: &effects)
             progress.commit.beginPlacements(fresh)
         }
