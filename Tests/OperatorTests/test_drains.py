@@ -3,7 +3,8 @@
 import itertools
 import os
 
-from clusters import running_cluster, wait_for
+import httpx
+from clusters import PLAIN_HTTP, running_cluster, wait_for
 from regional import Regions
 from runbooks import lose, refusal
 
@@ -24,6 +25,9 @@ def test_a_drained_node_with_the_last_reachable_copies_is_not_removed(tmp_path):
         lose(world, *pair)
         survivor = next(node for node in active if node not in pair)
         assert "'data'" in refusal(world, "node", "remove", drained.name, "--yes", node=survivor)
+        headers = {"authorization": f"Bearer {world.token}"}
+        response = httpx.delete(f"http://{survivor.address}/v1/nodes/{drained.name}", headers=headers, timeout=60, **PLAIN_HTTP)
+        assert response.status_code == 409 and "'data'" in response.text, response.text
 
         for node in pair:
             node.start()

@@ -41,6 +41,9 @@ package struct ContentHealth: Hashable, Sendable {
         return soleHolders.isEmpty ? .redundant : .singleCopy
     }
 
+    /// Whether the node with this name may have the last copy of some chunk.
+    package func dependsOn(_ node: String) -> Bool { soleHolders.contains(node) || state == .unreachable && silentNodes.contains(node) }
+
     /// Completes "SUBJECT has …".
     package var condition: String {
         let place = unreachableFiles == 0 ? "older versions" : unreachableFiles == 1 ? "1 file" : "\(unreachableFiles) files"

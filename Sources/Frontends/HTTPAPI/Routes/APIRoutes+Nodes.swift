@@ -30,9 +30,14 @@ extension APIRoutes {
                 method: .delete, path: "/v1/nodes/{node}", name: "removeNode",
                 about:
                     "Permanently removes a drained node; its id is never reused. `force` also removes a lost node; data stored only there is lost.",
-                access: .admin, query: [.init(name: "force", type: "boolean", about: "remove even if not drained")], givesSchema: "Node"
+                access: .admin,
+                query: [
+                    .init(name: "force", type: "boolean", about: "remove even if not drained, or if it has last copies"),
+                    .init(name: "max_age_ms", type: "integer", about: "reuse the content surveys that began within so long"),
+                ], givesSchema: "Node"
             ) { request in
                 let force = try request.flag("force")
+                if !force { try await requireOtherCopies(than: try await node(of: request), request) }
                 return try await change(request) { .removeNode($0, force: force) }
             },
             APIRoute(
@@ -84,13 +89,18 @@ extension APIRoutes {
             ], body: ResponseBody(byteBuffer: ByteBuffer(bytes: content)))
     }
 
-    private func change(_ request: APIRequest, _ action: (NodeID) -> CatalogAction) async throws -> Response {
+    private func node(of request: APIRequest) async throws -> NodeID {
         let text = try request.text("node")
         let catalog = await service.catalog()
         let number = UInt64(text.hasPrefix("n") ? text.dropFirst() : text[...]).map { NodeID($0) }
         guard let id = catalog.node(named: text)?.id ?? number else {
             throw FileFailure(.notFound, operation: "node", object: text, cause: "there is no such node", hint: "see `atoll node list`")
         }
+        return id
+    }
+
+    private func change(_ request: APIRequest, _ action: (NodeID) -> CatalogAction) async throws -> Response {
+        let id = try await node(of: request)
         guard case .node(let record) = try await change(action(id), request) else { preconditionFailure("no node in the outcome") }
         let now = await service.catalog()
         return .json { CatalogNodeReport(record, now).write(to: &$0) }

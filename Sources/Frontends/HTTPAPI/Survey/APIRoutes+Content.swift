@@ -22,7 +22,7 @@ extension APIRoutes {
         ]
     }
 
-    private var contentRoute: APIRoute {
+    var contentRoute: APIRoute {
         APIRoute(
             method: .get, path: "/v1/filesystems/{id}/content", name: "getContent",
             about: "Whether all content of a file system is on reachable nodes, and in more than one copy.",

@@ -56,10 +56,9 @@ package enum NodeRetirement {
         let others = filesystems.filter { filesystem in !lost.contains { $0.id == filesystem.id } }
         for (filesystem, outcome) in try await ContentChecks.run(others, client, within: .seconds(600)) {
             switch outcome {
-            case .success(let health) where health.soleHolders.contains(node.name):
-                endangered.append((filesystem, ": no other reachable node has some of its content"))
-            case .success(let health) where health.state == .unreachable && health.silentNodes.contains(node.name):
-                endangered.append((filesystem, ": \(health.condition)"))
+            case .success(let health) where health.dependsOn(node.name):
+                let isSole = health.soleHolders.contains(node.name)
+                endangered.append((filesystem, ": " + (isSole ? "no other reachable node has some of its content" : health.condition)))
             case .success: break
             case .failure(let failure): if !failure.needsUpgradeToSurvey { unchecked.append((filesystem, ": \(failure.cause)")) }
             }
