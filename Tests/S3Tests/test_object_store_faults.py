@@ -5,7 +5,19 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bucket_nodes import CACHE, MIB, Files, attach, disk_bytes, doctor_is_satisfied, metric, restart, restart_cold, wait_for_uploads
+from bucket_nodes import (
+    CACHE,
+    MIB,
+    Files,
+    attach,
+    content_files,
+    disk_bytes,
+    doctor_is_satisfied,
+    metric,
+    restart,
+    restart_cold,
+    wait_for_uploads,
+)
 from clusters import wait_for
 from servers import MinIO, Proxy, is_pack_upload
 from tiers import LONG, count
@@ -202,3 +214,35 @@ def test_replacement_node_serves_from_the_bucket(deploy, minio, proxy, request, 
     assert metric(new, "adopted_packs_total") > 0
     assert metric(new, "downloaded_bytes_total") >= 8 * MIB
     assert [metric(peer, "downloaded_bytes_total") for peer in peers] == [0, 0]
+
+
+def test_content_that_awaits_adoption_is_not_lost(deploy, minio, proxy):
+    deployment = deploy(4)
+    *peers, lost, new = deployment.nodes
+    attach(new, minio, attach(lost, minio), endpoint=proxy.endpoint)
+    new.config["node"]["region"] = lost.region
+    founders = new.config.pop("bootstrap")[:3]
+    for node in (*peers, lost):
+        node.config["bootstrap"] = founders
+        node.start()
+    wait_for(lambda: all(node.is_ready() for node in (*peers, lost)))
+    files = Files(deployment, "volume", "--durability", "all")
+    files.put("/file", MIB)
+    wait_for_uploads(lost)
+    for node in (*peers, lost):
+        node.kill()
+    for peer in peers:
+        for path in content_files(peer):
+            path.unlink()
+        peer.start()
+    restart(new)
+
+    def state():
+        return (deployment.json("check", "content", check=False)["filesystems"][0]["content"] or {}).get("state")
+
+    proxy.throttle_all()
+    deployment.cli("node", "remove", lost.name, "--force", "--yes")
+    assert wait_for(state) == "unreachable"
+    proxy.throttle_none()
+    wait_for(lambda: state() in ("single_copy", "redundant"))
+    files.verify(via=new)

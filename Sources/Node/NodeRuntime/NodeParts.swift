@@ -108,6 +108,7 @@ struct NodeParts {
     /// The settings of the node's core, without its introduction.
     static func coreSettings(_ config: NodeConfig) -> NodeSettings {
         var settings = NodeSettings(id: NodeID(config.node.id), region: RegionID(config.node.region))
+        settings.hasBucket = config.objectStore != nil
         settings.secret = Digest((0..<Digest.byteCount).map { _ in UInt8.random(in: 0 ... .max) })
         settings.sessionLimit = config.limits.sessions
         settings.fileLimit = config.limits.files ?? MemoryLimit.defaultFileLimit()

@@ -46,6 +46,8 @@ package enum ChunkReport: Sendable {
     case failed(WaitToken)
     /// Chunks were found that have decayed; they are set apart.
     case decayed
+    /// The store has all packs that this node has left in the bucket.
+    case adopted(NodeID)
     /// The store refuses all work until the node restarts.
     case storeFailed(String)
     /// An operator requests a round now. Its result appears in `NodeState.lastCollection`.

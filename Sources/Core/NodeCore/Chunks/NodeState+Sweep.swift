@@ -9,6 +9,7 @@ import Primitives
 extension NodeState {
     /// One turn: the next page of stored names, or the next batch of those to be deleted.
     mutating func sweepTurn(into effects: inout [Effect]) {
+        if awaitsAdoption { upkeep.touches.noteUnrecorded(at: now) }
         guard upkeep.prepareSweepTurn() else { return }
         if hasHaltedGroup {
             // Entries that a halted replica has not applied may reference any of the candidates.
@@ -43,6 +44,7 @@ extension NodeState {
             upkeep.noteMissing()
             hastenUpkeep()
             announceCorruption(into: &effects)
+        case .adopted(let node): packsAdopted(of: node)
         case .storeFailed(let reason): effects.append(.publish(.fault(reason)))
         case .survey(let group): requestSurvey(of: group, into: &effects)
         case .collect(let request):

@@ -41,6 +41,8 @@ package struct NodeSettings: Sendable {
     package var handleLimit = 65_536
     /// A client node that has not renewed its sessions' locks for this long has lost them; default 30 s.
     package var sessionLease: Duration = .seconds(30)
+    /// The node keeps its packs in a bucket, and reports `ChunkReport.adopted`.
+    package var hasBucket = false
     package var garbage = GarbageSettings()
     package var upkeep = UpkeepSettings()
     /// This node as it presents itself to the cluster; nil in tests that have founders only.

@@ -10,8 +10,8 @@ import Primitives
 ///    peer's touch before it answers. A touch that is not recorded yet is recent enough for the store to keep the chunk.
 /// 3. A touch that names no file system counts for all of them. Older peers send those, and so do pushes that combine several.
 /// 4. The sweep keeps every chunk recorded for an unconfirmed file system, even if another one has deleted the same content.
-/// 5. The record may be incomplete, after a restart or an overflow. The sweep then keeps every chunk touched since that time,
-///    for any file system. It does so too for an unfinished clone, whose chunks are brought on behalf of its source.
+/// 5. The record may be incomplete, after a restart, an overflow or an adoption. The sweep then keeps every chunk touched since that
+///    time, for any file system. It does so too for an unfinished clone, whose chunks are brought on behalf of its source.
 ///
 /// A chunk is recorded by the first 64 bits of its id. A collision only keeps garbage.
 struct GroupTouches {
@@ -47,6 +47,11 @@ struct GroupTouches {
             records[largest.group] = Record(discardedAt: now)
             count -= largest.count
         }
+    }
+
+    /// Chunks of any file system may have arrived up to now without a record.
+    mutating func noteUnrecorded(at now: Instant) {
+        if records.update(Self.unattributed, { $0.discardedAt = now }) == nil { records[Self.unattributed] = Record(discardedAt: now) }
     }
 
     /// Whether no touch for the group at `time` or later was discarded in an overflow.

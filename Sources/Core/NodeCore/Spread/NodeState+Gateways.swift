@@ -87,6 +87,7 @@ extension NodeState {
             }
             return .lacking(absent)
         case .chunks(let purpose, let chunks) where purpose == .audit || purpose == .probe:
+            if purpose == .probe { try requireAdoption(&progress, into: &effects) }
             let value = try step(Step(.read), &progress) { node, token in
                 node.deferred.append(.chunks(purpose == .audit ? .audit(chunks, token) : .probe(chunks, token)))
             }

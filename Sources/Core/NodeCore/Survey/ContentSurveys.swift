@@ -27,6 +27,8 @@ struct ContentSurveys {
     var due: [GroupID] = []
     /// When this node last found a corrupt chunk.
     var corruptionFoundAt: Instant?
+    /// The nodes whose packs in the bucket have been adopted since this node started.
+    var adopted: Set<NodeID> = []
     private var lastNumber: UInt64 = 0
 
     mutating func makeNumber() -> UInt64 {

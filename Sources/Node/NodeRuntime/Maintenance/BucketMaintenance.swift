@@ -17,6 +17,8 @@ final class BucketMaintenance: Sendable {
         var isCheckingInventory = false
         /// When the prefix of each node is next listed.
         var due: [NodeID: ContinuousClock.Instant] = [:]
+        /// The nodes that the core has been given an `adopted` report for.
+        var reported: Set<NodeID> = []
         var lastWarning: ContinuousClock.Instant?
         var listFailure: StorageError?
         var polling: Task<Void, Never>?
@@ -78,8 +80,9 @@ final class BucketMaintenance: Sendable {
         for _ in 0..<Self.uploadThreads { Thread.detachNewThread { self.upload() } }
         let polling = Task {
             while !Task.isCancelled {
-                let nodes: [NodeRecord] = await loop.read { $0.knowsCatalog ? $0.catalog.nodes.values : [] }
-                startInventory(of: prefixOwners(among: nodes, directory: directory))
+                let nodes: [NodeRecord] = await loop.read { $0.adoptedNodes }
+                // The first is this node, whose directory the cluster may not accept.
+                if nodes.first?.store == directory { startInventory(of: nodes) }
                 try? await Task.sleep(for: .seconds(1))
             }
         }
@@ -146,16 +149,6 @@ final class BucketMaintenance: Sendable {
         if isDue { logger.warning("an object store operation failed and will be retried", metadata: ["error": "\(error)"]) }
     }
 
-    /// This node, and the removed nodes of its region if it is the newest there. None if the cluster does not accept this directory.
-    private func prefixOwners(among nodes: [NodeRecord], directory: UInt64) -> [NodeRecord] {
-        guard let own = nodes.first(where: { $0.id.rawValue == config.node.id }), own.store == directory, own.state != .removed else {
-            return []
-        }
-        let region = nodes.filter { $0.region == own.region }
-        let newest = region.filter { $0.state == .active }.max { ($0.joined, $0.id) < ($1.joined, $1.id) }
-        return [own] + (newest?.id == own.id ? region.filter { $0.state == .removed } : [])
-    }
-
     private func startInventory(of nodes: [NodeRecord]) {
         let next: NodeRecord? = state.withLock { state in
             let now = ContinuousClock.now
@@ -192,7 +185,7 @@ final class BucketMaintenance: Sendable {
             state.withLock { if !findings.isEmpty, !$0.isStopped { loop.post(.chunks(.decayed)) } }
         }
         let orphans = try inventory.orphans(in: Self.prefix(node.id, config), of: node.store)
-        guard !orphans.isEmpty else { return }
+        guard !orphans.isEmpty else { return reportAdoption(of: node.id, hasFoundPacks: false) }
         let outcome = Outcome()
         let group = DispatchGroup()
         for orphan in orphans {
@@ -209,6 +202,11 @@ final class BucketMaintenance: Sendable {
         group.wait()
         if let failure = outcome.failure.withLock({ $0 }) { throw failure }
         logger.notice("adopted packs in the bucket", metadata: ["of": "\(node.id)", "packs": "\(orphans.count)"])
+        reportAdoption(of: node.id, hasFoundPacks: true)
+    }
+
+    private func reportAdoption(of node: NodeID, hasFoundPacks: Bool) {
+        state.withLock { if $0.reported.insert(node).inserted || hasFoundPacks, !$0.isStopped { loop.post(.chunks(.adopted(node))) } }
     }
 
     private final class Outcome: Sendable {
