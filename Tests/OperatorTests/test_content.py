@@ -68,6 +68,7 @@ def test_unreachable_content_is_named_everywhere(world, tmp_path):
     series = f'atoll_content_at_risk{{kind="volume",filesystem="{volume}",state="unreachable"}} 1'
     assert any(series in world.get(node, "/metrics").text for node in survivors)
 
+    assert "'main/payroll' is lost" in world.cli("node", "recover", *(node.id for node in outsiders), "--dry-run").stdout
     for node in outsiders:
         removal = world.cli("node", "remove", str(node.id), "--force", "--yes")
         assert "'payroll'" in removal.stderr

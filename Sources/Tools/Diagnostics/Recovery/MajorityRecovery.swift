@@ -27,6 +27,7 @@ package struct MajorityRecovery {
     package mutating func run(isConfirmed: Bool, isDryRun: Bool) async throws {
         let preview = try await plan()
         describe(preview)
+        await describeContent(of: preview)
         guard !preview.items.isEmpty || !survivors.unremoved.isEmpty else { return try finish(preview, "There is nothing to rebuild.") }
         if isDryRun { return Terminal.line("Nothing was changed.") }
         try Terminal.confirm("Recover? This cannot be undone.", yes: isConfirmed, operation: operation, object: "cluster")
@@ -69,6 +70,28 @@ package struct MajorityRecovery {
         }
         for group in filesystems.keys.sorted() where !plan.surviving.contains(group) {
             Terminal.line("No replica of \(subject(group)) survives. Delete it, and restore it from a backup.")
+        }
+    }
+
+    /// A group that needs no rebuild can lose content too.
+    private func describeContent(of plan: RecoveryPlan) async {
+        let lost = survivors.unremoved.map(survivors.name)
+        guard !lost.isEmpty else { return }
+        let surveyed = filesystems.keys.sorted().filter(plan.surviving.contains).compactMap { filesystems[$0] }
+        let answers = await survivors.cluster.ask(Array(survivors.nodes.prefix(1)), within: .seconds(150)) {
+            try await ContentChecks.run(surveyed, $0, within: .seconds(120))
+        }
+        guard let outcomes = answers.first?.answer else { return Terminal.line("The content of the file systems could not be checked.") }
+        for (filesystem, outcome) in outcomes {
+            switch outcome {
+            case .success(let health) where lost.contains(where: health.dependsOn):
+                Terminal.line(
+                    "Unless a bucket holds it, content of \(subject(filesystem.group)) is lost: it has \(Terminal.escaped(health.condition))."
+                )
+            case .failure(let failure) where !failure.needsUpgradeToSurvey:
+                Terminal.line("The content of \(subject(filesystem.group)) could not be checked: \(Terminal.escaped(failure.cause)).")
+            default: break
+            }
         }
     }
 
