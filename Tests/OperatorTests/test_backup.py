@@ -579,6 +579,16 @@ def test_a_killed_restore_shows_no_final_name_and_resumes(cluster, tmp_path, kin
         assert get(cluster, f"main/{name}", path) == noise(name + path, UNBATCHED)
 
 
+def test_a_restore_names_what_another_one_has_left(cluster, tmp_path):
+    put(cluster, create(cluster, "volume", "abandoned"), "a", b"content")
+    cluster.cli("backup", tmp_path, "abandoned")
+    assert intercepted(cluster, at(b'"abandoned-1"', kill), "restore", tmp_path, "--as", "abandoned-1").returncode == -signal.SIGKILL
+    (staging,) = temporaries(cluster)
+    warned = cluster.cli("restore", tmp_path, "--as", "abandoned-2").stderr
+    assert staging.removeprefix("main/") not in cluster.cli("restore", tmp_path, "--as", "abandoned-1").stderr
+    assert staging.removeprefix("main/") in warned
+
+
 @pytest.mark.parametrize(
     ("operation", "right", "wrong"),
     [("write", b"content", b"garbled"), ("batch", b"content", b"garbled"), ("batch", b'"owner":12345', b'"owner":54321')],

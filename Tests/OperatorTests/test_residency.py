@@ -142,11 +142,14 @@ def test_backups_keep_the_regions(world, volume, tmp_path):
 
 def test_a_restore_widens_no_volume_that_it_does_not_name(world, tmp_path):
     volume, store = Restricted(world), tmp_path / "store"
-    world.cli("volume", "create", "free", "--on-demand", OUTSIDE)
-    world.cli("backup", store, volume.name, "free")
-    for name in (volume.name, "free"):
+    world.cli("volume", "create", "free")
+    world.cli("volume", "create", "lazy", "--on-demand", OUTSIDE)
+    world.cli("backup", store, volume.name, "free", "lazy")
+    for name in (volume.name, "free", "lazy"):
         world.cli("volume", "delete", name, "--yes")
-    assert "stays restricted" in world.cli("restore", store, "--replicate-to", f"berlin,{OUTSIDE}").stderr
+    warnings = world.cli("restore", store, "--replicate-to", f"berlin,{OUTSIDE}").stderr
+    assert "stays restricted" in warnings and "lazy' keeps its regions" in warnings
+    assert catalog(world)["lazy"]["on_demand"] == [OUTSIDE]
     assert [catalog(world)[name]["replicate_to"] for name in (volume.name, "free")] == [INSIDE, ["berlin", OUTSIDE]]
     volume.assert_resident()
     world.cli("restore", store, volume.name, "--as", "cached", "--on-demand", "paris")

@@ -105,7 +105,7 @@ package struct RestoreJob: Sendable {
         }
     }
 
-    /// The options give a restricted volume further regions only if the command names it.
+    /// The options give a volume further regions, or replicate it to an on-demand one, only if the command names it.
     private func overrideRegions(of saved: inout SavedFilesystem) {
         guard replicateTo != nil || onDemand != nil else { return }
         func scope(_ stored: [String], _ cached: [String]) -> RegionScope {
@@ -116,8 +116,12 @@ package struct RestoreJob: Sendable {
         // An empty list would lift the restriction.
         let stored = replicateTo ?? (others.isEmpty ? saved.settings.replicateTo : others)
         let earlier = scope(saved.settings.replicateTo, saved.settings.onDemand)
-        guard !selection.names.isEmpty || scope(stored, cached).isWithin(earlier) else {
+        let (wanted, isNamed) = (scope(stored, cached), !selection.names.isEmpty)
+        guard isNamed || wanted.isWithin(earlier) else {
             return Terminal.error("warning: '\(saved.name)' stays restricted to \(earlier.names); name it to give it other regions")
+        }
+        if !isNamed, let region = earlier.onDemand.first(where: wanted.stores) {
+            return Terminal.error("warning: '\(saved.name)' keeps its regions; name it to replicate it to \(region), which is on demand")
         }
         (saved.settings.replicateTo, saved.settings.onDemand) = (stored, cached)
     }
@@ -167,12 +171,22 @@ package struct RestoreJob: Sendable {
                 Terminal.line("Restored \(item.saved.kind.noun) '\(item.name)' from backup \(backup): \(item.saved.summary), verified.")
             }
         }
+        warnOfLeftovers(among: existing.keys, besides: items)
         guard json else { return }
         Show.json { writer in
             writer.object {
                 $0.field("backup", backup)
                 $0.field("filesystems", items.compactMap { restored[$0.name] })
             }
+        }
+    }
+
+    /// A restore with other options does not resume them, and another one may be filling them.
+    private func warnOfLeftovers(among names: some Sequence<QualifiedName>, besides items: [Item]) {
+        let (own, environments) = (Set(items.map(\.staging)), Set(items.map(\.name.environment)))
+        let others = names.filter { $0.name.hasPrefix(Self.stagingPrefix) && environments.contains($0.environment) && !own.contains($0) }
+        for name in others.map({ "\($0)" }).sorted().prefix(Self.omissionWarningLimit) {
+            Terminal.error("warning: '\(name)' belongs to an unfinished restore; delete it unless you will resume that")
         }
     }
 
