@@ -1,6 +1,8 @@
 """A volume with `--replicate-to` stays in its regions."""
 
 import os
+import shutil
+import subprocess
 import uuid
 
 import pytest
@@ -174,6 +176,21 @@ def test_an_exclusion_keeps_intact_content_and_leaves_no_trace(tmp_path):
         world.collect_until(lambda: not found_on(paris, volume.markers))
         world.restart(berlin)
         volume.assert_copy(api, catalog(world)[volume.name])
+
+
+@pytest.mark.skipif(not shutil.which("nfs-cp"), reason="needs libnfs-utils")
+def test_an_excluded_region_deletes_its_journal_of_changes_over_nfs(tmp_path):
+    world, name = Regions(tmp_path, [*INSIDE, OUTSIDE], garbage_grace_s=4), uuid.uuid4().hex
+    outside = world.nodes[-1]
+    outside.config["nfs"] = {"port": 7449, "squash": "none"}
+    (tmp_path / "empty").touch()
+    with world:
+        world.cli("volume", "create", "data")
+        copy = ["nfs-cp", tmp_path / "empty", f"nfs://{outside.host}/volumes/data+rw/{name}?version=4&nfsport=7449"]
+        wait_for(lambda: subprocess.run(copy, timeout=60, check=False).returncode == 0)
+        wait_for(lambda: name in world.cli("volume", "ls", "data").stdout)
+        world.cli("volume", "regions", "data", "--replicate-to", ",".join(INSIDE), "--wait")
+        wait_for(lambda: "over NFS" not in world.cli("gc").stderr and not found_on(outside, {name.encode()}))
 
 
 def test_impossible_rules_change_nothing(world, volume):

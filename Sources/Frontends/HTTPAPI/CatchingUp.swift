@@ -13,17 +13,6 @@ extension NodeService {
         return await catalog()
     }
 
-    /// Applies the catalog up to a read index, which the leader gives only with a majority behind it. Returns the failure, if any.
-    func catchUpWithCatalog(within: Duration) async -> FileFailure? {
-        // Before a node reports an unknown file system, it catches up with the catalog's leader. No file system has this id.
-        do throws(FileFailure) {
-            _ = try await openSession(FilesystemID(kind: .nfs, high: 0, low: 0), options: SessionOptions(readOnly: true), within: within)
-            return nil
-        } catch {
-            return error.code == .notFound ? nil : error
-        }
-    }
-
     /// This node's catalog if it passes `isRecent`, otherwise a fresh one.
     package func catalog(where isRecent: (CatalogState) -> Bool) async -> CatalogState {
         let known = await catalog()

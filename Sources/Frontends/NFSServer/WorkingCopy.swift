@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import FileService
 import Logging
@@ -88,6 +89,11 @@ actor WorkingCopy {
             session = try await service.openSession(volume, options: options, within: Self.askLimit)
         } catch {
             if error.code == .notFound { throw await deleted(error) }
+            if await isExcluded() {
+                logger.warning(
+                    "this region is excluded from a volume; unpublished changes over NFS are lost", metadata: ["volume": "\(volume)"])
+                throw await deleted(error)
+            }
             // Nothing is served rather than less than what was acknowledged.
             let isDamaged = error.code == .corrupt || error.code == .ioError
             let hint = "move \(journal.path) elsewhere to start over without the changes in it"
@@ -106,6 +112,14 @@ actor WorkingCopy {
         trouble = nil
         if tending == nil { tending = Task { await self.tend() } }
         return session
+    }
+
+    /// Whether this region may keep nothing of the volume any more. A catalog that is behind could show an exclusion that has ended.
+    private func isExcluded() async -> Bool {
+        let region = await service.status().region
+        func isExcluded(in catalog: CatalogState) -> Bool { catalog.filesystems[volume]?.policy.scope.mayHold(region) == false }
+        guard isExcluded(in: await service.catalog()), await service.catchUpWithCatalog(within: .seconds(5)) == nil else { return false }
+        return isExcluded(in: await service.catalog())
     }
 
     /// What was staged for a volume that is gone is of no use. Whoever has a handle of it has a stale one.

@@ -85,6 +85,17 @@ extension NodeService {
 
     package func substitutes(for volume: FilesystemID) async -> [NodeID] { [] }
 
+    /// Applies the catalog up to a read index, which the leader gives only with a majority behind it. Returns the failure, if any.
+    package func catchUpWithCatalog(within: Duration) async -> FileFailure? {
+        // Before a node reports an unknown file system, it catches up with the catalog's leader. No file system has this id.
+        do throws(FileFailure) {
+            _ = try await openSession(FilesystemID(kind: .nfs, high: 0, low: 0), options: SessionOptions(readOnly: true), within: within)
+            return nil
+        } catch {
+            return error.code == .notFound ? nil : error
+        }
+    }
+
     package func status(with detail: NodeStatus.Detail) async -> NodeStatus { await status() }
 
     @discardableResult
