@@ -34,6 +34,15 @@ def test_a_drained_node_with_the_last_reachable_copies_is_not_removed(tmp_path):
         wait_for(lambda: world.cli("node", "remove", drained.name, "--yes", node=survivor, check=False).returncode == 0)
 
 
+def test_an_exclusion_does_not_warn_of_removed_nodes(tmp_path):
+    with Regions(tmp_path, ["berlin", "berlin", "paris", "paris"]) as world:
+        world.cli("volume", "create", "data")
+        world.cli("node", "drain", world.nodes[3].name, "--wait", 120)
+        world.cli("node", "remove", world.nodes[3].name, "--yes")
+        wait_for(lambda: [each["status"] for each in world.get(world.nodes[0], "/v1/members").json()["members"]].count("alive") == 3)
+        assert "unreachable" not in world.cli("volume", "regions", "data", "--replicate-to", "berlin", "--wait").stderr
+
+
 def test_a_second_drain_verifies_a_network_file_system(tmp_path):
     (tmp_path / "f").write_bytes(data := os.urandom(100_000))
     with Regions(tmp_path, ["berlin"] * 4) as world:

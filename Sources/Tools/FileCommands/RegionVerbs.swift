@@ -34,8 +34,10 @@ extension FilesystemVerb {
                     report = try await client.regions(of: found.id)
                 }
                 let excluded = earlier.filter { name in !report.regions.contains { $0.name == name && $0.role != "leaving" } }
+                let removed = excluded.isEmpty ? [] : try await client.nodes().filter { $0.state == "removed" }.map(\.id)
                 for region in excluded {
-                    guard try await client.members().contains(where: { $0.region.name == region && $0.status != "alive" }) else { continue }
+                    let absent = try await client.members().filter { $0.region.name == region && $0.status != "alive" }
+                    guard absent.contains(where: { !removed.contains($0.id) }) else { continue }
                     Terminal.error(
                         "warning: \(Terminal.escaped(region)) has unreachable nodes. They keep the volume, and may serve it, "
                             + "until they reconnect.")
