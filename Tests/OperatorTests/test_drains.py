@@ -69,6 +69,7 @@ def test_staged_changes_are_committed_or_reported_as_lost(tmp_path):
             assert stage(volume, "/first").returncode == 0
         cluster.cli("volume", "commit", "finished")
         cluster.cli("fault", "kill", "a-1")
+        assert "staged on a-1" in cluster.cli("volume", "status", "committed").stderr
         losses = [cluster.cli("volume", *words, check=False) for words in (("commit", "committed"), ("reload", "reloaded"))]
         for lost in (*losses, stage("continued", "/second")):
             assert lost.returncode == 1 and "staged changes are lost" in lost.stderr, lost
@@ -78,3 +79,7 @@ def test_staged_changes_are_committed_or_reported_as_lost(tmp_path):
         cluster.cli("fault", "restart", "a-1")
         cluster.cli("volume", "commit", "finished")
         assert cluster.cli("volume", "get", "finished", "/second", "-").stdout == "staged"
+
+        assert stage("finished", "/third").returncode == 0
+        (tmp_path / "cluster" / "sessions.json").write_text("{")
+        assert "sessions.json" in cluster.cli("volume", "commit", "finished", check=False).stderr

@@ -55,7 +55,11 @@ package struct StagedSessions {
 
     private func read() throws -> [Entry] {
         let path = try directory().sessions
-        guard LocalFiles.exists(path), let json = try? JSONParser.parse(try LocalFiles.read(path)) else { return [] }
+        guard LocalFiles.exists(path) else { return [] }
+        let bytes = try LocalFiles.read(path)
+        guard let json = try? JSONParser.parse(bytes) else {
+            throw CommandFailure(operation, path, "this list of staged sessions is corrupt", hint: "delete it, and stage the changes again")
+        }
         return try json.rows("sessions") { json throws(FileFailure) in
             Entry(
                 volume: try json.string("volume"), region: try json.string("region"), node: try json.string("node"),
@@ -78,11 +82,21 @@ package struct StagedSessions {
             .map { SessionID($0.session) }
     }
 
+    private func hasChanges(_ entry: Entry, to volume: FilesystemReport) -> Bool {
+        entry.volume == volume.id.description && entry.region == connection.region && entry.hasChanges
+    }
+
+    /// For a caller that `find` gave no session. The record stays, so that a commit still fails.
+    package func warnOfMissingChanges(to volume: FilesystemReport) throws {
+        guard connection.directory != nil, let entry = try read().first(where: { hasChanges($0, to: volume) }) else { return }
+        Terminal.error("warning: changes were staged on \(entry.node), and are lost if it has stopped since")
+    }
+
     /// As `find`, but fails if this region's staged changes are not on this node. If they ended with their node's process, it fails once.
     package func findOrTellLost(_ volume: FilesystemReport) throws -> SessionID? {
         guard let directory = connection.directory else { return nil }
         let entries = try read()
-        for entry in entries where entry.volume == volume.id.description && entry.region == connection.region && entry.hasChanges {
+        for entry in entries where hasChanges(entry, to: volume) {
             guard let process = ReadyFile.read(directory.ready(entry.node))?.process, process.startTime == entry.process,
                 process.state != .gone
             else {

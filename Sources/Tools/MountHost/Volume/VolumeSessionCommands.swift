@@ -87,6 +87,7 @@ package enum VolumeSessionCommands {
                 guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
                 show(await addingGaps(to: status, volume, connection), volume, usage: await measure(volume, connection), json)
             } else {
+                try sessions.warnOfMissingChanges(to: volume)
                 // Nothing is staged: a session for the moment tells the versions.
                 try await verb.session(volume, connection, readOnly: true) { files in
                     guard case .session(let status) = try await files.perform(.sessionStatus).value else { return }
