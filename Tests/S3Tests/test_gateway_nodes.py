@@ -3,6 +3,7 @@
 import re
 import signal
 import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -10,6 +11,8 @@ from botocore.exceptions import ReadTimeoutError
 
 from clusters import running_cluster, wait_for
 from gateways import MIB, PART, Gateway, Upload, assert_error, concurrently, etag, fails, send
+from regional import Regions
+from runbooks import lose
 from servers import s3_client
 
 
@@ -158,3 +161,23 @@ def test_primary_region_without_an_s3_listener(deploy):
     bucket = Gateway(deployment.start(), [f"http://{deployment.nodes[1].host}:7490"]).create("nfs", "data", "--primary", "region-1")
     bucket.put("k", b"x")
     assert bucket.get("k") == b"x"
+
+
+def test_a_node_that_is_behind_in_an_isolated_region_relays_to_its_neighbour(tmp_path):
+    world = Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"])
+    _, returning, *others = world.nodes
+    try:
+        bucket = start(world).create("volume", "data")
+        wait_for(lambda: bucket.via(1).listing() == [])
+        # The key and the volume must have reached its disk.
+        time.sleep(3)
+        lose(world, returning)
+        bucket.put("key", b"new")
+        lose(world, *others)
+        returning.start()
+        wait_for(returning.is_ready)
+        # Its neighbour's first report arrives within this time.
+        time.sleep(4)
+        assert bucket.via(1).get("key") == b"new"
+    finally:
+        world.kill()

@@ -45,14 +45,18 @@ final class S3Forwarder: Sendable {
     func shutdown() async { await client.shutdown() }
 
     /// The nodes that can serve all the buckets. Nil if this node can.
-    func destinations(for buckets: [FilesystemRecord]) throws -> [NodeID]? {
+    func destinations(for buckets: [FilesystemRecord]) async throws -> [NodeID]? {
         for bucket in buckets { try bucket.requireAdmission(of: region, "use") }
         // The destination comes first. A copy on the server must not carry content out of its source's regions.
         if let source = buckets.dropFirst().first, !buckets[0].policy.scope.isWithin(source.policy.scope) {
             throw S3Error(.accessDenied, "The source is restricted to \(source.policy.scope.names), and the destination is not.")
         }
         let plans = buckets.filter { $0.kind == .volume }.map(\.plan)
-        guard plans.contains(where: { !$0.contains(node) }) else { return nil }
+        guard plans.contains(where: { !$0.contains(node) }) else {
+            // In a region that is cut off, a neighbour may have commits that this node has missed.
+            let ahead = buckets.count == 1 && !plans.isEmpty ? await service.substitutes(for: buckets[0].id) : []
+            return ahead.isEmpty ? nil : ahead
+        }
         let common = plans[0].replicas.map(\.node).filter { node in plans.allSatisfy { $0.contains(node) } }
         guard !common.isEmpty else {
             throw S3Error(.notImplemented, "No node has a replica of both volumes. Download the object and upload it.")

@@ -77,7 +77,7 @@ struct S3Responder: Sendable {
         case .getBucketSetting(let setting): return { Reply(try setting.document(for: request, cors: cors)) }
         default: break
         }
-        if let nodes = try forwarder.destinations(for: [bucket] + [source?.bucket].compactMap { $0 }) {
+        if let nodes = try await forwarder.destinations(for: [bucket] + [source?.bucket].compactMap { $0 }) {
             return { try await forwarder.forward(request, to: nodes) }
         }
         return {
