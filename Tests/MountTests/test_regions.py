@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import subprocess
 import time
 from pathlib import Path
 
@@ -95,6 +96,19 @@ def test_warming_a_mount_fills_its_disk_cache(cluster, on_demand, faults, tmp_pa
     wait_for(lambda: all(contains(cache, marker) for data in files.values() for marker in (data[:16], data[-16:])))
     faults.isolate(LOCAL)
     assert files_in(point) == files
+
+
+def test_warming_a_mount_warns_if_its_cache_has_no_space(cluster, on_demand, tmp_path):
+    if os.geteuid() != 0:
+        pytest.skip("mounting a tmpfs needs root")
+    on_demand.put({"a": os.urandom(8 * MIB)})
+    wait_for_metadata(on_demand)
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", f"size={3 * MIB},mode=700", "none", tmp_path / "cache"], check=True)
+    try:
+        point = on_demand.mount("--cache-dir", tmp_path / "cache", "--cache-size", "64MiB")
+        assert "could not cache" in cluster.cli("volume", "warm", point).stderr
+    finally:
+        subprocess.run(["umount", "--lazy", tmp_path / "cache"], check=True)
 
 
 @pytest.mark.long(role="on_demand")

@@ -61,6 +61,9 @@ extension TestCluster {
         case .probe(let chunks, let token):
             post(.chunks(.audited(token, missing: chunks.filter { host.readable($0.id) == nil })), to: node, after: .milliseconds(1))
         case .storeCached(let groups): storeCached(host.cached.filter { groups.contains($0.value.group) }.map(\.key), host)
+        case .cacheStored(let chunks, let group, let token):
+            for chunk in chunks { if let bytes = host.chunks[chunk.id] { host.cached[chunk.id] = (group, bytes) } }
+            post(.chunks(.audited(token, missing: [])), to: node, after: .milliseconds(1))
         case .claim(let chunks, let token):
             storeCached(chunks.map(\.id), host)
             for chunk in chunks where host.chunks[chunk.id] != nil { host.touched[chunk.id] = now }

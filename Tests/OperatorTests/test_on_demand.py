@@ -96,6 +96,25 @@ def test_warming_restores_what_only_memory_still_has(tmp_path):
         assert volume.fetched_by_reading("evicted", evicted) < 0.05
 
 
+def test_warming_caches_what_the_region_has_only_until_it_is_collected(volume):
+    world, data = volume.world, os.urandom(2 * MIB)
+    volume.edge("PUT", f"{volume.url}/files/file", content=data)
+    world.cli("volume", "warm", "data", node=volume.node)
+    world.collect_until(lambda: world.stored() == [len(data), 0])
+    world.restart(volume.node)
+    assert volume.fetched_by_reading("file", data) < 0.05
+
+
+def test_warming_never_fills_another_region_instead(tmp_path):
+    with Regions(tmp_path, ["home"] * 3 + ["edge"] * 3) as world:
+        api = world.api(world.nodes[0])
+        volume = api("GET", api.create("data", on_demand=["edge"], replicas_per_region=1)).json()
+        [replica] = [node for node in world.members("edge") if node.id in volume["learners"]]
+        lose(world, replica)
+        other = next(node for node in world.members("edge") if node is not replica)
+        assert "no node of edge" in world.cli("volume", "warm", "data", node=other, check=False).stderr
+
+
 def test_warming_warns_if_the_disk_has_no_space(tmp_path):
     if os.geteuid() != 0:
         pytest.skip("mounting a tmpfs needs root")

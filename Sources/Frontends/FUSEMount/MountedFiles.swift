@@ -54,6 +54,8 @@ package final class MountedFiles: Sendable {
     var locks: any FileLocks { policy.locks }
 
     package var hasDiskCache: Bool { reader.disk.chunks != nil }
+    /// The chunks that the disk cache could not keep.
+    package func countUncachedChunks() async -> UInt64 { await reader.disk.chunks?.countNotKept() ?? 0 }
     package var hasWriters: Bool { inodes.with { !$0.opens.written.isEmpty } }
     /// Files and directories that programs have open.
     package var openCount: Int { inodes.with { $0.opens.files.count } + directories.count }

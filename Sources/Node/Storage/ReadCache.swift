@@ -169,6 +169,10 @@ extension ChunkStore {
         options.readCache?.store(chunk, for: group, isNear: isNear, keepingFree: readCacheReserve)
     }
 
+    package func copyToReadCache(_ id: ChunkID, for group: GroupID) throws(StorageError) {
+        options.readCache?.store(try getStored(id), for: group, isNear: false, keepingFree: readCacheReserve)
+    }
+
     private var readCacheReserve: UInt64 { options.reserveBytes + (16 << 20) }
 
     /// Counts a read from memory as a use of the read cache, and puts the chunk back if the cache has dropped it.

@@ -82,7 +82,8 @@ extension FilesystemVerb {
     }
 
     package static func show(_ warmed: WarmReport, json: Bool) {
-        if let capacity = warmed.cacheBytes, warmed.bytes > capacity {
+        // The nodes' shares are not equal, so one fills before the total is reached.
+        if let capacity = warmed.cacheBytes, warmed.bytes > capacity - capacity / 8 {
             Terminal.error(
                 "warning: the cache holds about \(Show.bytes(capacity)), so some of this may have been evicted; enlarge it, or warm less")
         }

@@ -66,6 +66,8 @@ package struct SessionOptions: Hashable, Sendable {
     package var waitsForRecalls = true
     /// Volumes: opening first catches up with the leader. Only the API server turns it off.
     package var catchesUp = true
+    /// Volumes, in an on-demand region: a read also puts its chunks in their gateways' read caches, wherever it finds them.
+    package var warms = false
     /// Each outcome tells where its time went (`FileOutcome.waits`).
     package var tellsWaits = false
     package init(

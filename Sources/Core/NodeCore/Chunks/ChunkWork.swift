@@ -18,6 +18,8 @@ package enum ChunkWork: Sendable {
     case retainCached([GroupID])
     /// Moves these volumes' chunks from the read cache to the store.
     case storeCached([GroupID])
+    /// Copies those of a volume's chunks that are stored to the read cache, where they outlast the sweep. Answers `audited`.
+    case cacheStored([ChunkReference], GroupID, WaitToken)
     /// Whether pushes of this volume's chunks are refused from now on. One may have been sent before the region was excluded.
     case refusePushes(GroupID, Bool)
     /// Nobody needs the rest of this fetch any more; no event about it is needed.

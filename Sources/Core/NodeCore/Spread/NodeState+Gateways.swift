@@ -1,6 +1,7 @@
 import Catalog
 import FileAPI
 import Membership
+import Namespace
 import Placement
 import Primitives
 
@@ -37,6 +38,22 @@ extension NodeState {
         if isWaiting, !progress.hasEnded(timeout) { throw .waiting }
         progress.cost.wideAreaBytes += bytes
         if bytes > 0 { progress.cost.wideAreaRoundTrips += 1 }
+    }
+
+    /// An ordinary read does not reach the gateway if this node has a surplus copy, which garbage collection will free.
+    mutating func warmGateways(_ chunks: [ChunkReference], of group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
+        let region = settings.region
+        guard scope(of: group).onDemand.contains(region), let placement = placement(of: group) else { return }
+        var (distinct, isWaiting) = (chunks, false)
+        distinct.removeRepeatedChunks()
+        for (node, share) in distinct.byNode({ placement.gateway(of: $0, in: region).map { [$0] } ?? [] }) {
+            switch ask(node, .read, share, of: group, round: 1, &progress) {
+            case nil: isWaiting = true
+            case .failed(let failure)?: throw .failure(failure)
+            default: break
+            }
+        }
+        if isWaiting { throw .waiting }
     }
 
     /// Sends one call to `node` for each `round`. Returns nil until it has ended, so that several nodes can be asked at once.
@@ -98,6 +115,9 @@ extension NodeState {
         case .chunks(let purpose, let chunks):
             progress.background.isGateway = true
             try performReadahead(group, chunks, isBackground: purpose == .prefetch, &progress)
+            if purpose == .read, scope(of: group).onDemand.contains(settings.region) {
+                _ = try step(Step(.store), &progress) { node, token in node.deferred.append(.chunks(.cacheStored(chunks, group, token))) }
+            }
             return .gathered(wideAreaBytes: progress.cost.wideAreaBytes)
         }
     }

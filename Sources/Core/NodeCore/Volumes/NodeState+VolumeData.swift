@@ -185,6 +185,9 @@ extension NodeState {
                 try tree.content(of: inode, offset: offset, length: length)
             }
         }
+        if session.options.warms, case .extents(let extents, _, _, _) = content {
+            try warmGateways(extents.map(\.chunk), of: session.group, &progress)
+        }
         return try deliver(content, offset: offset, of: session.group, &progress, into: &effects)
     }
 

@@ -83,6 +83,12 @@ package final class ChunkCache: Sendable {
         _ = isDone.wait(timeout: .now() + 10)
     }
 
+    /// The chunks that could not be kept so far, counted once the pending writes have ended.
+    func countNotKept() async -> UInt64 {
+        await withCheckedContinuation { done in writer.async { done.resume() } }
+        return statistics.notKept
+    }
+
     /// What a file has in `range`, which `list` covers; `ask` reads from its node. Nil where that gave something else than the list
     /// says: the file has changed.
     func read(

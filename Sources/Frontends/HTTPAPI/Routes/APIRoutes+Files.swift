@@ -72,16 +72,17 @@ extension APIRoutes {
 
     /// Runs `body` in the session of the request, or in one of its own that ends with it.
     func inSession<Result: Sendable>(
-        _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil,
+        _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil, warms: Bool = false,
         _ body: (ServerSession, FilesystemID, _ isOwn: Bool) async throws -> Result
     ) async throws -> Result {
-        let (session, filesystem, isOwn) = try await fileSession(request, readOnly: readOnly, version: version, expecting: file)
+        let (session, filesystem, isOwn) = try await fileSession(
+            request, readOnly: readOnly, version: version, expecting: file, warms: warms)
         guard isOwn else { return try await body(session, filesystem, false) }
         return try await session.closing { try await body($0, filesystem, true) }
     }
 
     func fileSession(
-        _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil
+        _ request: APIRequest, readOnly: Bool, version: VersionID? = nil, expecting file: FileVersion? = nil, warms: Bool = false
     ) async throws -> (session: ServerSession, filesystem: FilesystemID, isOwn: Bool) {
         let record = try await record(request, write: !readOnly)
         if let text = try request.argument("session") {
@@ -94,7 +95,7 @@ extension APIRoutes {
         var options = SessionOptions(
             readOnly: readOnly, version: asked, userID: try request.owner("user_id"), groupID: try request.owner("group_id"),
             idleLimit: .seconds(120), attributeCache: .zero)
-        options.expectedFile = file
+        (options.expectedFile, options.warms) = (file, warms)
         return (try await service.recentSession(on: record.id, options: options, within: request.within), record.id, true)
     }
 

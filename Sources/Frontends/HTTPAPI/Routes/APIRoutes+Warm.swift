@@ -27,13 +27,18 @@ extension APIRoutes {
         let parts = (try request.argument("cursor") ?? "0").split(separator: ":", maxSplits: 1)
         guard let offset = parts.first.flatMap({ UInt64($0) }) else { throw JSON.invalid("cursor", "must be a next_cursor") }
         let cursor = parts.count > 1 ? try TreeCursor(text: String(parts[1])) : TreeCursor()
+        let region = await service.status().region
+        if let origin = request.request.headers[values: .atollVia].first(where: { $0 != region.name }) {
+            throw FileFailure(
+                .unavailable, operation: "warm", object: record.label, cause: "no node of \(origin) that is up has a replica of it",
+                hint: "see `atoll status`, and try again")
+        }
         // Reads in flight must not evict each other.
         let width = max(1, min(Self.warmedAtOnce, Int(service.readCache(of: record.group).capacity / (4 * UInt64(APILimits.windowBytes)))))
-        var report = try await inSession(request, readOnly: true, version: cursor.version > 0 ? VersionID(cursor.version) : nil) {
-            session, _, _ in
+        let version = cursor.version > 0 ? VersionID(cursor.version) : nil
+        var report = try await inSession(request, readOnly: true, version: version, warms: true) { session, _, _ in
             try await Self.warm(root, after: cursor, offset: offset, width: width, in: session)
         }
-        let region = await service.status().region
         if !record.policy.scope.stores(region) {
             let nodes = await service.catalog().regionTable.nodes(in: region).count(where: \.acceptsData)
             report.cacheBytes = service.readCache(of: record.group).capacity * UInt64(nodes)

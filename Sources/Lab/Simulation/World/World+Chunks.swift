@@ -20,6 +20,10 @@ extension World {
         case .refusePushes(let group, false): hosts[node].refusedGroups.remove(group)
         case .retainCached(let groups): hosts[node].cached.removeAll { !groups.contains($0.group) }
         case .storeCached(let groups): storeCached(hosts[node].cached.filter { groups.contains($0.group) }.map(\.id), node)
+        case .cacheStored(let chunks, let group, let token):
+            let stored = chunks.map(\.id).filter { id in !hosts[node].cached.contains { $0.id == id } && read(id, node) == .sound }
+            hosts[node].cached = (hosts[node].cached + stored.map { ($0, group) }).suffix(Self.cachedChunks)
+            report(.audited(token, missing: []), node)
         case .claim(let chunks, let token):
             storeCached(chunks.map(\.id).filter { id in hosts[node].cached.contains { $0.id == id } }, node)
             if let storage = storage(node) { return report(audit(chunks, token, touches: true, storage), node) }

@@ -132,7 +132,7 @@ extension World {
         complete(.bytesRead(token, payload), node, after: delay + Int64(length) / 2)
     }
 
-    private static var cachedChunks: Int { 1_024 }
+    static var cachedChunks: Int { 1_024 }
 
     private func readThroughCache(_ id: ChunkID, _ node: Int) -> WorldChunk {
         let found = read(id, node)

@@ -26,6 +26,16 @@ extension DataPlane {
                 let count = store.storeCachedChunks(of: groups)
                 if count > 0 { logger.notice("stored cached chunks, which may be the last copies", metadata: ["chunks": "\(count)"]) }
             }
+        case .cacheStored(let chunks, let group, let token):
+            upkeep.run { [self] in
+                let ids = chunks.map(\.id)
+                let stored = zip(ids, (try? store.has(ids)) ?? []).filter { $1 && !store.isInReadCache($0) }.map(\.0)
+                guard !stored.isEmpty else { return post(.chunks(.audited(token, missing: []))) }
+                answer(token, to: "cache chunks", on: bulkUpkeep) { [store] () throws(StorageError) in
+                    for id in stored { try store.copyToReadCache(id, for: group) }
+                    return .audited(token, missing: [])
+                }
+            }
         case .claim(let chunks, let token):
             answer(token, to: "look for chunks") { [store] () throws(StorageError) in
                 let have = try store.claim(chunks.map(\.id))

@@ -18,12 +18,15 @@ struct MountReply {
     var usage: Result<VolumeUsage, FileFailure>?
     /// The size of the mount's disk cache, if it has one.
     var cacheBytes: UInt64?
+    /// With a status: how many chunks that cache could not keep since the mount began.
+    var uncachedChunks: UInt64 = 0
 
     var bytes: [UInt8] {
         var writer = JSONWriter()
         writer.object { writer in
             writer.field("volume", volume)
             if let cacheBytes { writer.field("cache_bytes", cacheBytes) }
+            writer.field("uncached_chunks", uncachedChunks)
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
             case .failure(let failure):
@@ -50,7 +53,7 @@ extension MountReply {
         let json = try JSON.document(bytes, of: "reply", values: 2_000_000)
         guard let report = json["volume"] else { throw JSON.invalid("volume", "is missing") }
         volume = try FilesystemReport(json: report)
-        cacheBytes = json["cache_bytes"]?.uint64
+        (cacheBytes, uncachedChunks) = (json["cache_bytes"]?.uint64, json["uncached_chunks"]?.uint64 ?? 0)
         if let outcome = json["outcome"] {
             result = .success(try FileOutcome(json: outcome).value)
         } else {
@@ -96,7 +99,9 @@ struct MountRequestHandler: Sendable {
                 }
             }
         } catch { result = .failure(error) }
-        return MountReply(volume: current, result: result, usage: usage, cacheBytes: files.hasDiskCache ? settings.cache.limit : nil).bytes
+        var reply = MountReply(volume: current, result: result, usage: usage, cacheBytes: files.hasDiskCache ? settings.cache.limit : nil)
+        if usage != nil { reply.uncachedChunks = await files.countUncachedChunks() }
+        return reply.bytes
     }
 
     /// Commits, and tags the last version that this mount has published or loaded.

@@ -30,6 +30,10 @@ package enum MountWarming {
             try readWhole(next, into: &buffer, progress)
             report.files += 1
         }
+        if let after = try point.request(.sessionStatus, for: operation), after.uncachedChunks > reply.uncachedChunks {
+            progress.end()
+            Terminal.error("warning: the mount could not cache some of this, because its cache's disk is full or slow; warm it again")
+        }
         (report.version, report.bytes, report.cacheBytes) = (status.version.rawValue, progress.done, capacity)
         return report
     }
