@@ -30,10 +30,10 @@ import Testing
         return id
     }
 
-    private func move(_ id: FilesystemID, to region: String) throws {
+    private func move(_ id: FilesystemID, to region: String, adding others: [String] = []) throws {
         let record = try #require(cluster.catalog.filesystems[id])
         var policy = record.policy
-        policy.scope = scope([region])
+        policy.scope = scope([region] + others)
         let planner = ReplicaPlanner(
             group: record.group, purpose: .volume, policy: policy, table: cluster.catalog.regionTable, keeping: record.plan)
         let action = CatalogAction.setRegions(
@@ -265,6 +265,26 @@ import Testing
         try cluster.put(files[2], as: "g", session, on: 5)
         _ = try cluster.perform(.commit(CommitOptions(wait: .all)), session, on: 5)
         #expect((8...10).contains { cluster.hosts[$0].chunks[SHA256.hash(files[2])] != nil })
+    }
+
+    /// `ap` is new, and `eu` was on demand.
+    @Test(arguments: ["ap", "eu"]) func aCommitIsNotCompleteInARegionThatLacksEarlierContent(added: String) throws {
+        let id = try start(scope(["us"], ["eu"]))
+        try #require(cluster.run(for: .seconds(600)) { stored(on: 5...7) == 0 })
+        cluster.isStarved = { $0 >= 5 }
+        try move(id, to: "us", adding: [added])
+        cluster.run(for: .seconds(20))
+        let node = try #require(cluster.leader(of: id))
+        let session = try cluster.open(id, on: node)
+        try cluster.put([1], as: "inline", session, on: node)
+        #expect(try cluster.commit(session, on: node).completeRegions == [RegionID("us")])
+        try cluster.put([2], as: "waited", session, on: node)
+        #expect(throws: FileFailure.self) { try cluster.perform(.commit(CommitOptions(wait: .all)), session, on: node) }
+
+        cluster.isStarved = { _ in false }
+        cluster.run(for: .seconds(300))
+        _ = try cluster.perform(.commit(CommitOptions(wait: .all)), session, on: node)
+        #expect(copies(on: 5...10) == [2])
     }
 
     /// One of the two copies of some chunks has gone with the node.

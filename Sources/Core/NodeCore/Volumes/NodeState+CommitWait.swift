@@ -147,7 +147,28 @@ extension NodeState {
 
     /// Regions that hold this version and its content, as they told last; this one as it is.
     func regionsWhole(_ version: VersionID, _ group: GroupID) -> [RegionID] {
-        lag(of: group).filter { $0.version >= version }.map(\.region).filter(scope(of: group).stores)
+        let filling = fillingRegions(of: group)
+        return lag(of: group).filter { $0.version >= version }.map(\.region).filter { scope(of: group).stores($0) && !filling.contains($0) }
+    }
+
+    /// The regions that may still be receiving the content of earlier versions. The catalog does not say which ones a change adds.
+    func fillingRegions(of group: GroupID) -> [RegionID] {
+        guard let record = catalog.filesystem(of: group), !record.isSettled, let own = progress(of: group) else { return [] }
+        return record.storingRegions.filter { region in
+            let replicas = record.plan.replicas.filter { $0.region == region }
+            let hasEarlier = replicas.contains { heardProgress(of: $0.node, group).complete.rawValue + 1 >= own.applied.rawValue }
+            return !hasEarlier || record.policy.scope.isChanging && region != record.plan.home
+        }
+    }
+
+    /// A commit's own chunks do not make its version complete in a region that has just been added.
+    mutating func awaitFills(_ wait: CommitWait, _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt) {
+        guard let record = catalogRecord(session.filesystem), let (_, isReached) = goal(wait, record) else { return }
+        let filling = fillingRegions(of: session.group)
+        guard !filling.isEmpty, !isReached(record.storingRegions.filter { !filling.contains($0) }) else { return }
+        var round = 0
+        while progress.hasEnded(Step(.wait, round, in: .group)) { round += 1 }
+        try backOff(Step(.wait, round, in: .group), for: .milliseconds(250), &progress)
     }
 }
 

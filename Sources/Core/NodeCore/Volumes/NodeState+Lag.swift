@@ -292,7 +292,7 @@ extension NodeState {
         }
     }
 
-    private func heardProgress(of node: NodeID, _ group: GroupID) -> VolumeProgress {
+    func heardProgress(of node: NodeID, _ group: GroupID) -> VolumeProgress {
         if node == settings.id, let own = progress(of: group) { return own }
         return groups[group]?.lag.reports[node]
             ?? VolumeProgress(group: group, applied: VersionID(0), complete: VersionID(0), missingBytes: 0)

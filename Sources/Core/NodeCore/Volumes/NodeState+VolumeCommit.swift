@@ -75,6 +75,7 @@ extension NodeState {
             progress.commit.noteTakenOver(conflicts: volume.overtaken)
         }
         try waitForRegions(options.wait, session, placed, index, &progress)
+        try awaitFills(options.wait, session, &progress)
         let conflicts = (progress.commit.earlierConflicts ?? []) + outcome.conflicts
         let complete = completeRegions(session, placed, index, progress)
         return .receipt(
@@ -162,6 +163,7 @@ extension NodeState {
             progress.commit.notePublished(earlier.commit.version)
             countMajority(session.group, &progress)
             try waitForRegions(options.wait, session, earlier.placed, earlier.index, &progress)
+            try awaitFills(options.wait, session, &progress)
             return CommitReceipt(
                 version: earlier.commit.version, digest: earlier.commit.digest,
                 conflicts: earlier.commit.conflicts.map(ConflictSummary.init),
@@ -213,8 +215,9 @@ extension NodeState {
     func completeRegions(_ session: SessionContext, _ placed: [UInt64], _ index: UInt64, _ progress: RequestProgress) -> [RegionID] {
         guard let record = catalogRecord(session.filesystem) else { return [settings.region] }
         let matched = raft.status(session.group)?.peers ?? []
+        let filling = fillingRegions(of: session.group)
         var out: [RegionID] = []
-        for region in record.storingRegions {
+        for region in record.storingRegions where !filling.contains(region) {
             let hasMetadata =
                 region == settings.region || groups[session.group]?.leader.flatMap { self.region(of: $0) } == region
                 || progress.commit.confirmation(by: region).map(progress.hasSucceeded) == true
