@@ -9,6 +9,7 @@ import pytest
 import atoll
 from clusters import wait_for
 from regional import Regions
+from runbooks import FILES, lose
 
 REGIONS = ["berlin", "paris", "ohio"]
 
@@ -164,6 +165,17 @@ def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):
         world.cli("volume", "regions", "v", "--home", "paris", "--wait")
         world.cli("volume", "clone", "v", "later")
         assert world.json("volume", "regions", "later")["on_demand"] == ["ohio"]
+
+
+def test_a_region_that_is_down_gets_its_vote_in_a_new_volume(tmp_path):
+    with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio"]) as world:
+        lose(world, ohio := world.nodes[3])
+        assert ohio.id in world.json("volume", "create", "v")["voters"]
+        world.cli("volume", "put", "v", "-", "/f", input=FILES["/large"])
+        world.cli("volume", "clone", "v", "copy")
+        assert world.cli("volume", "clone", "v", "everywhere", "--durability", "all", "--timeout", 5, check=False).returncode == 1
+        world.restart(ohio)
+        wait_for(lambda: world.cli("volume", "get", "copy", "/f", "-", node=ohio, check=False).stdout == FILES["/large"])
 
 
 def test_a_volume_without_a_replicated_region_names_the_remedy(tmp_path):

@@ -24,7 +24,16 @@ package enum PlanFilesystem {
                 hint: "the cluster has \(table.regions.prefix(16).map(\.name).joined(separator: ", "))")
         }
         do throws(PlanError) {
-            return try ReplicaPlanner(group: group, purpose: GroupPurpose(kind), policy: policy, table: table).plan(home: home)
+            let live = try ReplicaPlanner(group: group, purpose: GroupPurpose(kind), policy: policy, table: table).plan(home: home)
+            guard kind == .volume, policy.scope.stored.isEmpty else { return live }
+            // Without a vote for a region that is down, one of the others could hold the majority, and commit alone.
+            var whole = table
+            for region in table.regions where policy.scope.stores(region) && !live.regions.contains(region) {
+                for node in table.nodes(in: region) { whole.setAlive(node.id, true) }
+            }
+            let spread = try ReplicaPlanner(group: group, purpose: .volume, policy: policy, table: whole).plan(home: home)
+            let hasMajority = 2 * spread.voters.count { table.isAlive($0.node) } > spread.voters.count
+            return hasMajority && spread.voterRegions.count > live.voterRegions.count ? spread : live
         } catch {
             throw FileFailure(
                 .unavailable, operation: "\(kind.word) create", object: "'\(CatalogName.shown(name))'", cause: error.description)

@@ -89,6 +89,9 @@ extension NodeState {
             throw .failure(cloneFailure(order, .notFound, "it or \(order.target) has been deleted"))
         }
         if progress.clone == nil {
+            if target.policy.durability == .all, let away = unplannedNodes(of: target).first {
+                throw .failure(cloneFailure(order, .unavailable, "durability all requires every region, and \(away.region) is down"))
+            }
             let index = try readIndex(source.group, Step(.readIndex), &progress, into: &effects)
             try waitApplied(source.group, index, Step(.applied), &progress)
             progress.clone = try cloneWork(order, call, source, target, &progress)
