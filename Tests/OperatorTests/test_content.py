@@ -75,6 +75,7 @@ def test_unreachable_content_is_named_everywhere(world, tmp_path):
         assert "'payroll'" in removal.stderr
         assert "may be deleted" not in removal.stdout
     assert check(world, "payroll")[1][0]["content"]["state"] == "lost"
+    assert "has lost content" in world.cli("volume", "regions", "payroll", "--on-demand", "none").stderr
 
     # The leader settles despite the loss. An upload must then still send the files whose digests are unchanged.
     time.sleep(10)

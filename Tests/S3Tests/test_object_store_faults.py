@@ -217,11 +217,13 @@ def test_replacement_node_serves_from_the_bucket(deploy, minio, proxy, request, 
 
 
 def test_content_that_awaits_adoption_is_not_lost(deploy, minio, proxy):
-    deployment = deploy(4)
-    *peers, lost, new = deployment.nodes
+    """The region's newest node has no bucket."""
+    deployment = deploy(5)
+    *peers, lost, new, newest = deployment.nodes
     attach(new, minio, attach(lost, minio), endpoint=proxy.endpoint)
-    new.config["node"]["region"] = lost.region
-    founders = new.config.pop("bootstrap")[:3]
+    for node in (new, newest):
+        node.config["node"]["region"] = lost.region
+        founders = node.config.pop("bootstrap")[:3]
     for node in (*peers, lost):
         node.config["bootstrap"] = founders
         node.start()
@@ -236,6 +238,7 @@ def test_content_that_awaits_adoption_is_not_lost(deploy, minio, proxy):
             path.unlink()
         peer.start()
     restart(new)
+    restart(newest)
 
     def state():
         return (deployment.json("check", "content", check=False)["filesystems"][0]["content"] or {}).get("state")

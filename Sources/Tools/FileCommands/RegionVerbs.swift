@@ -17,6 +17,7 @@ extension FilesystemVerb {
             return try await FailureNames(found, operation).run {
                 var report = try await client.regions(of: found.id)
                 let earlier = report.regions.map(\.name)
+                if replicateTo != nil || onDemand != nil { await warnOfLostContent(in: found, client) }
                 if replicateTo != nil || onDemand != nil || home != nil {
                     report = try await client.setRegions(
                         of: found.id, replicateTo: replicateTo, onDemand: onDemand, home: home, force: force)
@@ -53,6 +54,15 @@ extension FilesystemVerb {
         }
         table.show()
         if report.isChanging { Terminal.error("Content is still moving; `atoll volume regions \(name) --wait` waits for it.") }
+    }
+
+    private func warnOfLostContent(in volume: FilesystemReport, _ client: APIClient) async {
+        guard (try? await client.nodes())?.contains(where: { $0.state == "removed" }) == true,
+            (try? await client.content(of: volume.id, since: .now - .seconds(3_600), until: .now + .seconds(3)))?.state == .lost
+        else { return }
+        Terminal.error(
+            "warning: the volume has lost content. If a removed node's bucket holds it, keep that region replicated, "
+                + "and give a node there that bucket.")
     }
 
     package func warm(_ name: String, _ text: String, version: VersionReference?, json: Bool) async throws {

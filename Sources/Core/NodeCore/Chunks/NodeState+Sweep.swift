@@ -44,7 +44,7 @@ extension NodeState {
             upkeep.noteMissing()
             hastenUpkeep()
             announceCorruption(into: &effects)
-        case .adopted(let node): packsAdopted(of: node)
+        case .adopted(let node): packsAdopted(of: node, into: &effects)
         case .storeFailed(let reason): effects.append(.publish(.fault(reason)))
         case .survey(let group): requestSurvey(of: group, into: &effects)
         case .collect(let request):

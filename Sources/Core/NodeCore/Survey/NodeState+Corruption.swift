@@ -20,12 +20,16 @@ extension NodeState {
         publish(facts, into: &effects)
     }
 
-    /// Facts replace those that still wait to be sent, so each update carries the label.
+    /// Facts replace those that still wait to be sent, so each update carries the labels.
     mutating func publish(_ facts: MemberFacts, into effects: inout [Effect]) {
         var facts = facts
-        if let time = rebalancer.surveys.corruptionFoundAt, var record = swim.member(settings.id) {
+        var labels = rebalancer.surveys.adopted.contains(settings.id) ? [MemberLabel(Self.bucketLabel, "1")] : []
+        if let time = rebalancer.surveys.corruptionFoundAt {
+            labels.append(MemberLabel(Self.corruptionLabel, String(time.nanoseconds.magnitude)))
+        }
+        if !labels.isEmpty, var record = swim.member(settings.id) {
             record.facts = facts
-            record.facts.labels = [MemberLabel(Self.corruptionLabel, String(time.nanoseconds.magnitude))]
+            record.facts.labels = labels
             if record.problem == nil { facts = record.facts }
         }
         driveSWIM(.updateFacts(facts), into: &effects)
