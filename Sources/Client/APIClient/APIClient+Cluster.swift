@@ -33,10 +33,10 @@ extension APIClient {
         return try CatalogNodeReport(json: try await json(call))
     }
 
-    /// The node's check for last copies reuses the content surveys that began within `surveyAge`.
-    package func removeNode(_ node: String, force: Bool, surveyAge: Duration = .zero) async throws(FileFailure) -> CatalogNodeReport {
-        let query = "force=\(force)&max_age_ms=\(surveyAge.inNanoseconds / 1_000_000)"
-        let call = Call(.DELETE, "/v1/nodes/\(PercentCoding.encode(node))?\(query)", object: node)
+    /// Without `force`, the node first surveys all content.
+    package func removeNode(_ node: String, force: Bool) async throws(FileFailure) -> CatalogNodeReport {
+        var call = Call(.DELETE, "/v1/nodes/\(PercentCoding.encode(node))?force=\(force)", object: node)
+        if !force { call.timeout = .milliseconds(APILimits.timeoutMillisecondsMaximum) }
         return try CatalogNodeReport(json: try await json(call))
     }
 

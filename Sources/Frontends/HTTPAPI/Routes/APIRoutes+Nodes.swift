@@ -31,10 +31,8 @@ extension APIRoutes {
                 about:
                     "Permanently removes a drained node; its id is never reused. `force` also removes a lost node; data stored only there is lost.",
                 access: .admin,
-                query: [
-                    .init(name: "force", type: "boolean", about: "remove even if not drained, or if it has last copies"),
-                    .init(name: "max_age_ms", type: "integer", about: "reuse the content surveys that began within so long"),
-                ], givesSchema: "Node"
+                query: [.init(name: "force", type: "boolean", about: "remove even if not drained, or if it has last copies")],
+                givesSchema: "Node"
             ) { request in
                 let force = try request.flag("force")
                 if !force { try await requireOtherCopies(than: try await node(of: request), request) }

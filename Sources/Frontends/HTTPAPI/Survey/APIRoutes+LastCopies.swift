@@ -11,28 +11,26 @@ extension APIRoutes {
     /// Fails unless surveys show that a drained node has no last copy: other nodes may have failed since the drain.
     func requireOtherCopies(than id: NodeID, _ request: APIRequest) async throws {
         let deadline = ContinuousClock.now + request.within * 3 / 4
-        let since = ContinuousClock.now - .milliseconds(min(try request.number("max_age_ms") ?? 0, 86_400_000))
         let catalog = await service.freshCatalog()
         // The catalog refuses any other node, unless its drain ends meanwhile and has thus just verified the copies.
         guard let node = catalog.nodes[id], catalog.isDrained(id), catalog.featureLevel >= .contentSurveys else { return }
         try await withThrowingTaskGroup(of: Void.self) { surveys in
             for (index, record) in catalog.filesystems.values.filter(\.isActive).enumerated() {
                 if index >= Self.surveyWidth { try await surveys.next() }
-                surveys.addTask { try await requireOtherCopies(of: record, than: node, since: since, until: deadline, request) }
+                surveys.addTask { try await requireOtherCopies(of: record, than: node, until: deadline, request) }
             }
             for try await _ in surveys {}
         }
     }
 
     private func requireOtherCopies(
-        of record: FilesystemRecord, than node: NodeRecord, since: ContinuousClock.Instant, until deadline: ContinuousClock.Instant,
-        _ request: APIRequest
+        of record: FilesystemRecord, than node: NodeRecord, until deadline: ContinuousClock.Instant, _ request: APIRequest
     ) async throws {
         let health: ContentHealth
         do {
-            let age = String((ContinuousClock.now - since).inNanoseconds / 1_000_000)
+            // An earlier survey may have counted a node whose failure gossip has yet to notice.
             let body = try await forwarder.call(
-                contentRoute, on: record.id, json: "", query: [("max_age_ms", age[...])], for: request,
+                contentRoute, on: record.id, json: "", query: [("max_age_ms", "0")], for: request,
                 within: max(deadline - .now, .milliseconds(100)), service: service)
             health = try ContentHealth(json: JSONParser.parse(body))
         } catch let failure as FileFailure {
