@@ -128,8 +128,8 @@ def test_last_backup_of_a_missing_file_system_is_kept(files, store):
     assert store.verified() == [4]
 
 
-@pytest.mark.parametrize("part", ["manifest", "page", "chunk"])
-@pytest.mark.long(store="minio", part=["manifest", "page"])
+@pytest.mark.parametrize("part", ["manifest", "page", "chunk", "truncated"])
+@pytest.mark.long(store="minio", part=["manifest", "page", "truncated"])
 @pytest.mark.long(store="directory", part="chunk")
 def test_damaged_remaining_backup_prevents_all_deletion(files, store, part):
     store.fill(files, 1)
@@ -141,7 +141,7 @@ def test_damaged_remaining_backup_prevents_all_deletion(files, store, part):
     if part == "chunk":
         store.delete(chunk)
     else:
-        store.write(page if part == "page" else "backups/2", b"rot")
+        store.write({"manifest": "backups/2", "page": page, "truncated": chunk}[part], b"rot")
     before = store.listing()
     for options in (["--forget", 1], ["--keep", 2]):
         result = store.cli(*options, "--yes", check=False)

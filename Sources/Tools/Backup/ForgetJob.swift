@@ -58,11 +58,11 @@ package struct ForgetJob: Sendable {
         CommandFailure(operation, directory, "no backup would remain", hint: "to delete everything, remove the directory")
     }
 
-    /// Returns the bytes that it has freed. Deletes nothing unless every remaining backup has readable metadata and all its objects.
+    /// Returns the bytes that it has freed. Deletes nothing unless every remaining backup has readable metadata and all its objects, at their sizes.
     private func delete(_ forgotten: [UInt64], from store: any BackupStore, _ notice: DeletionNotice?) async throws -> UInt64 {
         // The manifests are listed first, so the contents include the objects of each.
         let (ids, contents) = (try await store.backups(), try await store.contents())
-        var needed = NeededKeys(store: store, present: Set(contents.map(\.key)))
+        var needed = NeededKeys(store: store, sizes: Dictionary(contents.map { ($0.key, $0.size) }) { first, _ in first })
         for id in ids where !forgotten.contains(id) {
             try await reading(id, store) { try await needed.add($0) }
         }
@@ -111,12 +111,12 @@ package struct ForgetJob: Sendable {
 /// The keys that some backups refer to.
 private struct NeededKeys {
     let store: any BackupStore
-    let present: Set<StoreKey>
+    let sizes: [StoreKey: UInt64]
     private(set) var keys: Set<StoreKey> = []
     /// Kept apart from `keys`: a file's content may equal a page, as in a backup of a backup, and the page must still be read.
     private var visited: Set<Digest> = []
 
-    init(store: any BackupStore, present: Set<StoreKey>) { (self.store, self.present) = (store, present) }
+    init(store: any BackupStore, sizes: [StoreKey: UInt64]) { (self.store, self.sizes) = (store, sizes) }
 
     mutating func add(_ manifest: Manifest) async throws {
         for saved in manifest.filesystems {
@@ -126,8 +126,10 @@ private struct NeededKeys {
                 for entry in try await store.list(page, of: Entry.self) {
                     keys.formUnion(entry.extentPages.map(StoreKey.object))
                     try await entry.forEachExtentPage(in: store) { extents in
-                        for key in extents.map({ StoreKey.object($0.chunk.id) }) {
-                            guard present.contains(key) else { throw Damage(cause: "\(key.path) is missing") }
+                        for chunk in extents.map(\.chunk) {
+                            let key = StoreKey.object(chunk.id)
+                            guard let size = sizes[key] else { throw Damage(cause: "\(key.path) is missing") }
+                            guard size == chunk.length else { throw Damage(cause: "\(key.path) has \(size) bytes, not \(chunk.length)") }
                             keys.insert(key)
                         }
                     }
