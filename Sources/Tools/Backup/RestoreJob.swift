@@ -90,7 +90,7 @@ package struct RestoreJob: Sendable {
         }
         return try chosen.map { saved in
             var saved = saved
-            if saved.kind == .volume { overrideRegions(of: &saved) }
+            if saved.kind == .volume { try overrideRegions(of: &saved) }
             let regions = saved.settings.hasRegions ? " \(saved.settings.replicateTo) \(saved.settings.onDemand)" : ""
             let name = newName.map { QualifiedName($0, in: saved.name.environment) } ?? saved.name
             guard CatalogName.isValid(name.name) else {
@@ -106,7 +106,7 @@ package struct RestoreJob: Sendable {
     }
 
     /// The options give a volume further regions, or replicate it to an on-demand one, only if the command names it.
-    private func overrideRegions(of saved: inout SavedFilesystem) {
+    private func overrideRegions(of saved: inout SavedFilesystem) throws {
         guard replicateTo != nil || onDemand != nil else { return }
         func scope(_ stored: [String], _ cached: [String]) -> RegionScope {
             RegionScope(stored: stored.map { RegionID($0) }, onDemand: cached.map { RegionID($0) })
@@ -122,6 +122,10 @@ package struct RestoreJob: Sendable {
         }
         if !isNamed, let region = earlier.onDemand.first(where: wanted.stores) {
             return Terminal.error("warning: '\(saved.name)' keeps its regions; name it to replicate it to \(region), which is on demand")
+        }
+        if let both = stored.first(where: cached.contains) {
+            throw CommandFailure(
+                operation, "'\(saved.name)'", "\(both) cannot be both replicated and on demand", hint: "nothing was restored")
         }
         (saved.settings.replicateTo, saved.settings.onDemand) = (stored, cached)
     }
