@@ -32,7 +32,7 @@ import Workloads
         "steady-3", "steady-5", "steady-12", "roaming-writer", "log-rot", "home-region-lost", "bit-rot", "clock-jumps", "full-disks",
         "rolling-upgrade", "poisoned-upgrade", "wire-mismatch", "power-failures", "core-goes-on", "join-and-leave", "replica-moves",
         "rolling-partitions", "slow-disk", "slow-node", "flapping-link", "home-region-cut-off", "shared-names", "collection", "vouching",
-        "surplus-copies", "slow-survivors", "gossip-15", "gossip-lan-15", "gossip-starved-15", "gossip-100",
+        "surplus-copies", "leaderless-listing", "slow-survivors", "gossip-15", "gossip-lan-15", "gossip-starved-15", "gossip-100",
     ])
     func theyHold(name: String) throws {
         let text = try String(contentsOf: Self.folder.appendingPathComponent("\(name).yaml"), encoding: .utf8)

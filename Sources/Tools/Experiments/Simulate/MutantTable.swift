@@ -4,7 +4,10 @@ import Simulation
 /// For each fault built in on purpose, how many seeds it takes until a checker sees it, and whether it is the one that must.
 struct MutantTable {
     /// Those that random worlds do not reach, and the scenarios that do.
-    private static let places = ["vouch-ignored": "vouching", "lease-without-drift": "lease-drift", "copies-not-read": "surplus-copies"]
+    private static let places = [
+        "vouch-ignored": "vouching", "lease-without-drift": "lease-drift", "copies-not-read": "surplus-copies",
+        "failed-listing-ignored": "leaderless-listing",
+    ]
 
     let source: ScenarioSource
     let job: SimulationJob
