@@ -4,6 +4,7 @@ import itertools
 import os
 
 import httpx
+
 from clusters import PLAIN_HTTP, running_cluster, wait_for
 from regional import Regions
 from runbooks import lose, refusal

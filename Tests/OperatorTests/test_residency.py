@@ -154,7 +154,8 @@ def test_a_restore_widens_no_volume_that_it_does_not_name(world, tmp_path):
     assert catalog(world)["lazy"]["on_demand"] == [OUTSIDE]
     assert [catalog(world)[name]["replicate_to"] for name in (volume.name, "free")] == [INSIDE, ["berlin", OUTSIDE]]
     volume.assert_resident()
-    assert_refused(world.cli("restore", store, volume.name, "--as", "x", "--on-demand", "berlin,paris", check=False), "nothing was restored")
+    conflicting = world.cli("restore", store, volume.name, "--as", "x", "--on-demand", "berlin,paris", check=False)
+    assert_refused(conflicting, "nothing was restored")
     world.cli("restore", store, volume.name, "--as", "cached", "--on-demand", "paris")
     assert [catalog(world)["cached"][role] for role in ("replicate_to", "on_demand")] == [["berlin"], ["paris"]]
 

@@ -147,24 +147,28 @@ extension NodeState {
 
     /// Regions that hold this version and its content, as they told last; this one as it is.
     func regionsWhole(_ version: VersionID, _ group: GroupID) -> [RegionID] {
-        let filling = fillingRegions(of: group)
+        let filling = fillingRegions(of: group, before: version)
         return lag(of: group).filter { $0.version >= version }.map(\.region).filter { scope(of: group).stores($0) && !filling.contains($0) }
     }
 
-    /// The regions that may still be receiving the content of earlier versions. The catalog does not say which ones a change adds.
-    func fillingRegions(of group: GroupID) -> [RegionID] {
-        guard let record = catalog.filesystem(of: group), !record.isSettled, let own = progress(of: group) else { return [] }
+    /// The regions that may still be receiving the content of versions before `version`. The replicas of a first plan have missed none.
+    /// The catalog does not say which regions a change adds, so all but the home count.
+    func fillingRegions(of group: GroupID, before version: VersionID) -> [RegionID] {
+        guard let record = catalog.filesystem(of: group), !record.isSettled, record.planRevision > 1 || record.policy.scope.isChanging
+        else { return [] }
         return record.storingRegions.filter { region in
             let replicas = record.plan.replicas.filter { $0.region == region }
-            let hasEarlier = replicas.contains { heardProgress(of: $0.node, group).complete.rawValue + 1 >= own.applied.rawValue }
+            let hasEarlier = replicas.contains { heardProgress(of: $0.node, group).complete.rawValue + 1 >= version.rawValue }
             return !hasEarlier || record.policy.scope.isChanging && region != record.plan.home
         }
     }
 
     /// A commit's own chunks do not make its version complete in a region that has just been added.
-    mutating func awaitFills(_ wait: CommitWait, _ session: SessionContext, _ progress: inout RequestProgress) throws(Interrupt) {
+    mutating func awaitFills(_ wait: CommitWait, before version: VersionID, _ session: SessionContext, _ progress: inout RequestProgress)
+        throws(Interrupt)
+    {
         guard let record = catalogRecord(session.filesystem), let (_, isReached) = goal(wait, record) else { return }
-        let filling = fillingRegions(of: session.group)
+        let filling = fillingRegions(of: session.group, before: version)
         guard !filling.isEmpty, !isReached(record.storingRegions.filter { !filling.contains($0) }) else { return }
         var round = 0
         while progress.hasEnded(Step(.wait, round, in: .group)) { round += 1 }

@@ -75,9 +75,9 @@ extension NodeState {
             progress.commit.noteTakenOver(conflicts: volume.overtaken)
         }
         try waitForRegions(options.wait, session, placed, index, &progress)
-        try awaitFills(options.wait, session, &progress)
+        try awaitFills(options.wait, before: outcome.version, session, &progress)
         let conflicts = (progress.commit.earlierConflicts ?? []) + outcome.conflicts
-        let complete = completeRegions(session, placed, index, progress)
+        let complete = completeRegions(outcome.version, session, placed, index, progress)
         return .receipt(
             CommitReceipt(
                 version: outcome.version, digest: outcome.digest,
@@ -163,11 +163,11 @@ extension NodeState {
             progress.commit.notePublished(earlier.commit.version)
             countMajority(session.group, &progress)
             try waitForRegions(options.wait, session, earlier.placed, earlier.index, &progress)
-            try awaitFills(options.wait, session, &progress)
+            try awaitFills(options.wait, before: earlier.commit.version, session, &progress)
             return CommitReceipt(
                 version: earlier.commit.version, digest: earlier.commit.digest,
                 conflicts: earlier.commit.conflicts.map(ConflictSummary.init),
-                completeRegions: completeRegions(session, earlier.placed, earlier.index, progress),
+                completeRegions: completeRegions(earlier.commit.version, session, earlier.placed, earlier.index, progress),
                 changes: max(1, earlier.commit.filesChanged))
         }
         let files = try latest(session, operation)
@@ -212,10 +212,12 @@ extension NodeState {
     }
 
     /// Regions that are known to hold the commit and its chunks now.
-    func completeRegions(_ session: SessionContext, _ placed: [UInt64], _ index: UInt64, _ progress: RequestProgress) -> [RegionID] {
+    func completeRegions(_ version: VersionID, _ session: SessionContext, _ placed: [UInt64], _ index: UInt64, _ progress: RequestProgress)
+        -> [RegionID]
+    {
         guard let record = catalogRecord(session.filesystem) else { return [settings.region] }
         let matched = raft.status(session.group)?.peers ?? []
-        let filling = fillingRegions(of: session.group)
+        let filling = fillingRegions(of: session.group, before: version)
         var out: [RegionID] = []
         for region in record.storingRegions where !filling.contains(region) {
             let hasMetadata =
@@ -259,7 +261,7 @@ extension NodeState {
         return .receipt(
             CommitReceipt(
                 version: outcome.version, digest: outcome.digest, conflicts: [],
-                completeRegions: completeRegions(session, [], applied.index, progress), changes: outcome.filesChanged))
+                completeRegions: completeRegions(outcome.version, session, [], applied.index, progress), changes: outcome.filesChanged))
     }
 
     /// Proposes one change of a file system's tree; its result as applied, and where.
