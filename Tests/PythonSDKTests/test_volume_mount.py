@@ -86,6 +86,26 @@ def test_a_pod_needs_only_the_mount_point(volume, mount, point, tmp_path):
     assert (read(volume.at("prod"), "weights"), volume.history()[1].message) == (b"final", "é")
 
 
+BY_ID = """
+import errno, sys, atoll
+from atoll import _mount_requests as requests
+table, exchange = requests.table(), requests._exchange
+requests.table = lambda: [requests.Entry("/dead", "other", "0:0", False), *table]
+def dead_or_real(directory, request):
+    if directory == "/dead":
+        raise OSError(errno.ENOTCONN, "not connected")
+    return exchange(directory, request)
+requests._exchange = dead_or_real
+print(atoll.Volume.from_id(sys.argv[1]).commit().changes)
+"""
+
+
+def test_a_dead_mount_of_another_volume_does_not_hide_this_one(volume, mount, point, tmp_path):
+    mount(point)
+    (point / "a").write_bytes(b"1")
+    assert in_pod(tmp_path, BY_ID, volume.object_id) == ["1"]
+
+
 BOUND = """
 import os, sys, atoll
 def attempt(handle):

@@ -46,9 +46,17 @@ def _external(binding: Binding, options: _mounts.MountOptions, subject: str) -> 
     entries = [entry for entry in _mount_requests.table() or [] if not labels or entry.label in labels]
     for is_read_only in (True,) if options.read_only else (False, True):
         by_device: dict[str, str] = {}
+        failure: VolumeMountError | None = None
         for entry in entries:
             if entry.is_read_only == is_read_only and entry.device not in by_device:
-                volume = _mount_requests.identify(entry.path, subject)
+                try:
+                    volume = _mount_requests.identify(entry.path, subject)
+                except VolumeMountError as error:
+                    # Without a name, every mount is asked. A broken one of another volume must not hide the right one.
+                    if labels:
+                        raise
+                    failure = error
+                    continue
                 if volume["id"] == id if id else volume["environment"] == environment:
                     by_device[entry.device] = entry.path
         paths = list(by_device.values())
@@ -56,4 +64,6 @@ def _external(binding: Binding, options: _mounts.MountOptions, subject: str) -> 
             raise VolumeMountError(f"cannot {subject}: it is mounted on {' and '.join(paths)}; choose one with VolumeMount(path)")
         if paths:
             return paths[0]
+        if failure:
+            raise failure
     return None
