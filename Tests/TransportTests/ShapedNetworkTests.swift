@@ -108,31 +108,41 @@ import Testing
         await stop(pair.a, pair.b)
     }
 
-    /// What is copied fills the link for seconds; what a reader waits for does not stand behind it.
-    @Test func readersDoNotWaitForCopies() async throws {
+    /// No message of 8 MiB crosses this link within the tests' patience, so no outcome depends on a race with one.
+    private func slowPair() async throws -> Pair {
         var rules = LinkRules()
-        rules.set(Self.east, Self.west, roundTrip: .milliseconds(10), capacity: 8 << 20)
-        let pair = try await pair(rules)
-        for index in 0..<6 as Range<UInt8> {
-            let copy = ByteBuffer(repeating: index, count: 4 << 20)
-            #expect(pair.a.network.send(to: NodeID(2), lane: .bulk, header: [index], attachment: copy, traffic: .copy) == .accepted)
+        rules.set(Self.east, Self.west, roundTrip: .milliseconds(10), window: 64 << 10, capacity: 256 << 10)
+        return try await pair(rules) {
+            ($0.dialTimeout, $0.pongTimeoutLeast, $0.pongTimeoutMost) = (.seconds(60), .seconds(60), .seconds(60))
+            ($0.bulkStall, $0.bulkQueueBytes) = (.seconds(60), 256 << 20)
         }
-        pair.a.network.send(to: NodeID(2), lane: .bulk, header: [99], attachment: ByteBuffer(repeating: 1, count: 256 << 10))
-        let seen = await pair.b.events.wait("all of it") { $0.count { $0.lane == .bulk } == 7 }
-        #expect(seen.compactMap(\.header).first == [99])
+    }
+
+    @Test func readersDoNotWaitForCopies() async throws {
+        let pair = try await slowPair()
+        let copy = ByteBuffer(repeating: 1, count: 8 << 20)
+        for _ in 0..<6 {
+            #expect(pair.a.network.send(to: NodeID(2), lane: .bulk, header: [1], attachment: copy, traffic: .copy) == .accepted)
+        }
+        await eventually("copies on all their flows") { [network = pair.a.network] in network.statistics.first?.bulk.messagesOut == 4 }
+        pair.a.network.send(to: NodeID(2), lane: .bulk, header: [99], attachment: ByteBuffer(repeating: 1, count: 16 << 10))
+        let seen = await pair.b.events.wait("the reader's answer") { $0.contains { $0.lane == .bulk } }
+        #expect(seen.compactMap(\.header) == [[99]])
+        pair.apply(LinkRules())
+        await pair.b.events.wait("all of it") { $0.count { $0.lane == .bulk } == 7 }
         await stop(pair.a, pair.b)
     }
 
-    /// With half of the flows, a quarter of the bytes is through before the rest; with one of eight it would be last.
+    /// Each kind gets four of the eight flows. Their sizes differ, so the bytes handed over show which kind a flow took.
     @Test func repairsTakeNoFlowsFromCopies() async throws {
-        var rules = LinkRules()
-        rules.set(Self.east, Self.west, roundTrip: .milliseconds(10), capacity: 8 << 20)
-        let pair = try await pair(rules)
-        let piece = ByteBuffer(repeating: 1, count: 1 << 20)
-        for _ in 0..<24 { pair.a.network.send(to: NodeID(2), lane: .bulk, header: [1], attachment: piece, traffic: .repair) }
-        for _ in 0..<8 { pair.a.network.send(to: NodeID(2), lane: .bulk, header: [2], attachment: piece, traffic: .copy) }
-        let seen = await pair.b.events.wait("all of it") { $0.count { $0.lane == .bulk } == 32 }
-        #expect(seen.compactMap(\.header).last == [1])
+        let pair = try await slowPair()
+        let (repair, copy) = (ByteBuffer(repeating: 1, count: 8 << 20), ByteBuffer(repeating: 1, count: 9 << 20))
+        for _ in 0..<8 { pair.a.network.send(to: NodeID(2), lane: .bulk, header: [1], attachment: repair, traffic: .repair) }
+        for _ in 0..<5 { pair.a.network.send(to: NodeID(2), lane: .bulk, header: [2], attachment: copy, traffic: .copy) }
+        await eventually("work on all flows") { [network = pair.a.network] in network.statistics.first?.bulk.messagesOut == 8 }
+        #expect(pair.a.network.statistics.first?.bulk.bytesOut == 4 * (repair.readableBytes + copy.readableBytes + 2 * 13))
+        pair.apply(LinkRules())
+        await pair.b.events.wait("all of it") { $0.count { $0.lane == .bulk } == 13 }
         await stop(pair.a, pair.b)
     }
 
