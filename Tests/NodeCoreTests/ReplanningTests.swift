@@ -115,6 +115,30 @@ import Testing
         #expect(refusing() == [false, true, false])
     }
 
+    @Test func anExcludedRegionCancelsItsFetches() throws {
+        let (cluster, volume) = try start(["a": 1, "b": 1, "c": 1], stored: ["a"], home: "a")
+        let writer = try cluster.open(volume, on: 0)
+        try cluster.put(ClusterDriver.bytes(9_000, seed: 1), as: "f", writer, on: 0)
+        _ = try cluster.commit(writer, on: 0)
+        try move(volume, to: ["a"], onDemand: ["b"], cluster)
+        try awaitMove(volume, cluster)
+        let session = try cluster.open(volume, on: 1)
+        let opened = try cluster.perform(.open(path: try #require(FilePath("f")), mode: .read), session, on: 1)
+        guard case .opened(let handle, _) = opened.outcome.value else { throw CancellationError() }
+        cluster.slowness = { _ in .seconds(300) }
+        let read = FileOperation.read(handle: handle, offset: 0, length: 9_000)
+        _ = cluster.begin(on: 1) { .operation($0, session, read, payload: nil, deadline: cluster.now + .seconds(600)) }
+        try #require(cluster.run(for: .seconds(1)) { !cluster.hosts[1].slowFetches.isEmpty })
+        try move(volume, to: ["a"], cluster)
+        var wasFetching = false
+        cluster.run(for: .seconds(60)) {
+            if cluster.hosts[1].refused.isEmpty { wasFetching = !cluster.hosts[1].slowFetches.isEmpty }
+            return !cluster.hosts[1].refused.isEmpty
+        }
+        try #require(wasFetching)
+        #expect(cluster.hosts[1].slowFetches.isEmpty)
+    }
+
     @Test func aCommitDoesNotWaitForARegionThatLeaves() throws {
         let (cluster, volume) = try start(["a": 3, "b": 1, "c": 1], stored: ["a", "b"], home: "a")
         let session = try cluster.open(volume, on: 0)

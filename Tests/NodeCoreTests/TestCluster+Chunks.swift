@@ -43,6 +43,7 @@ extension TestCluster {
             came.append(FetchedChunk(chunk.id, sentBytes: UInt32(bytes.count / 2)))
         }
         let time = roundTrip(node, source) + slowness(source)
+        if slowness(source) > .zero { host.slowFetches.insert(token) }
         post(.chunks(.arrived(token, came)), to: node, after: time)
         post(.chunksFetched(token, missing: missing), to: node, after: time)
     }
@@ -50,7 +51,7 @@ extension TestCluster {
     func perform(_ work: ChunkWork, _ node: Int) {
         let host = hosts[node]
         switch work {
-        case .cancelFetch: break
+        case .cancelFetch(let token): host.slowFetches.remove(token)
         case .refusePushes(let group, let isRefused): if isRefused { host.refused.insert(group) } else { host.refused.remove(group) }
         case .vouch(let chunks, let to, let group):
             let target = Int(to.rawValue) - 1

@@ -54,6 +54,8 @@ final class TestCluster {
         /// How it presents itself, and what it said was lost.
         var introduction: NodeIntroduction?
         var refused: Set<GroupID> = []
+        /// Slow fetches, until they are cancelled.
+        var slowFetches: Set<WaitToken> = []
         var contentLost: [(chunks: Int, files: Int)] = []
         init(state: NodeState, id: NodeID) {
             self.state = state

@@ -10,6 +10,8 @@ struct ChunkFetcher {
     private(set) var readaheads = 0
     private var transfers = OrderedTable<WaitToken, ChunkTransferID>()
     private var tokens = OrderedTable<ChunkTransferID, WaitToken>()
+    /// The group for which each request waits.
+    private var waiters = OrderedTable<WaitToken, GroupID>()
     private var timerDeadline: Instant?
     /// The fetches have changed during this event, so the timer may have to move.
     private var hasChanged = false
@@ -18,7 +20,21 @@ struct ChunkFetcher {
         var out: [FetchEffect] = []
         fetches.handle(event, now: now, into: &out)
         hasChanged = true
+        for effect in out {
+            switch effect {
+            case .done(let waiter, _), .failed(let waiter, _): _ = waiters.remove(WaitToken(waiter.rawValue))
+            case .fetch, .cancel: break
+            }
+        }
         return out
+    }
+
+    mutating func noteWaiter(_ token: WaitToken, of group: GroupID) { waiters[token] = group }
+
+    mutating func takeWaiters(of group: GroupID) -> [WaitToken] {
+        let tokens = waiters.keys(where: { $0 == group })
+        for token in tokens { _ = waiters.remove(token) }
+        return tokens
     }
 
     func transfer(_ token: WaitToken) -> ChunkTransferID? { transfers[token] }

@@ -63,7 +63,16 @@ extension NodeState {
             // The request that asks is being run; what ends at once ends after it.
             let request = FetchEvent.request(
                 ChunkWaiterID(token.rawValue), wants, deadline: node.requests.current.deadline, isBackground: isBackground)
+            node.fetcher.noteWaiter(token, of: group)
             node.driveFetches(request) { state, token, value, _ in state.requests.resolveLater(token, value) }
+        }
+    }
+
+    /// The region has been excluded. A slow transfer would otherwise store the volume's bytes after they have been collected.
+    mutating func cancelFetches(of group: GroupID) {
+        for token in fetcher.takeWaiters(of: group) {
+            driveFetches(.cancel(ChunkWaiterID(token.rawValue)))
+            resolve(token, .failed(refusalOfRegion(group, "read")))
         }
     }
 

@@ -33,6 +33,7 @@ extension NodeState {
         if pusher.refused.contains(record.group) != isExcluded {
             pusher.refused[record.group] = isExcluded ? true : nil
             effects.append(.chunks(.refusePushes(record.group, isExcluded)))
+            if isExcluded { cancelFetches(of: record.group) }
         }
         guard !record.policy.scope.stored.isEmpty else { return }
         pusher.restrict(record.group, to: record.policy.scope)
