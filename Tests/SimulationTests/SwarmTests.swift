@@ -64,6 +64,14 @@ import Testing
             9_100_087,
             // A replica leaves the machine that the verifying client has chosen.
             9_103_582,
+            // The answer to a cancelled fetch reaches a region after its exclusion.
+            9_310_141,
+            // A recovered volume's single voter commits just after the next plan is made.
+            9_311_322,
+            // A machine stays paused, and the lease of its lock ends 30 s after its last renewal.
+            9_312_195,
+            // All of a region's replicas are on machines that stay down, beside one that has none.
+            9_312_896,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

@@ -18,13 +18,8 @@ extension World {
     /// before may be kept by that one. A chunk that no disk has is as much a fault as one on too few, with one explanation:
     /// a fault of the world itself took it (`TakenCopy`). Nothing else may: what a crash, a sweep or a store loses is lost.
     mutating func checkDurable(_ tags: [UInt64], _ place: Int, _ what: @autoclosure () -> String) {
-        guard let plan = plan(of: place) else { return }
-        let present = plan.voters.map { Self.index(of: $0.node) }
-        var plans = knownPlans[place] ?? []
-        plans.removeAll { $0.voters == present || $0.seen < now - Self.plansKept }
-        let earlier = plans.map(\.voters)
-        plans.append((present, now))
-        knownPlans[place] = plans
+        guard let present = notePlan(of: place) else { return }
+        let earlier = knownPlans[place]?.dropLast().map(\.voters) ?? []
         for tag in tags {
             for id in chunks(of: tag) {
                 statistics.checks.count(.durability)
@@ -37,6 +32,15 @@ extension World {
                     "\(what()) of \(filesystems[place].name) was acknowledged with a chunk on \(found); it belongs on \(names(present))")
             }
         }
+    }
+
+    /// Records the newest plan, and returns its voters.
+    @discardableResult
+    mutating func notePlan(of place: Int) -> [Int]? {
+        guard let present = plan(of: place)?.voters.map({ Self.index(of: $0.node) }) else { return nil }
+        let earlier = knownPlans[place]?.filter { $0.voters != present && $0.seen >= now - Self.plansKept } ?? []
+        knownPlans[place] = earlier + [(present, now)]
+        return present
     }
 
     /// By the newest plan.

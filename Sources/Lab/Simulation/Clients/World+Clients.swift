@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import NodeCore
 import Primitives
@@ -208,9 +209,21 @@ extension World {
         let region = clients[index].plan.regions[clients[index].regionPlace]
         let up = hosts.indices.filter { hosts[$0].region == region && hosts[$0].isUp && !hosts[$0].isLeftOut }
         if !up.isEmpty { clients[index].node = up[clients[index].chance.below(up.count)] }
+        if let other = forwardingTarget(index, from: up) { clients[index].node = other }
         if up.isEmpty, isFrozen, clients[index].script == nil { return finish(index) }
         if up.isEmpty { noteNobodyUp(index, in: region) }
         schedule(index, after: 300_000_000)
+    }
+
+    /// If all of a region's replicas are on machines that stay down, its nodes forward a verifying client to another region.
+    private func forwardingTarget(_ index: Int, from up: [Int]) -> Int? {
+        let place = clients[index].plan.filesystem
+        guard clients[index].script != nil, let first = up.first, let id = filesystems[place].id, id.kind == .volume,
+            let replicas = plan(of: place)?.replicas.map({ hosts[Self.index(of: $0.node)] })
+        else { return nil }
+        let local = replicas.filter { $0.region == hosts[first].region }
+        guard !local.isEmpty, local.allSatisfy({ !$0.isUp || $0.isLeftOut }) else { return nil }
+        return replicas.first { $0.isUp && !$0.isLeftOut }?.index
     }
 
     mutating func leaveSession(_ index: Int) {

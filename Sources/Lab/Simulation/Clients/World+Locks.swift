@@ -6,6 +6,8 @@ import Primitives
 extension World {
     /// Clients of a file system share so many files to lock.
     static let lockFiles = 2
+    /// The interval at which the manual says that a node renews its locks.
+    private static let lockRenewal: Int64 = 5_000_000_000
 
     mutating func makeLock(_ file: Int, _ index: Int) -> Job {
         func below(_ count: Int) -> Int { clients[index].chance.below(count) }
@@ -84,9 +86,9 @@ extension World {
 
     private mutating func record(_ held: [LockJob.Held], _ index: Int) {
         guard let job = clients[index].job else { return }
-        // Behind a machine that stays broken a lock ends with its lease, and nobody can tell the client.
+        // On a machine that stays broken, a lock ends one lease after its last renewal, and nobody can tell the client.
         let host = hosts[clients[index].node]
-        let end = host.isLeftOut ? min(now, host.leftOutAt + host.state.settings.sessionLease.inNanoseconds) : now
+        let end = host.isLeftOut ? min(now, host.leftOutAt - Self.lockRenewal + host.state.settings.sessionLease.inNanoseconds) : now
         for lock in held {
             histories.hold(
                 clients[index].plan.filesystem, job.file,

@@ -28,6 +28,8 @@ struct Operations {
 extension World {
     mutating func operate() {
         after(250_000_000, .operate)
+        // The operator's steps make plans that last only seconds, and no acknowledgement may fall within those.
+        for place in filesystems.indices { notePlan(of: place) }
         let (recovery, drain) = (recoverLostMachines() ?? leaveEmptyRegions(), continueDrains())
         let waitsFor = recovery ?? drain ?? replicaCatchingUp()
         if waitsFor != operations?.waitsFor { trace.line(now, "the operator waits for \(waitsFor ?? "nothing")") }

@@ -222,6 +222,7 @@ extension World {
         for chunk in chunks {
             if readThroughCache(chunk.id, source) != .missing { given.append(chunk) } else { missing.append(chunk.id) }
         }
+        checkResidency(of: given, on: asker)
         let bytes = given.reduce(100) { $0 + onWire($1.length) + 80 }
         let back = connections[link(source, asker)].epoch
         transmit(
@@ -234,6 +235,8 @@ extension World {
     ) {
         guard hosts[to].isUp, connections[link(from, to)].epoch == epoch else { return }
         if isPush, refuses(chunks, from, to, token) { return }
+        // The live node discards the answer to a fetch that it has cancelled.
+        guard isPush || hosts[to].transfers.contains(where: { $0.token == token }) else { return hosts[to].cacheOrders[token] = nil }
         if isPush { reportPush(chunks, from, to, token) }
         checkResidency(of: chunks, on: to)
         var chunks = chunks
