@@ -119,6 +119,49 @@ import Testing
         try expectSamples(in: store)
     }
 
+    /// Flips a byte of every sample in the objects below the prefix.
+    func corrupt(_ prefix: String) throws {
+        for object in try objects.list(prefix: prefix) where object.key.hasSuffix(".pack") {
+            var bytes = try #require(try objects.get(object.key, range: 0..<object.size)).array
+            for sample in samples { if let place = bytes.firstRange(of: sample.prefix(16)) { bytes[place.lowerBound] ^= 1 } }
+            try objects.put(bytes, to: object.key)
+        }
+    }
+
+    @Test(arguments: [false, true]) func aVerifiedChunkSurvivesTheEvictionOfItsPack(isDeleted: Bool) throws {
+        let store = try migrated(cacheBytes: 1 << 20)
+        let ids = samples.map { SHA256.hash($0) }
+        try corrupt("node-1/")
+        if isDeleted {
+            for object in try objects.list(prefix: "node-1/") where object.key.hasSuffix(".pack") { try objects.delete(object.key) }
+            #expect(throws: StorageError.self) { try store.verify(ids) }
+            #expect(try #require(BucketInventory(store)).takeNewLoss())
+            return try store.close()
+        }
+        #expect(try store.verify(ids) == ids.map { _ in true })
+        try store.uploadAll()
+        try store.close()
+        try expectSamples(in: try open())
+    }
+
+    @Test(arguments: [1, 1 << 20] as [UInt64]) func adoptionKeepsWhatTheStoreHasOnlyCorrupt(cacheBytes: UInt64) throws {
+        try migrated().close()
+        let other = try Scratch()
+        defer { withExtendedLifetime(other) {} }
+        func second(_ cacheBytes: UInt64) throws -> ChunkStore {
+            try ChunkStore(other.path, options: Sample.store(in: objects, prefix: "node-2/", owner: 2, cacheBytes: cacheBytes))
+        }
+        let filled = try second(1 << 20)
+        try filled.put(samples)
+        try filled.uploadAll()
+        try filled.close()
+        try corrupt("node-2/")
+        let store = try second(cacheBytes)
+        try adopt(into: store)
+        try store.close()
+        try expectSamples(in: try second(1))
+    }
+
     @Test func anObjectThatIsBrieflyMissingIsKept() throws {
         let store = try migrated()
         let key = try objects.list(prefix: "")[0].key

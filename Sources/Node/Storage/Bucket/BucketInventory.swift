@@ -75,26 +75,39 @@ package struct BucketInventory: Sendable {
     }
 
     /// Adds an orphan's chunks to the store without downloading them. Throws `.corrupt`, and leaves it alone, if it is not a pack.
+    /// A chunk that the store has already is given up only after the store's own copy has been verified.
     package func adopt(_ orphan: StoredObject) throws(StorageError) {
         try store.requireOpen()
         guard let (footer, entries) = try footer(of: orphan) else { return }
-        let ids = entries.map(\.id)
-        if try store.index.lookup(ids).contains(nil) {
-            let number = try store.writer.withLock { () throws(StorageError) in try store.takePackNumber() }
-            let copy = try bucket.create(number, size: orphan.size) { key throws(StorageError) in try objects.copy(orphan.key, to: key) }
-            guard let copy else { return }
-            store.touch(ids)
-            try bucket.ledger.withLock { () throws(StorageError) in
-                try store.requireOpen()
-                try bucket.stubs.write(copy, footer: footer)
-                bucket.insert(copy)
-                try store.addToIndex(copy, entries, replacing: false)
-            }
-            bucket.count { $0.adoptedPacks += 1 }
+        var needed = entries.map(\.id)
+        // Another orphan can bring the same chunk at the same time. Its copy must then be verified too.
+        for _ in 0..<3 {
+            let intact = try store.intactCopies(among: needed)
+            needed.removeAll(where: intact.contains)
+            guard !needed.isEmpty else { break }
+            guard let number = try copy(orphan, footer: footer, entries) else { return }
+            needed = zip(needed, try store.index.lookup(needed)).filter { $1?.pack != number }.map(\.0)
         }
+        guard needed.isEmpty else { throw .objectStore("\(objects.location)\(orphan.key) competes with other packs for its chunks") }
         // The rows that make the orphan redundant must survive a crash.
         try store.index.checkpoint()
         bucket.schedule(.init(key: orphan.key, barrier: store.newestPack))
+    }
+
+    /// Makes a copy of the object a pack of this store, and returns its number. Nil if the object is gone.
+    private func copy(_ orphan: StoredObject, footer: [UInt8], _ entries: [PackEntry]) throws(StorageError) -> UInt64? {
+        let number = try store.writer.withLock { () throws(StorageError) in try store.takePackNumber() }
+        let copy = try bucket.create(number, size: orphan.size) { key throws(StorageError) in try objects.copy(orphan.key, to: key) }
+        guard let copy else { return nil }
+        store.touch(entries.map(\.id))
+        try bucket.ledger.withLock { () throws(StorageError) in
+            try store.requireOpen()
+            try bucket.stubs.write(copy, footer: footer)
+            bucket.insert(copy)
+            try store.addToIndex(copy, entries, replacing: false)
+        }
+        bucket.count { $0.adoptedPacks += 1 }
+        return number
     }
 
     /// Nil if the object is gone.

@@ -89,7 +89,8 @@ final class ColdReader: @unchecked Sendable {
     }
 
     private func run(_ fetch: Fetch, _ block: Block) {
-        let result = Result { () throws(StorageError) in try download(block) }
+        let range = block.index * options.blockBytes..<min((block.index + 1) * options.blockBytes, block.pack.size)
+        let result = Result { () throws(StorageError) in try download(block.pack, range) }
         monitor.withLock {
             fetch.result = result
             monitor.broadcast()
@@ -98,10 +99,10 @@ final class ColdReader: @unchecked Sendable {
         monitor.withLock { fetches[block] = nil }
     }
 
-    private func download(_ block: Block) throws(StorageError) -> SharedBytes {
+    /// Reads from the bucket, past the cache.
+    func download(_ pack: RemotePack, _ range: Range<UInt64>) throws(StorageError) -> SharedBytes {
         if let failure = monitor.withLock({ failure }), now() - failure.time < options.readBackoff { throw failure.error }
-        let key = block.pack.key(in: options.prefix)
-        let range = block.index * options.blockBytes..<min((block.index + 1) * options.blockBytes, block.pack.size)
+        let key = pack.key(in: options.prefix)
         let found: SharedBytes?
         do throws(StorageError) { found = try options.store.get(key, range: range) } catch {
             monitor.withLock { failure = (error, now()) }
@@ -109,7 +110,7 @@ final class ColdReader: @unchecked Sendable {
         }
         monitor.withLock {
             failure = nil
-            if found?.count == range.count { missing.remove(block.pack) } else if missing.insert(block.pack).inserted { hasNewLoss = true }
+            if found?.count == range.count { missing.remove(pack) } else if missing.insert(pack).inserted { hasNewLoss = true }
             downloadedBytes += UInt64(found?.count ?? 0)
         }
         // Only the inventory gives up a pack. Quarantining its chunks would let compaction delete an object that may reappear.

@@ -25,7 +25,8 @@ extension ChunkStore {
 
     /// As `claim`, for a node that is about to free its own copies: a chunk counts only if it can be read from its pack.
     package func verify(_ ids: [ChunkID]) throws(StorageError) -> [Bool] {
-        addingCached(ids, to: try zip(ids, try vouch(ids)).map { id, isStored throws(StorageError) in isStored ? try isIntact(id) : false })
+        let intact = try intactCopies(among: zip(ids, try vouch(ids)).filter(\.1).map(\.0))
+        return addingCached(ids, to: ids.map(intact.contains))
     }
 
     private func addingCached(_ ids: [ChunkID], to areStored: [Bool]) -> [Bool] {
