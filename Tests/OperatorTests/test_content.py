@@ -179,6 +179,18 @@ def test_a_region_that_is_down_gets_its_vote_in_a_new_volume(tmp_path):
         wait_for(lambda: world.cli("volume", "get", "copy", "/f", "-", node=ohio, check=False).stdout == FILES["/large"])
 
 
+def test_a_volume_does_not_move_to_a_region_that_has_been_down_since_the_start(tmp_path):
+    with Regions(tmp_path, REGIONS) as world:
+        world.cli("volume", "create", "v", "--replicate-to", "berlin")
+        for node in world.nodes:
+            node.kill()
+        for node in world.nodes[:2]:
+            node.start()
+        wait_for(lambda: world.cli("volume", "ls", "v", check=False).returncode == 0)
+        assert "no node is up" in world.cli("volume", "regions", "v", "--replicate-to", "ohio", check=False).stderr
+        assert world.json("volume", "regions", "v")["replicate_to"] == ["berlin"]
+
+
 def test_a_volume_without_a_replicated_region_names_the_remedy(tmp_path):
     with Regions(tmp_path, REGIONS) as world:
         ohio, source = world.nodes[2], tmp_path / "f"

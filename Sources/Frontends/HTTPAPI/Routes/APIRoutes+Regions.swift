@@ -66,7 +66,10 @@ extension APIRoutes {
         let isForced = try json.bool("force")
         let end = ContinuousClock.now + min(request.within, .seconds(10))
         while true {
-            let table = PlanFilesystem.table(await service.freshCatalog(), await service.status())
+            let (catalog, status) = (await service.freshCatalog(), await service.status())
+            var table = PlanFilesystem.table(catalog, status)
+            // Gossip does not know a node that has been down since the others started.
+            for node in catalog.nodes.values where !status.members.contains(where: { $0.id == node.id }) { table.setAlive(node.id, false) }
             let record = try await volumeRecord(request, manage: true)
             var policy = record.policy
             policy.scope = try RegionScope(json, changing: policy.scope, among: table.regions)
