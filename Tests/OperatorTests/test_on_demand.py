@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import atoll
 from clusters import wait_for
 from regional import MIB, Regions
 from runbooks import lose
@@ -103,6 +104,15 @@ def test_warming_caches_what_the_region_has_only_until_it_is_collected(volume):
     world.collect_until(lambda: world.stored() == [len(data), 0])
     world.restart(volume.node)
     assert volume.fetched_by_reading("file", data) < 0.05
+
+
+@pytest.mark.parametrize(("size", "warns"), [(11 * MIB, False), (13 * MIB, True)])
+def test_warming_warns_if_it_nearly_fills_the_cache(volume, capsys, size, warns):
+    volume.put("file", size)
+    assert ("the cache holds" in volume.world.cli("volume", "warm", "data", node=volume.node).stderr) == warns
+    client = atoll.Client(endpoint=volume.node.address, token=volume.world.token)
+    atoll.Volume.from_name("data", client=client).warm(region="edge")
+    assert ("the cache holds" in capsys.readouterr().err) == warns
 
 
 def test_warming_never_fills_another_region_instead(tmp_path):

@@ -86,7 +86,8 @@ async function warm(path, signal) {
     return signal.aborted ? show(`Stopped after ${done()}.`) : update(byId("warm-status"), errorNotice("Cannot warm the cache", error));
   }
   const result = `Warmed v${step.version}: ${done()}.`;
-  if (step.cache_bytes == null || bytes <= step.cache_bytes) show(result, "good");
+  // The nodes' shares are not equal, so one fills before the total is reached.
+  if (step.cache_bytes == null || bytes <= (step.cache_bytes * 7) / 8) show(result, "good");
   else show(`${result} The cache holds about ${formatBytes(step.cache_bytes)}, so some of it may have been evicted.`, "warn");
 }
 

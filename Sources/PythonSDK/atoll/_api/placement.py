@@ -32,7 +32,8 @@ def warm(transport: Transport, record: catalog.Record, path: str, version: int |
             if not (cursor := step["next_cursor"]):
                 break
     capacity = step["cache_bytes"]
-    if capacity is not None and size > capacity:
+    # The nodes' shares are not equal, so one fills before the total is reached.
+    if capacity is not None and size > capacity - capacity // 8:
         notice(f"warmed {size:,} bytes of {record.label}, but the cache holds about {capacity:,}; enlarge it, or warm less")
     return WarmResult(step["version"], files, size, capacity)
 
