@@ -243,6 +243,22 @@ import Testing
         #expect(Set(host.chunks.keys) == needed)
     }
 
+    @Test func aCloneWithDurabilityAllNeedsARegionThatWasDownAtItsCreation() throws {
+        var options = FilesystemOptions()
+        let source = try start(.everywhere)
+        options.origin = source
+        for node in 8...10 { cluster.fail(node) }
+        cluster.run(for: .seconds(60))
+        let target = try cluster.create(
+            .volume, "copy", region: "us", on: 0, policy: ReplicationPolicy(durability: .all), options: options,
+            avoiding: (8...10).map { cluster.hosts[$0].id })
+        cluster.run(for: .seconds(10))
+        let session = try cluster.open(source, on: 5)
+        #expect {
+            try cluster.perform(.clone(into: target, version: nil), session, on: 5)
+        } throws: { "\($0)".contains("durability all requires every region") }
+    }
+
     @Test(arguments: [Durability.all, .majority, .bounded(lag: .seconds(5), bytes: nil)])
     func aRegionThatWasDownAtTheCreationStillCounts(durability: Durability) throws {
         try #require(cluster.settle())
