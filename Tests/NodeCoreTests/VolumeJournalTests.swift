@@ -202,6 +202,73 @@ import Testing
         #expect(told.map(\.owner) == [7] && told.map(\.group) == [8])
     }
 
+    private func text(_ path: String) throws -> String? {
+        let session = try cluster.open(volume, on: 2)
+        guard case .opened(let handle, _)? = try? cluster.perform(.open(path: FilePath(path)!, mode: .read), session, on: 2).outcome.value
+        else { return nil }
+        return String(
+            decoding: try cluster.perform(.read(handle: handle, offset: 0, length: 100), session, on: 2).data ?? [], as: UTF8.self)
+    }
+
+    @Test(arguments: [false, true]) func aReplayDoesNotUndoLaterCommits(hasUnpublished: Bool) throws {
+        let keeper = try Keeper(cluster, volume)
+        let commit = FileOperation.commit(CommitOptions(message: "on n1"))
+        for name in ["edited", "removed", "source", "target"] { try keeper.write(name, "base") }
+        try keeper.ask(commit)
+        try keeper.ask(.makeDirectory(path: FilePath("d")!, mode: 0o755, parents: false))
+        for name in ["edited", "new", "d/new", "untouched", "deleted"] { try keeper.write(name, "first") }
+        try keeper.ask(.remove(path: FilePath("removed")!, recursive: false))
+        try keeper.ask(.rename(from: FilePath("source")!, to: FilePath("target")!, noReplace: false))
+        var late: HandleID?
+        if hasUnpublished,
+            case .opened(let handle, _) = try keeper.ask(
+                .open(path: FilePath("open")!, mode: .create(mode: 0o644, exclusive: true, truncate: false)))
+        {
+            late = handle
+        }
+        keeper.isDiskFailing = true
+        var options = CommitOptions(message: "on n1")
+        options.leavesOutOpenFiles = true
+        try keeper.ask(.commit(options))
+        keeper.isDiskFailing = false
+        cluster.fail(0)
+        cluster.run(for: .seconds(20))
+
+        let (other, changed) = (try cluster.open(volume, on: 2), ["edited", "new", "d/new", "removed", "source", "target"])
+        for name in changed { try cluster.put(Array("second".utf8), as: name, other, on: 2) }
+        _ = try cluster.perform(.remove(path: FilePath("deleted")!, recursive: false), other, on: 2)
+        _ = try cluster.commit(other, on: 2)
+        cluster.restart(0)
+        cluster.run(for: .seconds(20))
+        try keeper.begin()
+        try keeper.ask(commit)
+        #expect(try changed.map(text) == changed.map { _ in "second" })
+        #expect(try [text("untouched"), text("deleted"), text("open")] == ["first", nil, late.map { _ in "" }])
+        try keeper.write("edited", "third")
+        try keeper.ask(commit)
+        #expect(try text("edited") == "third")
+    }
+
+    @Test func aNodeThatLosesItsReplicaPublishesWhatItHasAcknowledged() throws {
+        let keeper = try Keeper(cluster, volume)
+        try keeper.write("closed", "kept")
+        let create = OpenMode.create(mode: 0o644, exclusive: true, truncate: false)
+        guard case .opened(let handle, _) = try keeper.ask(.open(path: FilePath("open")!, mode: create)) else { throw Wrong() }
+        try keeper.ask(.write(handle: handle, offset: 0), [1])
+        _ = cluster.join("us")
+        cluster.run(for: .seconds(30))
+        _ = try cluster.change(.drainNode(cluster.hosts[0].id), on: 2).get()
+        try #require(cluster.run(for: .seconds(120)) { cluster.hosts[0].state.namespace(of: volume) == nil })
+        #expect { try keeper.write("late", "refused") } throws: { ($0 as? FileFailure)?.code == .readOnly }
+        guard case .session(let status) = try keeper.ask(.sessionStatus) else { throw Wrong() }
+        #expect(status.staged > 0)
+        var options = CommitOptions()
+        options.leavesOutOpenFiles = true
+        _ = try? keeper.ask(.commit(options))
+        #expect(try text("closed") == "kept" && text("open") != nil)
+        #expect { try keeper.ask(.sessionStatus) } throws: { ($0 as? FileFailure)?.code == .stale }
+    }
+
     /// What can not be made again is refused, rather than served in part.
     @Test func aDamagedJournalIsRefused() throws {
         let keeper = try Keeper(cluster, volume)

@@ -33,6 +33,12 @@ extension NFSServer {
                 kind: .counter,
                 value: Self.seconds(polled)),
         ]
+        metrics += journals.map {
+            NodeStatus.Metric(
+                name: "atoll_nfs_working_copy_stalled", help: "1 while a volume's changes over NFS cannot be saved or published.",
+                kind: .gauge,
+                labels: [("volume", "\($0.volume)")], value: $0.isStalled ? 1 : 0)
+        }
         for (number, operation) in figures.operations.enumerated() where operation.count > 0 {
             metrics += Self.metrics(NFSFigures.name(number), operation)
         }

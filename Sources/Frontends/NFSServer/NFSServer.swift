@@ -36,7 +36,8 @@ package final class NFSServer: Sendable {
         let thread = shared == nil ? MultiThreadedEventLoopGroup(numberOfThreads: 1) : nil
         let place = shared ?? thread!.next()
         let copies = WorkingCopies(
-            service: service, directory: configuration.stagedDirectory, commitEvery: configuration.commitEvery, logger: logger)
+            service: service, node: configuration.node, directory: configuration.stagedDirectory, commitEvery: configuration.commitEvery,
+            logger: logger)
         let seam = SeamSessions(service: service, node: configuration.node, copies: copies)
         let state = NFSState(
             limits: configuration.limits, squash: configuration.squash, rules: configuration.rules, security: configuration.security,
@@ -88,6 +89,7 @@ package final class NFSServer: Sendable {
         return FileFailure(.ioError, operation: "listen", object: place, cause: "\(error)", hint: "check nfs.port in the configuration")
     }
 
+    var journals: [(volume: FilesystemID, isStalled: Bool)] { seam.copies.journals }
     package var counts: NFSCounts { loop.counts }
     package var figures: NFSFigures { loop.figures }
     /// For how long its thread has stayed awake for near clients.

@@ -14,7 +14,7 @@ final class SeamSessions: Sendable {
 
     private let service: any NodeService
     private let node: NodeID
-    private let copies: WorkingCopies
+    let copies: WorkingCopies
     private let sessions = Mutex<[SeamUser: Entry]>([:])
     /// When the sessions of volumes were last asked to go on to the newest version.
     private let followed = Mutex<[SeamUser: ContinuousClock.Instant]>([:])

@@ -9,6 +9,7 @@ import Synchronization
 /// The volumes that clients of this server change.
 final class WorkingCopies: Sendable {
     private let service: any NodeService
+    private let node: NodeID
     /// Of their journals.
     private let directory: String
     private let commitEvery: Duration
@@ -16,7 +17,8 @@ final class WorkingCopies: Sendable {
     private let copies = Mutex<[FilesystemID: WorkingCopy]>([:])
     private let takingUp = Mutex<Task<Void, Never>?>(nil)
 
-    init(service: any NodeService, directory: String, commitEvery: Duration, logger: Logger) {
+    init(service: any NodeService, node: NodeID, directory: String, commitEvery: Duration, logger: Logger) {
+        self.node = node
         self.service = service
         self.directory = directory
         self.commitEvery = commitEvery
@@ -27,7 +29,8 @@ final class WorkingCopies: Sendable {
         copies.withLock { copies in
             if let known = copies[volume] { return known }
             let made = WorkingCopy(
-                of: volume, service: service, journal: RecordFile("\(volume)", in: directory), commitEvery: commitEvery, logger: logger)
+                of: volume, on: node, service: service, journal: RecordFile("\(volume)", in: directory), commitEvery: commitEvery,
+                logger: logger)
             copies[volume] = made
             return made
         }
@@ -40,6 +43,11 @@ final class WorkingCopies: Sendable {
             if error.code == .stale, await copy.isGone { copies.withLock { if $0[volume] === copy { $0[volume] = nil } } }
             throw error
         }
+    }
+
+    /// The volumes that have a journal, and whether each is stalled.
+    var journals: [(volume: FilesystemID, isStalled: Bool)] {
+        copies.withLock { $0 }.compactMap { volume, copy in copy.health.withLock { $0.hasJournal ? (volume, $0.isStalled) : nil } }
     }
 
     /// What was staged when the node ended is published also where no client comes back.

@@ -8,6 +8,7 @@ import NIOPosix
 import NodeAPI
 import Primitives
 import Storage
+import Synchronization
 
 /// A volume as the clients of this server change it: one session of the node for all of them. What they have changed is on the node's disk
 /// before it is answered, so that it is there again after the node, and is published as a version every few seconds
@@ -21,6 +22,7 @@ actor WorkingCopy {
 
     private let service: any NodeService
     private let volume: FilesystemID
+    private let node: NodeID
     private let journal: RecordFile
     private let commitEvery: Duration
     private let logger: Logger
@@ -39,10 +41,18 @@ actor WorkingCopy {
     private var waiting: Task<FileFailure?, Never>?
     private var nextCommit = ContinuousClock.now
     /// What the log was told last: each cause once.
-    private var trouble: FileFailure?
+    private var trouble: FileFailure? { didSet { health.withLock { $0.isStalled = trouble != nil } } }
+    nonisolated let health = Mutex(Health())
 
-    init(of volume: FilesystemID, service: any NodeService, journal: RecordFile, commitEvery: Duration, logger: Logger) {
+    struct Health {
+        var hasJournal = false
+        /// The journal cannot be read or written, or its changes cannot be published.
+        var isStalled = false
+    }
+
+    init(of volume: FilesystemID, on node: NodeID, service: any NodeService, journal: RecordFile, commitEvery: Duration, logger: Logger) {
         self.volume = volume
+        self.node = node
         self.service = service
         self.journal = journal
         self.commitEvery = commitEvery
@@ -85,7 +95,9 @@ actor WorkingCopy {
         let session: SessionID
         do throws(FileFailure) {
             let journal = journal
+            health.withLock { $0.hasJournal = true }
             options.journal = try await onDisk { () throws(StorageError) in try journal.read() }
+            if options.journal?.isEmpty == true { health.withLock { $0.hasJournal = false } }
             session = try await service.openSession(volume, options: options, within: Self.askLimit)
         } catch {
             if error.code == .notFound { throw await deleted(error) }
@@ -101,6 +113,7 @@ actor WorkingCopy {
             throw error
         }
         place = nil
+        health.withLock { $0.hasJournal = true }
         if let failure = await write(session) {
             await service.closeSession(session, within: nil)
             throw failure
@@ -122,17 +135,22 @@ actor WorkingCopy {
         return isExcluded(in: await service.catalog())
     }
 
-    /// What was staged for a volume that is gone is of no use. Whoever has a handle of it has a stale one.
+    /// The volume is deleted, or has left this node. Whoever has a handle of it has a stale one.
     private func deleted(_ failure: FileFailure) async -> FileFailure {
         isGone = true
-        let journal = journal
-        do throws(FileFailure) { try await onDisk { () throws(StorageError) in try journal.remove() } } catch {
-            tell(error, "cannot remove a journal")
-        }
+        await removeJournal()
+        health.withLock { $0.hasJournal = false }
         return failure.withoutSession
     }
 
     // MARK: The journal
+
+    private func removeJournal() async {
+        let journal = journal
+        do throws(FileFailure) { try await onDisk { () throws(StorageError) in try journal.remove() } } catch {
+            tell(error, "cannot remove a journal")
+        }
+    }
 
     /// All that was staged before this is on the disk after it. Those who wait together are served by one write.
     private func persist(_ session: SessionID) async throws(FileFailure) {
@@ -167,6 +185,10 @@ actor WorkingCopy {
         } catch {
             place = nil
             tell(error, "cannot write a volume's changes to the journal")
+            // If everything is published, the file could only bring back older states. Its removal needs no free space.
+            if case .session(let status)? = try? await ask(.sessionStatus, session, Self.askLimit), status.staged == 0 {
+                await removeJournal()
+            }
             return error
         }
     }
@@ -191,9 +213,9 @@ actor WorkingCopy {
             do throws(FileFailure) {
                 let open = try await session.connectedID()
                 id = open
-                try await look(open)
+                let isPublished = try await look(open)
                 // Retries a failed write, and confirms the last one so that the node can free the content of older states.
-                try? await persist(open)
+                if (try? await persist(open)) != nil, isPublished { trouble = nil }
             } catch {
                 if let id, error.code == .badHandle { session.invalidate(id) }
                 guard error.code == .stale else { continue }
@@ -208,14 +230,18 @@ actor WorkingCopy {
         }
     }
 
-    private func look(_ session: SessionID) async throws(FileFailure) {
-        guard case .session(let status) = try await ask(.sessionStatus, session, Self.askLimit) else { return }
+    /// Returns true if nothing was staged.
+    private func look(_ session: SessionID) async throws(FileFailure) -> Bool {
+        guard case .session(let status) = try await ask(.sessionStatus, session, Self.askLimit) else { return false }
+        // A node that loses its replica may be retired soon.
+        if status.staged > 0, await service.catalog().filesystems[volume]?.plan.contains(node) == false { nextCommit = .now }
         if status.staged > 0, nextCommit <= .now {
             await commit(session, within: Self.commitLimit)
         } else if status.latest > status.version {
             // Refused where something would be lost by it.
             _ = try? await ask(.reload(.local, discard: false), session, Self.askLimit)
         }
+        return status.staged == 0
     }
 
     private func ask(_ operation: FileOperation, _ session: SessionID, _ limit: Duration) async throws(FileFailure) -> FileValue {
@@ -223,7 +249,8 @@ actor WorkingCopy {
     }
 
     private func commit(_ session: SessionID, within limit: Duration) async {
-        var options = CommitOptions(message: "changed over NFS")
+        // After a restart, the node finds its earlier commits by this message.
+        var options = CommitOptions(message: "changed over NFS on \(node)")
         options.leavesOutOpenFiles = true
         let began = ContinuousClock.now
         do throws(FileFailure) {

@@ -15,6 +15,7 @@ package enum Examination {
                 reached = members
                 findings += await ClusterExamination(cluster: members).findings()
                 findings += await ExportExamination(cluster: members).findings()
+                findings += await WorkingCopyExamination(cluster: members).findings()
                 findings += await BucketExamination(cluster: members).findings()
             } catch let failure as CommandFailure where isRemote {
                 findings.append(Finding(.wrong, "cluster", "\(failure.object): \(failure.cause); \(failure.hint)"))

@@ -110,6 +110,10 @@ extension VolumeSession {
     /// Applies one change to the staged tree.
     @discardableResult
     mutating func stage(_ change: NamespaceOperation, context: CommandContext) throws(FileFailure) -> FilesResult {
+        guard journal?.isSealed != true else {
+            throw FileFailure(
+                .readOnly, operation: "", object: "", cause: "the volume's replica is leaving this node", hint: "use another node")
+        }
         if !openFiles.isEmpty, case .rename = change {
             // A rename that fails has replaced nothing.
             var trial = staged

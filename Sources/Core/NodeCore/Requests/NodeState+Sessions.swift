@@ -195,6 +195,9 @@ extension NodeState {
             session.nfs = NFSClient(caches: NFSCaches(lifetime: options.attributeCache))
         case .volume:
             guard let files = groups[record.group]?.machine.files else {
+                if let journal, JournalEntry.haveNoChanges(journal), isLeaving(record.group) {
+                    throw refuse(.notFound, "this node holds no replica of it", "use a node that does")
+                }
                 throw refuse(.unavailable, "this node holds no replica of it", "use a node that does, or wait until it has one")
             }
             let isStale = options.version ?? options.startsAt == nil && !neighbours(aheadIn: record.group).isEmpty

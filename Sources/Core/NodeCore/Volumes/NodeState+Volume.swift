@@ -14,6 +14,7 @@ extension NodeState {
     ) throws(Interrupt) -> FileValue {
         noteFailuresReported(before: operation, session.id, &progress)
         try takeTurn(operation, session, &progress)
+        if !operation.changesNothing { sealJournalIfLeaving(session) }
         try awaitWrites(before: operation, session, &progress)
         if !operation.changesNothing { refreshQuota(of: session) }
         switch operation {
@@ -153,8 +154,12 @@ extension NodeState {
         guard let volume = sessions[session.id]?.volume else {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
         }
+        // A journal's changes can be published without a replica. The session is of no use after that.
+        let hasLeft = volume.journal != nil && !groups.contains(session.group) && isLeaving(session.group)
+        if hasLeft, volume.changes == 0 { throw refusal(.stale, operation, "the volume's replica has left this node") }
         var status = SessionStatus(
-            session: session.id, filesystem: session.filesystem, version: volume.version, latest: try latest(session, operation).version,
+            session: session.id, filesystem: session.filesystem, version: volume.version,
+            latest: hasLeft ? volume.version : try latest(session, operation).version,
             staged: volume.changes, openFiles: UInt32(volume.handles.count),
             readOnly: session.options.readOnly || session.options.version != nil, lag: lag(of: session.group))
         if session.options.keepsSnapshot { status.origin = volume.origin }

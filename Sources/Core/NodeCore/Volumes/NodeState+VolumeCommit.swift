@@ -27,6 +27,10 @@ extension NodeState {
         // commit is proposed: whoever sees the version can read it.
         if progress.commit.placements == nil {
             try awaitPlan(options.wait, session, &progress)
+            if volume.mayRepeatCommit, groups.contains(session.group) {
+                let index = try patientReadIndex(session.group, &progress, into: &effects)
+                try waitApplied(session.group, index, Step(.applied, in: .leaderSearch), &progress)
+            }
             let fresh = try commitPlacements(session, volume, &progress, into: &effects)
             progress.commit.beginPlacements(fresh)
         }
@@ -55,7 +59,8 @@ extension NodeState {
                 _ = updateVolume(session.id) { $0.staged = $0.staged.session(after: $0.staged, on: $0.base) }
                 return .receipt(try nothingToCommit(options, session, operation, &progress))
             }
-            if options.leavesOutOpenFiles { progress.commit.leaveOutOpenFiles() }
+            // A sealed journal's open files are never written again.
+            if options.leavesOutOpenFiles, volume.journal?.isSealed != true { progress.commit.leaveOutOpenFiles() }
             guard let work = try publication(options, volume, session, &progress) else {
                 return .receipt(try nothingToCommit(options, session, operation, &progress))
             }
@@ -97,9 +102,13 @@ extension NodeState {
             ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: message)
         let (latest, time, leavesOutOpenFiles) = (latestTree(session), commandContext(session).time, progress.commit.leavesOutOpenFiles)
         let isLarge = isLargeChange(from: volume.base, to: volume.staged.tree)
+        let earlier = versionsFromJournal(of: volume, message: message, session)
         return try compute(.changeSet, isLarge: isLarge, &progress) { () -> Publication? in
             let tree = leavesOutOpenFiles ? volume.settledTree(at: time) : volume.staged.tree
-            let changes = volume.changeSet(to: tree, latest: latest)
+            var changes = volume.changeSet(to: tree, latest: latest)
+            for published in earlier {
+                RepeatedChanges(staged: tree, published: published, latest: latest ?? published).remove(from: &changes)
+            }
             return changes.isEmpty ? nil : Self.publication(changes, tree, info)
         }
     }

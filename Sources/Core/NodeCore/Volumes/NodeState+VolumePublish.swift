@@ -177,6 +177,9 @@ extension NodeState {
         }
         guard case .committed(let commit) = result else { throw .failure(unexpected(operation)) }
         guard groups.contains(session.group) else {
+            _ = updateVolume(session.id) {
+                if $0.journal != nil, $0.staged.tree.records.isIdentical(to: pending.tree.records) { $0.changes = 0 }
+            }
             throw refusal(
                 .unavailable, operation, "it is published as \(commit.version), but the replica has left this node",
                 hint: "do not commit it again; continue in a new session")

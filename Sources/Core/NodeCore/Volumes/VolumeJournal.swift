@@ -1,3 +1,4 @@
+import Catalog
 package import FileAPI
 import Namespace
 import Primitives
@@ -12,6 +13,10 @@ struct VolumeJournal {
     /// The session as it was when this began. What it stands on and its numbers have not changed since.
     private(set) var start: NamespaceState
     private(set) var changes: [NamespaceCommand] = []
+    /// The session began with changes from a journal's file. Its node may have published some of them already.
+    var isReplayed = false
+    /// The volume's replica is leaving this node, so further changes might never be published.
+    var isSealed = false
 
     init(start: NamespaceState) { self.start = start }
 
@@ -114,6 +119,11 @@ enum JournalEntry: UInt32 {
         return writer.bytes
     }
 
+    /// Whether there is nothing after the start but a piece with the two counters alone.
+    static func haveNoChanges(_ entries: [[UInt8]]) -> Bool {
+        entries.dropFirst().allSatisfy { $0.count == 20 && $0.starts(with: piece.bytes([])) }
+    }
+
     static func readStart(_ entry: [UInt8]) throws(XDRError) -> (version: VersionID, pairs: [SessionNumbers.Pair]) {
         var reader = XDRReader(entry)
         let tag = try reader.uint32()
@@ -131,6 +141,8 @@ enum JournalEntry: UInt32 {
 }
 
 extension VolumeSession {
+    var mayRepeatCommit: Bool { journal?.isReplayed == true && reloads == 0 }
+
     /// A session with a journal: one that goes on with what `entries` hold, or a new one where there are none.
     static func journaled(_ entries: [[UInt8]], _ state: NamespaceState, _ options: SessionOptions, at time: WallTime)
         throws(FileFailure) -> VolumeSession
@@ -161,6 +173,7 @@ extension VolumeSession {
         session.changes = session.staged.tree.records.isIdentical(to: session.base.records) ? 0 : UInt64(max(1, entries.count))
         session.staged.skipNumbers(at: time)
         session.journal = VolumeJournal(start: session.staged)
+        session.journal?.isReplayed = session.changes > 0
         return session
     }
 
@@ -182,6 +195,23 @@ extension VolumeSession {
 }
 
 extension NodeState {
+    func isLeaving(_ group: GroupID) -> Bool { withRecord(of: group) { $0.isActive && !$0.plan.contains(settings.id) } == true }
+
+    /// Call before a session changes anything.
+    mutating func sealJournalIfLeaving(_ session: SessionContext) {
+        guard sessions.with(session.id, { $0.volume?.journal != nil }) == true else { return }
+        let isSealed = isLeaving(session.group)
+        _ = updateVolume(session.id) { $0.journal?.isSealed = isSealed }
+    }
+
+    /// The versions that the node published from a journal before it replayed that. Their message names the node.
+    func versionsFromJournal(of volume: VolumeSession, message: String, _ session: SessionContext) -> [NamespaceTree] {
+        guard volume.mayRepeatCommit, let history = groups.with(session.group, { $0.machine.files?.namespace.history }) ?? nil else {
+            return []
+        }
+        return history.versions.filter { $0.id > volume.version && $0.info.message == message }.map(\.tree)
+    }
+
     /// As `journal(of:after:)`, for the caller that writes it to disk. `place` confirms that the journal is durable up to there.
     package mutating func journalToWrite(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
         guard let source = journal(of: session, after: place), let tree = sessions[session]?.volume?.staged.tree else { return nil }

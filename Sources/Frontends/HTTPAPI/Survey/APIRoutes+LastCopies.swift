@@ -1,3 +1,4 @@
+internal import APIClient
 internal import APISchema
 internal import Catalog
 internal import FileAPI
@@ -13,13 +14,32 @@ extension APIRoutes {
         let deadline = ContinuousClock.now + request.within * 3 / 4
         let catalog = await service.freshCatalog()
         // The catalog refuses any other node, unless its drain ends meanwhile and has thus just verified the copies.
-        guard let node = catalog.nodes[id], catalog.isDrained(id), catalog.featureLevel >= .contentSurveys else { return }
+        guard let node = catalog.nodes[id], catalog.isDrained(id) else { return }
+        try await requirePublishedChanges(of: node, until: min(deadline, .now + .seconds(10)), request)
+        guard catalog.featureLevel >= .contentSurveys else { return }
         try await withThrowingTaskGroup(of: Void.self) { surveys in
             for (index, record) in catalog.filesystems.values.filter(\.isActive).enumerated() {
                 if index >= Self.surveyWidth { try await surveys.next() }
                 surveys.addTask { try await requireOtherCopies(of: record, than: node, until: deadline, request) }
             }
             for try await _ in surveys {}
+        }
+    }
+
+    /// A drained node deletes each journal of changes over NFS once it has published them.
+    private func requirePublishedChanges(of node: NodeRecord, until deadline: ContinuousClock.Instant, _ request: APIRequest) async throws {
+        guard let member = await service.status().liveMembers(among: [node.id]).first else { return }
+        let peers = Peers(connections: forwarder.client, for: request)
+        while let metrics = await peers.call(member, within: .seconds(10), { try await $0.metrics() }),
+            let journal = WorkingCopyMetric.all(in: metrics).first
+        {
+            guard .now < deadline else {
+                throw FileFailure(
+                    .conflict, operation: "remove", object: node.name,
+                    cause: "it has unpublished changes over NFS to volume \(journal.volume)",
+                    hint: "its log has the cause; `force` gives those changes up")
+            }
+            try await Task.sleep(for: .milliseconds(300))
         }
     }
 
