@@ -144,6 +144,18 @@ import Testing
         try expectSamples(in: try open())
     }
 
+    @Test func verificationKeepsACachedPackOnAFullDisk() throws {
+        try migrated(cacheBytes: 1 << 20).close()
+        try corrupt("node-1/")
+        var options = Sample.store(in: objects, cacheBytes: 1 << 20)
+        options.reserveBytes = 1 << 60
+        let store = try ChunkStore(scratch.path, options: options)
+        #expect(try store.verify(samples.map { SHA256.hash($0) }) == samples.map { _ in true })
+        try store.uploadAll()
+        try store.close()
+        try expectSamples(in: try open())
+    }
+
     @Test(arguments: [1, 1 << 20] as [UInt64]) func adoptionKeepsWhatTheStoreHasOnlyCorrupt(cacheBytes: UInt64) throws {
         try migrated().close()
         let other = try Scratch()

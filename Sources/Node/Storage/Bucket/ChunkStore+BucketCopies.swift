@@ -39,23 +39,31 @@ extension ChunkStore {
         // Compaction has moved them meanwhile.
         guard let bucket, let pack = bucket[number] else { return Array(try intactCopies(among: rows.map(\.id))) }
         let bytes = try bucket.reader.download(pack, range)
-        var intact: [ChunkID] = []
-        for (id, location) in rows {
+        let corrupt = rows.filter { id, location in
             let start = Int(location.offset - range.lowerBound) + ChunkFrame.headerSize
             let payload = bytes[start..<start + Int(location.storedLength)].array
             let chunk = StoredChunk(reference: ChunkReference(id: id, length: location.rawLength), codec: location.codec, payload: payload)
-            let isIntact = (try? proved(chunk)) != nil ? true : try replaceFromCache(id, at: location)
-            if isIntact { intact.append(id) }
+            return (try? proved(chunk)) == nil
         }
-        return intact
+        if !corrupt.isEmpty, try requeue(pack) { return Array(try intactCopies(among: rows.map(\.id))) }
+        for (id, location) in corrupt { try setApart(id, at: location, because: "its data in the bucket does not match its hash") }
+        return Array(Set(rows.map(\.id)).subtracting(corrupt.map(\.id)))
     }
 
-    /// Quarantines a chunk that is corrupt in the bucket. Returns true if it was stored again from an intact local copy.
-    private func replaceFromCache(_ id: ChunkID, at location: ChunkLocation) throws(StorageError) -> Bool {
-        let local = isCold([id], usingMemory: false) ? nil : try? load(id, byHash: true)
-        try setApart(id, at: location, because: "its data in the bucket does not match its hash")
-        guard let local else { return false }
-        try put([StoredChunk(reference: ChunkReference(id: id, length: UInt32(local.count)), codec: .stored, payload: local)])
+    /// Returns a cached pack to the backlog, which is never evicted. Its object becomes an orphan, so adoption keeps what only that has.
+    /// False if the pack is not cached.
+    private func requeue(_ pack: RemotePack) throws(StorageError) -> Bool {
+        guard let bucket else { return false }
+        compactor.lock()
+        defer { compactor.unlock() }
+        bucket.ledger.lock()
+        defer { bucket.ledger.unlock() }
+        try requireOpen()
+        guard bucket[pack.number] == pack else { return true }
+        guard bucket.cache.requeue(pack.number) else { return false }
+        try bucket.remove(pack.number)
+        bucket.forget(bucket.key(pack))
+        bucket.notify()
         return true
     }
 }
