@@ -35,6 +35,12 @@ extension FilesystemVerb {
                     report = try await client.regions(of: found.id)
                 }
                 let excluded = earlier.filter { name in !report.regions.contains { $0.name == name && $0.role != "leaving" } }
+                // The move has read the remaining copies, and may have found losses that no earlier survey knew.
+                if waits, !excluded.isEmpty,
+                    let health = try? await client.content(of: found.id, since: .now, until: .now + .seconds(10)), health.state == .lost
+                {
+                    Terminal.error("warning: the volume has \(health.condition). An excluded region deletes any copy that returns there.")
+                }
                 let removed = excluded.isEmpty ? [] : try await client.nodes().filter { $0.state == "removed" }.map(\.id)
                 for region in excluded {
                     let absent = try await client.members().filter { $0.region.name == region && $0.status != "alive" }
