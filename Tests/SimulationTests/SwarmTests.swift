@@ -72,6 +72,12 @@ import Testing
             9_312_195,
             // All of a region's replicas are on machines that stay down, beside one that has none.
             9_312_896,
+            // A file is renamed and renamed back, and two rollbacks then restore its ctime.
+            9_500_214,
+            // A follower receives a long backlog in one append, on a disk with small log segments.
+            9_502_102,
+            // A file system's only replica restarts, and stays paused before it has applied its log.
+            9_503_132,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

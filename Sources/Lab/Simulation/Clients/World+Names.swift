@@ -245,7 +245,10 @@ extension World {
     /// What the replicas hold in the end is what clients would see now.
     mutating func finishNames() {
         for group in names.groups {
-            guard let files = newestReplica(of: group.filesystem) else { continue }
+            // A machine that stays broken may not have applied its own log since it restarted.
+            guard let id = filesystems[group.filesystem].id, let files = newestReplica(of: group.filesystem),
+                hosts.contains(where: { $0.isUp && !$0.isLeftOut && $0.state.machine(of: id) != nil })
+            else { continue }
             for operation in views(of: group, in: files.namespace.tree, -1, now, now) { names.add(operation, group) }
         }
         checkNames(isEnd: true)

@@ -66,6 +66,8 @@ extension World {
         settings.introduction = Self.introduction(index, region, store: store).declaring(level)
         settings.swim.wire = UInt32(program.versions.lowerBound)...UInt32(program.versions.upperBound)
         settings.raft.mutant = mutant?.raft
+        // A log segment must hold the largest append, and simulated disks have segments as small as 512 KiB.
+        if options.storage == .real { settings.raft.maximumAppendBytes = 256 << 10 }
         settings.mutant = mutant?.node
         settings.revealsDroppedVersions = true
         let seeds = (0..<options.nodeCount).filter { $0 != index }.prefix(16).map(Self.peer)

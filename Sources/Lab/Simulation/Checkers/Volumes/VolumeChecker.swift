@@ -158,6 +158,7 @@ struct VolumeChecker {
         }
         checkConflicts(commit, merge, base)
         model.set(merge.files, version.number)
+        model.noteMoves(commit.changes, version.number)
         compare(version)
         // One mistake is told once.
         model.adopt(version)

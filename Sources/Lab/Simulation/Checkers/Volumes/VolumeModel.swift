@@ -12,6 +12,8 @@ struct VolumeModel {
     /// By name, the last version that went back to one before its last change: to the merge that is a change, too, though it may be
     /// as it was.
     private var rewritten: [Int: UInt64] = [:]  // looked up only
+    /// By name, the last version whose session moved its file. That changes the file's ctime, even if it was moved back.
+    private var moved: [Int: UInt64] = [:]  // looked up only
     private var identities: UInt64 = 0
     /// The first version of all, the last one, and the first of which is known what it held.
     private var first: UInt64 = 1
@@ -50,9 +52,13 @@ struct VolumeModel {
         last = version
     }
 
+    mutating func noteMoves(_ changes: [StagedChange], _ version: UInt64) {
+        for case .move(let name, _) in changes { moved[name] = version }
+    }
+
     /// A version that has the files of an older one.
     mutating func goBack(to target: UInt64, as version: UInt64) {
-        let touched = names.filter { isTouched($0, after: target) }
+        let touched = names.filter { isTouched($0, after: target) || moved[$0] ?? 0 > target }
         set(files(at: target), version)
         for name in touched { rewritten[name] = version }
     }
