@@ -65,12 +65,17 @@ package enum NodeRetirement {
         }
         list(endangered, "\(node.name) may have the last copies of content of these file systems:")
         list(unchecked, "The content of these file systems could not be checked:")
+        var isUnchecked = false
+        if node.endpoints.contains(where: { $0.name == "nfs" }) {
+            isUnchecked = try await client.members().contains { $0.id == node.id && $0.status == "alive" } == false || force
+        }
+        if isUnchecked { Terminal.error("Only \(node.name) has its unpublished changes over NFS, if any. They were not checked.") }
         guard force || endangered.isEmpty else {
             throw CommandFailure(
                 "node remove", name, "it may have the last copies of some content",
                 hint: "start the nodes that are down, or undo the drain; `--force` gives that content up")
         }
-        return lost.count + endangered.count + unchecked.count
+        return lost.count + endangered.count + unchecked.count + (isUnchecked ? 1 : 0)
     }
 
     private static func list(_ filesystems: [(FilesystemReport, String)], _ title: String) {

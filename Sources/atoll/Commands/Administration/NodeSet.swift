@@ -103,7 +103,7 @@ struct NodeRemove: AsyncParsableCommand {
         }
         if let directory { try await NodeRetirement.forget(report, directory) }
         if output.json { return Show.json { report.write(to: &$0) } }
-        let directoryNote = endangered > 0 ? "may hold the last copies of the file systems above" : "may be deleted"
+        let directoryNote = endangered > 0 ? "may hold the last copies of what is listed above" : "may be deleted"
         Terminal.line("\(report.name) (\(report.id)) is removed. Its data directory \(directoryNote).")
     }
 }
