@@ -50,7 +50,19 @@ import Testing
         @discardableResult
         func ask(_ operation: FileOperation, _ bytes: [UInt8]? = nil) throws -> FileValue {
             defer { keep() }
+            if case .commit = operation, let value = try beginCommit(operation) { return value }
             return try cluster.perform(operation, session, on: 0, bytes: bytes).outcome.value
+        }
+
+        /// Nil if the commit is in the journal now, and the next call proposes it.
+        func beginCommit(_ operation: FileOperation) throws -> FileValue? {
+            do { return try cluster.perform(operation, session, on: 0).outcome.value } catch let failure as FileFailure
+                where failure.code == .busy
+            {
+                keep()
+                keep()
+                return nil
+            }
         }
 
         /// The node is killed, and comes back.
@@ -210,43 +222,76 @@ import Testing
             decoding: try cluster.perform(.read(handle: handle, offset: 0, length: 100), session, on: 2).data ?? [], as: UTF8.self)
     }
 
-    @Test(arguments: [false, true]) func aReplayDoesNotUndoLaterCommits(hasUnpublished: Bool) throws {
+    private static let commit = FileOperation.commit(CommitOptions(message: "on n1"))
+
+    private func rename(_ from: String, _ to: String) -> FileOperation {
+        .rename(from: FilePath(from)!, to: FilePath(to)!, noReplace: false)
+    }
+
+    /// Restarts the node, and publishes all that its journal has.
+    private func replay(_ keeper: Keeper) throws {
+        cluster.restart(0)
+        cluster.run(for: .seconds(20))
+        try keeper.begin()
+        for _ in 0..<2 { try keeper.ask(Self.commit) }
+    }
+
+    @Test(arguments: [false, true]) func aReplayDoesNotUndoLaterCommits(hasOpenFile: Bool) throws {
         let keeper = try Keeper(cluster, volume)
-        let commit = FileOperation.commit(CommitOptions(message: "on n1"))
-        for name in ["edited", "removed", "source", "target"] { try keeper.write(name, "base") }
-        try keeper.ask(commit)
+        try keeper.ask(.makeDirectory(path: FilePath("p")!, mode: 0o755, parents: false))
+        for name in ["edited", "removed", "source", "target", "p/f"] { try keeper.write(name, "base") }
+        try keeper.ask(Self.commit)
         try keeper.ask(.makeDirectory(path: FilePath("d")!, mode: 0o755, parents: false))
         for name in ["edited", "new", "d/new", "untouched", "deleted"] { try keeper.write(name, "first") }
-        try keeper.ask(.remove(path: FilePath("removed")!, recursive: false))
-        try keeper.ask(.rename(from: FilePath("source")!, to: FilePath("target")!, noReplace: false))
-        var late: HandleID?
-        if hasUnpublished,
-            case .opened(let handle, _) = try keeper.ask(
-                .open(path: FilePath("open")!, mode: .create(mode: 0o644, exclusive: true, truncate: false)))
-        {
-            late = handle
+        for change in [.remove(path: FilePath("removed")!, recursive: false), rename("source", "target"), rename("p", "q")] {
+            try keeper.ask(change)
         }
-        keeper.isDiskFailing = true
+        if hasOpenFile { try keeper.ask(.open(path: FilePath("open")!, mode: .create(mode: 0o644, exclusive: true, truncate: false))) }
         var options = CommitOptions(message: "on n1")
         options.leavesOutOpenFiles = true
-        try keeper.ask(.commit(options))
-        keeper.isDiskFailing = false
+        try #require(try keeper.beginCommit(.commit(options)) == nil)
+        _ = try cluster.perform(.commit(options), keeper.session, on: 0)
         cluster.fail(0)
         cluster.run(for: .seconds(20))
 
         let (other, changed) = (try cluster.open(volume, on: 2), ["edited", "new", "d/new", "removed", "source", "target"])
         for name in changed { try cluster.put(Array("second".utf8), as: name, other, on: 2) }
-        _ = try cluster.perform(.remove(path: FilePath("deleted")!, recursive: false), other, on: 2)
+        for change in [.remove(path: FilePath("deleted")!, recursive: false), rename("q", "r")] {
+            _ = try cluster.perform(change, other, on: 2)
+        }
         _ = try cluster.commit(other, on: 2)
-        cluster.restart(0)
-        cluster.run(for: .seconds(20))
-        try keeper.begin()
-        try keeper.ask(commit)
+        try replay(keeper)
         #expect(try changed.map(text) == changed.map { _ in "second" })
-        #expect(try [text("untouched"), text("deleted"), text("open")] == ["first", nil, late.map { _ in "" }])
-        try keeper.write("edited", "third")
-        try keeper.ask(commit)
-        #expect(try text("edited") == "third")
+        #expect(try ["untouched", "deleted", "r/f", "open"].map(text) == ["first", nil, "base", hasOpenFile ? "" : nil])
+    }
+
+    /// The later changes undo the commit, so the journal's last tree alone does not show them.
+    @Test(arguments: [false, true]) func changesAfterACommitOfUnknownOutcomeSurviveARestart(isPublished: Bool) throws {
+        let keeper = try Keeper(cluster, volume)
+        try keeper.write("b", "base")
+        try keeper.ask(Self.commit)
+        for name in ["lock", "part"] { try keeper.write(name, name) }
+        try keeper.ask(rename("b", "b.bak"))
+        try #require(try keeper.beginCommit(Self.commit) == nil)
+        for change in [.remove(path: FilePath("lock")!, recursive: false), rename("b.bak", "b"), rename("part", "final")] {
+            try keeper.ask(change)
+        }
+        if isPublished { _ = try cluster.perform(Self.commit, keeper.session, on: 0) }
+        cluster.fail(0)
+        cluster.run(for: .seconds(20))
+        try replay(keeper)
+        #expect(try ["lock", "part", "b.bak", "b", "final"].map(text) == [nil, nil, nil, "base", "part"])
+    }
+
+    @Test func aCommitWaitsForItsJournal() throws {
+        let keeper = try Keeper(cluster, volume)
+        try keeper.write("f", "staged")
+        keeper.isDiskFailing = true
+        #expect { try keeper.ask(Self.commit) } throws: { ($0 as? FileFailure)?.code == .busy }
+        #expect(try text("f") == nil)
+        keeper.isDiskFailing = false
+        try keeper.ask(Self.commit)
+        #expect(try text("f") == "staged")
     }
 
     @Test func aNodeThatLosesItsReplicaPublishesWhatItHasAcknowledged() throws {

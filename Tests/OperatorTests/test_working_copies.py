@@ -52,7 +52,18 @@ def test_a_journal_that_cannot_be_replayed_is_reported_and_keeps_its_node(tmp_pa
         assert "unpublished changes over NFS" in world.cli("node", "remove", str(node.id), "--yes", check=False).stderr
 
 
-def test_a_full_disk_keeps_no_journal_of_published_changes(tmp_path):
+def test_the_removal_of_a_stopped_node_warns_of_its_changes(tmp_path):
+    world = Regions(tmp_path, ["berlin", "berlin", "paris", "ohio"])
+    serve_nfs(node := world.nodes[1])
+    with world:
+        lose(world, node)
+        world.cli("node", "drain", str(node.id), "--wait", 120)
+        removal = world.cli("node", "remove", str(node.id), "--yes")
+        assert "changes over NFS" in removal.stderr
+        assert "may be deleted" not in removal.stdout
+
+
+def test_changes_on_a_full_disk_are_reported_and_published_later(tmp_path):
     if os.geteuid() != 0:
         pytest.skip("mounting a tmpfs needs root")
     world, source = Regions(tmp_path, ["berlin", "paris", "ohio"]), tmp_path / "source"
@@ -65,17 +76,11 @@ def test_a_full_disk_keeps_no_journal_of_published_changes(tmp_path):
             world.cli("volume", "create", "data")
             wait_for(lambda: copy(source, node, "first"))
             wait_for(lambda: "first" in world.cli("volume", "ls", "data").stdout)
-            [journal] = wait_for(lambda: list(staged.glob("vo-*")) if not list(staged.glob("*.tmp")) else None)
+            wait_for(lambda: not any(b"old" in path.read_bytes() for path in staged.iterdir() if path.suffix != ".tmp"))
             (staged / "filler").write_bytes(bytes(shutil.disk_usage(staged).free))
-            copy(source, node, "f")
-            wait_for(lambda: world.cli("volume", "get", "data", "/f", "-", check=False).stdout == "old")
-            world.cli("volume", "put", "data", "-", "/f", "--force", input="new")
-            wait_for(lambda: not journal.exists() or b"old" not in journal.read_bytes())
-            node.kill()
+            assert copy(source, node, "f")
+            wait_for(lambda: "cannot be saved or published" in world.cli("doctor", check=False).stdout)
             (staged / "filler").unlink()
-            world.restart(node)
-            wait_for(lambda: copy(source, node, "last"))
-            wait_for(lambda: "last" in world.cli("volume", "ls", "data").stdout)
-            assert world.cli("volume", "get", "data", "/f", "-").stdout == "new"
+            wait_for(lambda: world.cli("volume", "get", "data", "/f", "-", check=False).stdout == "old")
         finally:
             subprocess.run(["umount", "--lazy", staged], check=True)

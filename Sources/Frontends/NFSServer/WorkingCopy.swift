@@ -138,19 +138,15 @@ actor WorkingCopy {
     /// The volume is deleted, or has left this node. Whoever has a handle of it has a stale one.
     private func deleted(_ failure: FileFailure) async -> FileFailure {
         isGone = true
-        await removeJournal()
+        let journal = journal
+        do throws(FileFailure) { try await onDisk { () throws(StorageError) in try journal.remove() } } catch {
+            tell(error, "cannot remove a journal")
+        }
         health.withLock { $0.hasJournal = false }
         return failure.withoutSession
     }
 
     // MARK: The journal
-
-    private func removeJournal() async {
-        let journal = journal
-        do throws(FileFailure) { try await onDisk { () throws(StorageError) in try journal.remove() } } catch {
-            tell(error, "cannot remove a journal")
-        }
-    }
 
     /// All that was staged before this is on the disk after it. Those who wait together are served by one write.
     private func persist(_ session: SessionID) async throws(FileFailure) {
@@ -185,10 +181,6 @@ actor WorkingCopy {
         } catch {
             place = nil
             tell(error, "cannot write a volume's changes to the journal")
-            // If everything is published, the file could only bring back older states. Its removal needs no free space.
-            if case .session(let status)? = try? await ask(.sessionStatus, session, Self.askLimit), status.staged == 0 {
-                await removeJournal()
-            }
             return error
         }
     }
@@ -237,7 +229,7 @@ actor WorkingCopy {
         if status.staged > 0, await service.catalog().filesystems[volume]?.plan.contains(node) == false { nextCommit = .now }
         if status.staged > 0, nextCommit <= .now {
             await commit(session, within: Self.commitLimit)
-        } else if status.latest > status.version {
+        } else if status.staged == 0, status.latest > status.version {
             // Refused where something would be lost by it.
             _ = try? await ask(.reload(.local, discard: false), session, Self.askLimit)
         }
@@ -248,13 +240,24 @@ actor WorkingCopy {
         try await service.perform(operation, session: session, payload: nil, within: limit).outcome.value
     }
 
+    /// The node proposes a commit only once the journal on the disk has it.
+    private func publish(_ options: CommitOptions, _ session: SessionID, _ limit: Duration) async throws(FileFailure) -> FileValue {
+        do throws(FileFailure) { return try await ask(.commit(options), session, limit) } catch {
+            guard error.code == .busy else { throw error }
+        }
+        // The second call confirms the first one's write.
+        try await persist(session)
+        try await persist(session)
+        return try await ask(.commit(options), session, limit)
+    }
+
     private func commit(_ session: SessionID, within limit: Duration) async {
-        // After a restart, the node finds its earlier commits by this message.
+        // After a restart, the node finds its last commit by this message.
         var options = CommitOptions(message: "changed over NFS on \(node)")
         options.leavesOutOpenFiles = true
         let began = ContinuousClock.now
         do throws(FileFailure) {
-            if case .receipt(let receipt) = try await ask(.commit(options), session, limit), !receipt.conflicts.isEmpty {
+            if case .receipt(let receipt) = try await publish(options, session, limit), !receipt.conflicts.isEmpty {
                 logger.notice(
                     "changes over NFS conflicted with other commits, which were kept",
                     metadata: [
@@ -263,7 +266,6 @@ actor WorkingCopy {
                     ])
             }
             nextCommit = began + commitEvery
-            // Until it is on the disk that this was published, a node that ends would publish it again.
             try await persist(session)
             trouble = nil
         } catch {

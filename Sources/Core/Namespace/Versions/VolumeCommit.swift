@@ -132,3 +132,22 @@ extension NamespaceState {
         }
     }
 }
+
+extension VolumeCommit {
+    /// The outcome, without its conflicts, of the commit that turned `base` into `published` and became `record`.
+    /// A commit wins every name that it gives, so each new object is found by its name.
+    package init(recovering record: VersionRecord, from published: NamespaceTree, base: NamespaceTree) {
+        func real(_ id: InodeID) -> InodeID? {
+            guard id.isProvisional else { return id }
+            guard let name = published.names(of: id).first, let directory = real(name.directory),
+                let found = record.tree.entry(directory, name.name), found.type == published.inode(id)?.type
+            else { return nil }
+            return found.inode
+        }
+        let new = VolumeChanges.between(base: base, staged: published, version: record.id).inodes.map(\.id).filter(\.isProvisional)
+        self.init(
+            version: record.id, digest: record.digest,
+            renumbering: new.compactMap { id in real(id).map { Renumbering(provisional: id, real: $0) } }, conflicts: [],
+            filesChanged: record.filesChanged, bytesAdded: record.bytesAdded)
+    }
+}

@@ -116,6 +116,7 @@ extension VolumeSession {
         moveHandles(renumbering, before: before)
         numbers?.rename(renumbering)
         reloads += 1
+        journal?.loaded = nil
         base = state.tree
         staged = state.session(after: staged)
         version = state.version

@@ -17,6 +17,12 @@ extension NodeState {
             throw .failure(FileFailure(.stale, operation: operation.name, object: operation.object, cause: "the session has ended"))
         }
         try prepareResumableCommit(session, operation, &progress)
+        let isWrittenAhead = volume.journal?.durableGeneration != nil
+        if isWrittenAhead, let pending = volume.pending {
+            let receipt = try settleJournaled(pending, volume, message: options.message, session, operation, &progress, into: &effects)
+            guard let receipt else { return try volumeCommit(options, session, operation, &progress, into: &effects) }
+            return .receipt(receipt)
+        }
         if let pending = volume.pending, progress.commit.pending == nil, progress.commit.earlier == nil {
             try offerAgain(pending, volume, session, operation, &progress, into: &effects)
             let earlier = try settleEarlier(pending, session, operation, &progress)
@@ -27,10 +33,6 @@ extension NodeState {
         // commit is proposed: whoever sees the version can read it.
         if progress.commit.placements == nil {
             try awaitPlan(options.wait, session, &progress)
-            if volume.mayRepeatCommit, groups.contains(session.group) {
-                let index = try patientReadIndex(session.group, &progress, into: &effects)
-                try waitApplied(session.group, index, Step(.applied, in: .leaderSearch), &progress)
-            }
             let fresh = try commitPlacements(session, volume, &progress, into: &effects)
             progress.commit.beginPlacements(fresh)
         }
@@ -71,6 +73,7 @@ extension NodeState {
             }
         }
         let pending = try publish(session, operation, placed, &progress)
+        if isWrittenAhead { throw journalAttempt(session, operation) }
         let (outcome, index) = try settle(pending, session, operation, in: .main, &progress)
         countMajority(session.group, &progress)
         // Published: whatever becomes of the waiting, it must not be published again.
@@ -102,20 +105,16 @@ extension NodeState {
             ifUnchanged: options.ifUnchanged, session: session.id.rawValue, author: settings.region.name, message: message)
         let (latest, time, leavesOutOpenFiles) = (latestTree(session), commandContext(session).time, progress.commit.leavesOutOpenFiles)
         let isLarge = isLargeChange(from: volume.base, to: volume.staged.tree)
-        let earlier = versionsFromJournal(of: volume, message: message, session)
         return try compute(.changeSet, isLarge: isLarge, &progress) { () -> Publication? in
             let tree = leavesOutOpenFiles ? volume.settledTree(at: time) : volume.staged.tree
-            var changes = volume.changeSet(to: tree, latest: latest)
-            for published in earlier {
-                RepeatedChanges(staged: tree, published: published, latest: latest ?? published).remove(from: &changes)
-            }
+            let changes = volume.changeSet(to: tree, latest: latest)
             return changes.isEmpty ? nil : Self.publication(changes, tree, info)
         }
     }
 
     /// Before a commit is proposed again its content is offered to its holders again: if it is not in the log
     /// yet, nothing else has kept it there since.
-    private mutating func offerAgain(
+    mutating func offerAgain(
         _ pending: PendingCommit, _ volume: VolumeSession, _ session: SessionContext, _ operation: FileOperation,
         _ progress: inout RequestProgress, into effects: inout [Effect]
     ) throws(Interrupt) {

@@ -1,4 +1,3 @@
-import Catalog
 package import FileAPI
 import Namespace
 import Primitives
@@ -13,8 +12,12 @@ struct VolumeJournal {
     /// The session as it was when this began. What it stands on and its numbers have not changed since.
     private(set) var start: NamespaceState
     private(set) var changes: [NamespaceCommand] = []
-    /// The session began with changes from a journal's file. Its node may have published some of them already.
-    var isReplayed = false
+    /// The last commit that was begun: the session's version then, and the first generation that has the commit's tree.
+    private(set) var attempt: (after: VersionID, generation: UInt64)?
+    /// The newest generation that is known to be on a disk; nil if nobody writes this journal.
+    var durableGeneration: UInt64?
+    /// The last version that the session has loaded, if it has published others since without moving to them.
+    var loaded: (version: VersionID, tree: NamespaceTree)?
     /// The volume's replica is leaving this node, so further changes might never be published.
     var isSealed = false
 
@@ -31,6 +34,13 @@ struct VolumeJournal {
         start = staged
         changes = []
     }
+
+    mutating func beginAttempt(_ staged: NamespaceState, after version: VersionID) {
+        begin(staged)
+        attempt = (version, generation)
+    }
+
+    var hasDurableAttempt: Bool { attempt.map { $0.generation <= durableGeneration ?? 0 } ?? false }
 }
 
 /// The trees that a crash could restore from a journal's file. Their chunks must be kept, even if the session has dropped them since.
@@ -69,6 +79,8 @@ package struct JournalSource: Sendable {
         let base: NamespaceTree
         let staged: NamespaceState
         let numbers: SessionNumbers?
+        /// A commit whose outcome is not known.
+        let attempt: (tree: NamespaceTree, after: VersionID)?
     }
 
     /// Nil where it goes on from a part that was had before.
@@ -80,7 +92,11 @@ package struct JournalSource: Sendable {
         var entries: [[UInt8]] = []
         if let start {
             entries.append(JournalEntry.bytes(of: start.version, start.numbers?.pairs ?? []))
-            entries += start.staged.pieces(beyond: start.base).map { JournalEntry.piece.bytes($0) }
+            if let (tree, version) = start.attempt {
+                entries += start.staged.session(on: tree).pieces(beyond: start.base).map { JournalEntry.piece.bytes($0) }
+                entries.append(JournalEntry.attemptMark + version.xdrBytes)
+            }
+            entries += start.staged.pieces(beyond: start.attempt?.tree ?? start.base).map { JournalEntry.piece.bytes($0) }
         }
         entries += changes.map { JournalEntry.change.bytes($0.xdrBytes) }
         return JournalPart(entries: entries, beginsAnew: start != nil, end: end)
@@ -98,6 +114,13 @@ enum JournalEntry: UInt32 {
     case change = 3
 
     static let format: UInt32 = 1
+    /// Starts an empty piece with no next inode. The tree up to there is that of a commit, made on the version that follows the mark.
+    static let attemptMark = piece.bytes([UInt8](repeating: 0, count: 8))
+
+    static func attempt(in entry: [UInt8]) -> VersionID? {
+        guard entry.count == attemptMark.count + 8, entry.starts(with: attemptMark) else { return nil }
+        return VersionID(entry.suffix(8).reduce(0) { $0 << 8 | UInt64($1) })
+    }
 
     func bytes(_ body: [UInt8]) -> [UInt8] {
         var writer = XDRWriter(reserving: body.count + 4)
@@ -141,8 +164,6 @@ enum JournalEntry: UInt32 {
 }
 
 extension VolumeSession {
-    var mayRepeatCommit: Bool { journal?.isReplayed == true && reloads == 0 }
-
     /// A session with a journal: one that goes on with what `entries` hold, or a new one where there are none.
     static func journaled(_ entries: [[UInt8]], _ state: NamespaceState, _ options: SessionOptions, at time: WallTime)
         throws(FileFailure) -> VolumeSession
@@ -165,15 +186,22 @@ extension VolumeSession {
         }
         // These changes were acknowledged, and the quota may have been lowered since.
         session.staged.setSessionQuota(bytes: nil, inodes: nil)
+        var attempt: VersionID?
         for entry in entries.dropFirst() {
+            if let version = JournalEntry.attempt(in: entry) {
+                attempt = version
+                session.pending = PendingCommit(number: 0, stamp: nil, envelope: [], tree: session.staged.tree, placed: [])
+                continue
+            }
             do throws(XDRError) { try session.take(entry) } catch { throw refuse(.corrupt, "\(error)", "") }
         }
         session.staged.setSessionQuota(bytes: state.settings.maximumBytes, inodes: state.settings.maximumInodes)
         session.numbers = SessionNumbers(pairs)
-        session.changes = session.staged.tree.records.isIdentical(to: session.base.records) ? 0 : UInt64(max(1, entries.count))
+        let isEmpty = attempt == nil && session.staged.tree.records.isIdentical(to: session.base.records)
+        session.changes = isEmpty ? 0 : UInt64(max(1, entries.count))
         session.staged.skipNumbers(at: time)
         session.journal = VolumeJournal(start: session.staged)
-        session.journal?.isReplayed = session.changes > 0
+        if let attempt { session.journal?.beginAttempt(session.staged, after: attempt) }
         return session
     }
 
@@ -195,28 +223,13 @@ extension VolumeSession {
 }
 
 extension NodeState {
-    func isLeaving(_ group: GroupID) -> Bool { withRecord(of: group) { $0.isActive && !$0.plan.contains(settings.id) } == true }
-
-    /// Call before a session changes anything.
-    mutating func sealJournalIfLeaving(_ session: SessionContext) {
-        guard sessions.with(session.id, { $0.volume?.journal != nil }) == true else { return }
-        let isSealed = isLeaving(session.group)
-        _ = updateVolume(session.id) { $0.journal?.isSealed = isSealed }
-    }
-
-    /// The versions that the node published from a journal before it replayed that. Their message names the node.
-    func versionsFromJournal(of volume: VolumeSession, message: String, _ session: SessionContext) -> [NamespaceTree] {
-        guard volume.mayRepeatCommit, let history = groups.with(session.group, { $0.machine.files?.namespace.history }) ?? nil else {
-            return []
-        }
-        return history.versions.filter { $0.id > volume.version && $0.info.message == message }.map(\.tree)
-    }
-
     /// As `journal(of:after:)`, for the caller that writes it to disk. `place` confirms that the journal is durable up to there.
     package mutating func journalToWrite(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
         guard let source = journal(of: session, after: place), let tree = sessions[session]?.volume?.staged.tree else { return nil }
         _ = sessions.update(session) {
             if let place { $0.journalPins.noteDurable(place) }
+            let known = $0.volume?.journal?.durableGeneration
+            $0.volume?.journal?.durableGeneration = place?.generation ?? known ?? 0
             $0.journalPins.offer(tree, at: source.end)
         }
         return source
@@ -226,9 +239,11 @@ extension NodeState {
     package func journal(of session: SessionID, after place: JournalPart.Place?) -> JournalSource? {
         guard let volume = sessions[session]?.volume, let journal = volume.journal else { return nil }
         let had = place.flatMap { $0.generation == journal.generation ? min($0.count, journal.changes.count) : nil }
+        let start = JournalSource.Start(
+            version: journal.loaded?.version ?? volume.version, base: journal.loaded?.tree ?? volume.base, staged: journal.start,
+            numbers: volume.numbers, attempt: journal.attempt.flatMap { attempt in volume.pending.map { ($0.tree, attempt.after) } })
         return JournalSource(
-            start: had == nil
-                ? JournalSource.Start(version: volume.version, base: volume.base, staged: journal.start, numbers: volume.numbers) : nil,
+            start: had == nil ? start : nil,
             changes: Array(journal.changes[(had ?? 0)...]),
             end: JournalPart.Place(generation: journal.generation, count: journal.changes.count))
     }

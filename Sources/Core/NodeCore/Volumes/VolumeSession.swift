@@ -120,6 +120,7 @@ struct VolumeSession {
     /// Takes note of its own commit and stays on its snapshot. False where it cannot stay (`PublishedObjects.record`).
     mutating func stay(after pending: PendingCommit, _ commit: VolumeCommit, result: NamespaceTree) -> Bool {
         guard published.record(commit, base: base, published: pending.tree, result: result) else { return false }
+        if journal?.loaded == nil { journal?.loaded = (version, base) }
         base = pending.tree
         version = commit.version
         origin.add(commit.version)
