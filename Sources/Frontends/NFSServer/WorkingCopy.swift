@@ -135,7 +135,7 @@ actor WorkingCopy {
         return isExcluded(in: await service.catalog())
     }
 
-    /// The volume is deleted, or has left this node. Whoever has a handle of it has a stale one.
+    /// The volume is deleted, or has left this node. Its file handles become stale.
     private func deleted(_ failure: FileFailure) async -> FileFailure {
         isGone = true
         let journal = journal

@@ -38,7 +38,8 @@ package enum NodeRetirement {
     }
 
     /// Lists on standard error the file systems that lose their majority or some content with the node, and those that cannot be checked.
-    /// Returns their number. Without `force` it fails if data would be lost: other nodes may have failed since the drain.
+    /// Returns their number, plus one if its changes over NFS cannot be checked.
+    /// Without `force` it fails if data would be lost: other nodes may have failed since the drain.
     package static func listLosses(withoutNode name: String, force: Bool, _ client: APIClient) async throws -> Int {
         let nodes = try await client.nodes()
         let members = nodes.filter { $0.state != "removed" }
