@@ -7,7 +7,7 @@ import Primitives
 
 extension NodeState {
     /// Asks the chunks' targets, then the other nodes that store the file system, and last every node that may have cached them.
-    /// Each round covers only the chunks that the one before left in doubt.
+    /// Each round covers only the chunks that the one before left in doubt. A cached copy that is the last one becomes a stored copy.
     mutating func countCopies(_ chunks: [ChunkReference], of group: GroupID, _ progress: inout RequestProgress) throws(Interrupt) {
         guard let record = catalog.filesystem(of: group), let placement = placement(of: group) else { return }
         let scope = record.policy.scope
@@ -21,11 +21,12 @@ extension NodeState {
         var holders: [ChunkID: [NodeID]] = [:]  // looked up only
         var asked: [ChunkID: [NodeID]] = [:]  // looked up only
         for chunk in chunks { asked[chunk.id] = placement.destinations(of: chunk.id).map(\.node) }
+        let purposes: [ContentRequest.Purpose] = [.audit, .audit, .probe, .confirm]
         func collect(_ wanted: [ChunkReference], round: Int, _ nodes: (ChunkID) -> [NodeID]) throws(Interrupt) {
             var isWaiting = false
             for (node, share) in wanted.byNode(nodes) where swim.isPresent(node) {
                 var missing: Set<ChunkID> = []
-                switch ask(node, round == 2 ? .probe : .audit, share, of: group, round: round, &progress) {
+                switch ask(node, purposes[round], share, of: group, round: round, &progress) {
                 case .done?: break
                 case .missing(let ids)?: missing = Set(ids)
                 case nil:
@@ -54,6 +55,8 @@ extension NodeState {
         }
         let unstored = doubtful.filter { holders[$0.id] == nil }
         try collect(unstored, round: 2) { _ in possible.map(\.id) }
+        let cachers = holders
+        if record.kind == .volume { try collect(unstored, round: 3) { cachers[$0] ?? [] } }
         for chunk in unstored {
             if let holder = holders[chunk.id]?.first {
                 tally.soleHolders.insert(holder)
