@@ -78,6 +78,10 @@ import Testing
             9_502_102,
             // A file system's only replica restarts, and stays paused before it has applied its log.
             9_503_132,
+            // A node that was replaced while it was down returns during a later change of the plan.
+            9_602_930,
+            // Both stored copies of a chunk are lost, and a reader's cache has the last one.
+            9_609_335,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

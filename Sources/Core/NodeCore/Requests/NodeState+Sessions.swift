@@ -80,7 +80,7 @@ extension NodeState {
         if filesystem.kind == .volume, let group = group(of: filesystem), groups[group] != nil,
             // The replica of a new clone looks unfinished until it has caught up.
             options.version == nil && (options.catchesUp || groups[group]?.version == VersionID(0) || !substitutes(for: filesystem).isEmpty)
-                || isNewReplica(of: group)
+                || isNewReplica(of: group) || options.version == nil && isReplacedReplica(of: group)
         {
             let isConfirmed = try catchUp(group, &progress, into: &effects)
             progress.session.endCatchUp(isConfirmed: isConfirmed)
@@ -97,6 +97,9 @@ extension NodeState {
             && withRecord(of: group) { $0.plan.contains(settings.id) } == true
     }
 
+    /// Whether the plan has dropped this replica, and it has heard from no other since the node started. It may be arbitrarily old.
+    private func isReplacedReplica(of group: GroupID) -> Bool { isLeaving(group) && groups.with(group) { $0.lag.reports.isEmpty } == true }
+
     /// Whether a session can begin without a leader: the replica is not new, and does not look empty only because it lags.
     private func servesWithoutLeader(_ group: GroupID) -> Bool {
         let seemsEmpty = groups.with(group) { hosted in
@@ -110,7 +113,8 @@ extension NodeState {
     /// The version that a session would begin with if no leader answered; nil if it would be refused.
     package func versionWithoutLeader(of volume: FilesystemID) -> VersionID? {
         guard let record = catalogRecord(volume), record.isActive, record.policy.scope.admits(settings.region),
-            servesWithoutLeader(record.group), neighbours(aheadIn: record.group).isEmpty, let version = readableVersion(of: record.group)
+            servesWithoutLeader(record.group), neighbours(aheadIn: record.group).isEmpty, !isReplacedReplica(of: record.group),
+            let version = readableVersion(of: record.group)
         else { return nil }
         return record.options.origin == nil || version > VersionID(0) ? version : nil
     }
@@ -200,7 +204,9 @@ extension NodeState {
                 }
                 throw refuse(.unavailable, "this node holds no replica of it", "use a node that does, or wait until it has one")
             }
-            let isStale = options.version ?? options.startsAt == nil && !neighbours(aheadIn: record.group).isEmpty
+            // A journal with changes needs this replica, however old, to be published.
+            let isReplaced = isReplacedReplica(of: record.group) && JournalEntry.haveNoChanges(journal ?? [])
+            let isStale = options.version ?? options.startsAt == nil && (isReplaced || !neighbours(aheadIn: record.group).isEmpty)
             guard isConfirmed || servesWithoutLeader(record.group) && !isStale else {
                 throw refuse(.unavailable, "this node's replica has not caught up with a leader yet", "try again, or see `atoll status`")
             }
