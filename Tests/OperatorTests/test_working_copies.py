@@ -58,6 +58,8 @@ def test_the_removal_of_a_stopped_node_warns_of_its_changes(tmp_path):
     with world:
         lose(world, node)
         world.cli("node", "drain", str(node.id), "--wait", 120)
+        unconfirmed = world.cli("node", "remove", str(node.id), check=False)
+        assert unconfirmed.returncode == 2 and "changes over NFS" in unconfirmed.stderr
         removal = world.cli("node", "remove", str(node.id), "--yes")
         assert "changes over NFS" in removal.stderr
         assert "may be deleted" not in removal.stdout

@@ -32,6 +32,10 @@ extension FilesystemVerb {
                                 + "see `atoll doctor`.")
                     }
                     try await Task.sleep(for: .milliseconds(500))
+                    if let end = connection.end, .now >= end - .seconds(1) {
+                        throw CommandFailure(
+                            operation, "'\(found.label)'", "its content is still moving", hint: "the move continues; see `atoll doctor`")
+                    }
                     report = try await client.regions(of: found.id)
                 }
                 let excluded = earlier.filter { name in !report.regions.contains { $0.name == name && $0.role != "leaving" } }

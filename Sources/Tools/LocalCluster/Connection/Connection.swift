@@ -26,7 +26,7 @@ package struct Connection: Sendable {
     package let directory: ClusterDirectory?
     package let node: String
     /// When the command has to be over.
-    let end: ContinuousClock.Instant?
+    package let end: ContinuousClock.Instant?
 
     /// `limit` bounds the whole command, in place of the bounds of its requests.
     private static func open(_ options: any ClusterSelection, _ choice: Choice, limit: Duration?, _ operation: String) async throws

@@ -91,14 +91,12 @@ struct NodeRemove: AsyncParsableCommand {
 
     func run() async throws {
         let operation = "node remove"
-        if !force { try Terminal.confirm("Remove \(node)? Its id cannot be reused.", yes: confirm.yes, operation: operation, object: node) }
         var endangered = 0
         let (report, directory) = try await Connection.run(cluster, .any, operation) { connection in
             endangered = try await NodeRetirement.listLosses(withoutNode: node, force: force, connection.client)
-            if force {
-                let question = "Force removal of \(node)? Data stored only on this node will be lost."
-                try Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node)
-            }
+            let question =
+                force ? "Force removal of \(node)? Data stored only on this node will be lost." : "Remove \(node)? Its id cannot be reused."
+            try Terminal.confirm(question, yes: confirm.yes, operation: operation, object: node)
             return (try await connection.client.removeNode(node, force: force), connection.directory)
         }
         if let directory { try await NodeRetirement.forget(report, directory) }
