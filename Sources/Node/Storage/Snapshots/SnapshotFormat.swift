@@ -63,10 +63,6 @@ enum SnapshotFormat {
         let head = try file.read(at: 0, count: headerSize)
         let metaLength = try head.withBytes { head throws(StorageError) -> Int in
             guard head.uint64(at: 0) == magic else { throw .corrupt(path: file.path, offset: 0, what: "not a snapshot") }
-            let version = head.uint32(at: 8)
-            guard version <= Self.version else {
-                throw .newerFormat(path: file.path, found: UInt64(version), supported: UInt64(Self.version))
-            }
             return Int(head.uint32(at: 12))
         }
         guard metaLength <= maximumMeta, UInt64(headerSize + metaLength + trailerSize) <= size else {
@@ -78,6 +74,9 @@ enum SnapshotFormat {
         guard head.withUnsafeBytes({ $0.uint32(at: 44) }) == meta.withUnsafeBytes({ CRC32C.update(sum, $0) }) else {
             throw .corrupt(path: file.path, offset: 0, what: "the snapshot's header does not match its checksum")
         }
+        // After the checksum, so that a corrupt version field is not taken for a newer format.
+        let version = head.withUnsafeBytes { $0.uint32(at: 8) }
+        guard version <= Self.version else { throw .newerFormat(path: file.path, found: UInt64(version), supported: UInt64(Self.version)) }
         let content = size - UInt64(headerSize + metaLength + trailerSize)
         return try trailer.withBytes { trailer throws(StorageError) in
             guard trailer.uint64(at: 48) == trailerMagic, trailer.uint32(at: 44) == CRC32C.checksum(trailer.part(0, 44)),
