@@ -36,7 +36,7 @@ extension World {
 
     /// No disk and no cache has the chunk, after a fault took a copy of it. Sweeps are checked when they happen.
     func isLegitimatelyLost(_ chunk: ChunkID) -> Bool {
-        guard let operations, operations.losesDisks || operations.drainedAway.contains(chunk) else { return false }
+        guard operations?.losesDisks == true || freedLastCopies.contains(chunk) else { return false }
         return takenCopies[chunk] != nil && !isReachable(chunk)
     }
 
@@ -48,7 +48,7 @@ extension World {
             guard takenCopies[chunk]?.contains(where: { $0.at >= since }) == true else {
                 return violate(.content, "n\(node + 1) was removed with the last copy of chunk \(chunk) of \(filesystems[place].name)")
             }
-            operations?.drainedAway.insert(chunk)
+            freedLastCopies.insert(chunk)
         }
     }
 
@@ -59,7 +59,7 @@ extension World {
 
     /// The files of a version, or of the present, that cannot be read because of such a chunk.
     func unreadableFiles(of place: Int, at version: UInt64?) -> Set<Int> {
-        guard let operations, operations.losesDisks || !operations.drainedAway.isEmpty, let state = newestReplica(of: place)?.namespace,
+        guard operations?.losesDisks == true || !freedLastCopies.isEmpty, let state = newestReplica(of: place)?.namespace,
             let tree = version == nil ? state.tree : try? state.tree(at: VersionID(version ?? 0)),
             let directory = try? tree.walk(Client.directory, followLast: true),
             let page = try? tree.readDirectory(directory.inode, limit: .max)

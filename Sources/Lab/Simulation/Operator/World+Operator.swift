@@ -12,8 +12,6 @@ struct Operations {
     var draining: [Int] = []
     /// When the first drain was requested.
     var drainsBegan: Int64?
-    /// Chunks whose last intact copy went with a drained machine, because a fault took the others after they were verified.
-    var drainedAway: Set<ChunkID> = []  // looked up only
     /// The number of lost machines that the last complete recovery has dealt with.
     var recovered = 0
     var rebuilt: [GroupID] = []

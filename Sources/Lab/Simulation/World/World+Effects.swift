@@ -76,8 +76,7 @@ extension World {
         case .contentLost(let id, let name, let chunks, let files):
             trace.line(now, "n\(node + 1) no node gives \(chunks) chunks of \(files) files of \(name)")
             checkReportedLoss(of: id, on: node)
-        // The process of a node that has said goodbye ends; where all is being healed, it is started again.
-        case .left: after(1_000_000, isFrozen ? .ends(node: node, life: hosts[node].life) : .fault(.crash(node, isSudden: false)))
+        case .left: after(1_000_000, .hasLeft(node: node, life: hosts[node].life))
         case .member, .region, .groupStarted, .groupRemoved, .joined, .joinDelayed, .handedOver, .movePaused: break
         }
     }

@@ -74,9 +74,11 @@ extension World {
             } else if hasKnown(chunk, place, node) {
                 return violate(.content, "n\(node + 1) swept \(what) in the replica there")
             }
-            if !hosts.indices.contains(where: { liesDurably(chunk, $0) }), !wasTakenUnnoticed(chunk, place, node) {
-                return violate(.content, "n\(node + 1) swept the last copy of \(what)")
-            }
+            guard !hosts.indices.contains(where: { liesDurably(chunk, $0) }) else { continue }
+            guard wasTakenUnnoticed(chunk, place, node) else { return violate(.content, "n\(node + 1) swept the last copy of \(what)") }
+            // The other excuses are too wide to make a loss legitimate.
+            let isVerified = options.firstLevel >= .verifiedCopies && filesystems[place].kind == .volume && hasKnown(chunk, place, node)
+            if isVerified { freedLastCopies.insert(chunk) }
         }
     }
 

@@ -32,6 +32,8 @@ struct World {
         indirect case snapshotStored(from: Int, to: Int, life: UInt32, GroupID, SnapshotMetadata, GroupMachine)
         /// A process ends by itself, and is started again.
         case ends(node: Int, life: UInt32)
+        /// The process of a node that has left ends. After the faults it is started again.
+        case hasLeft(node: Int, life: UInt32)
         case startsAgain(node: Int, life: UInt32)
         case chunksAsked(from: Int, to: Int, epoch: UInt32, [ChunkReference], WaitToken)
         indirect case chunksArrived(from: Int, to: Int, epoch: UInt32, [ChunkReference], missing: [ChunkID], WaitToken, isPush: Bool)
@@ -76,6 +78,8 @@ struct World {
     var leaders: [LeaderKey: NodeID] = [:]
     /// Copies that a fault of this world took from a disk on which they lay durably (`World+Durability`). Looked up only.
     var takenCopies: [ChunkID: [TakenCopy]] = [:]
+    /// Chunks whose last intact copy was swept or drained, because a fault took the others after they were verified. Looked up only.
+    var freedLastCopies: Set<ChunkID> = []
     /// What sweeps are held against, by the place of the file system; looked up only.
     var newestNames: [Int: NewestNames] = [:]
     /// By file system, the voters that were planned, and when that was last seen; looked up only.
@@ -199,6 +203,7 @@ struct World {
         case .logSynced(let node, let life): logSynced(node, life)
         case .logRetry(let node, let life): if hosts[node].isUp, hosts[node].life == life { retryLog(node) }
         case .ends(let node, let life): ends(node, life)
+        case .hasLeft(let node, let life): if isFrozen { ends(node, life) } else { apply(.crash(node, isSudden: false)) }
         case .startsAgain(let node, let life): if !hosts[node].isUp, hosts[node].life == life { restart(node) }
         case .snapshotSaved(let node, let life, let group, let metadata, let machine): snapshotSaved(node, life, group, metadata, machine)
         case .snapshotArrived(let from, let to, let epoch, let group, let metadata, let machine):
