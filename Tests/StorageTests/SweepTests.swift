@@ -12,6 +12,23 @@ private final class TestClock: Sendable {
 }
 
 @Suite struct SweepTests {
+    @Test func storingCachedChunksOnAFullDiskEvictsNone() throws {
+        let (source, scratch) = (try Scratch(), try Scratch())
+        let origin = try ChunkStore(source.path, options: Sample.smallStore)
+        let ids = try origin.put((0..<40).map { Sample.random($0, 1_000) }).map(\.id)
+        var options = Sample.smallStore
+        options.readCache = try ReadCache(scratch.path + "/read-cache", capacity: 1 << 20)
+        let reader = try ChunkStore(scratch.path + "/chunks", options: options)
+        for id in ids { try reader.putInReadCache(try origin.getStored(id), for: GroupID(16), isNear: false) }
+        try reader.close()
+        try origin.close()
+
+        options.reserveBytes = 1 << 60
+        let full = try ChunkStore(scratch.path + "/chunks", options: options)
+        #expect(try full.claim(ids).allSatisfy { $0 } && full.has(ids).allSatisfy { $0 })
+        try full.close()
+    }
+
     private let clock = TestClock()
 
     private func options(packSize: UInt64 = 16 << 10) -> ChunkStoreOptions {

@@ -201,9 +201,10 @@ extension ChunkStore {
         guard let readCache = options.readCache else { return [] }
         let cached = ids.filter(readCache.contains)
         var stored: Set<ChunkID> = []
-        for start in stride(from: 0, to: cached.count, by: 32) {
-            let intact = cached[start...].prefix(32).compactMap(readCache.read).filter { (try? proved($0)) != nil }
-            guard (try? put(intact)) != nil else { break }
+        for start in stride(from: 0, to: cached.count, by: 8) {
+            let intact = cached[start...].prefix(8).compactMap(readCache.read).filter { (try? proved($0)) != nil }
+            // An ordinary put would make space by evicting the chunks that are next. Each batch gives back what it borrows.
+            guard (try? put(received: intact.map(ReceivedChunk.init), usingReserve: true)) != nil else { break }
             for id in intact.map(\.reference.id) {
                 readCache.remove(id)
                 stored.insert(id)

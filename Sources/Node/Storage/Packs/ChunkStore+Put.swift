@@ -116,12 +116,18 @@ extension ChunkStore {
     }
 
     /// Appends the frames of different chunks to the active pack, but for those with which another thread was faster.
-    func append(_ frames: [NewFrame], isDirect: Bool = false) throws(StorageError) -> [(ticket: StageTicket, isNew: Bool)] {
+    func append(_ frames: [NewFrame], isDirect: Bool = false, usingReserve: Bool = false) throws(StorageError) -> [(
+        ticket: StageTicket, isNew: Bool
+    )] {
         guard !frames.isEmpty else { return [] }
-        return try withBacklogSpace(for: frames) { () throws(StorageError) in try appendNew(frames, isDirect: isDirect) }
+        return try withBacklogSpace(for: frames) { () throws(StorageError) in
+            try appendNew(frames, isDirect: isDirect, usingReserve: usingReserve)
+        }
     }
 
-    private func appendNew(_ frames: [NewFrame], isDirect: Bool) throws(StorageError) -> [(ticket: StageTicket, isNew: Bool)] {
+    private func appendNew(_ frames: [NewFrame], isDirect: Bool, usingReserve: Bool) throws(StorageError) -> [(
+        ticket: StageTicket, isNew: Bool
+    )] {
         writer.lock()
         defer {
             let due = active?.takeWriteback()
@@ -132,7 +138,7 @@ extension ChunkStore {
         let found = try frames.map { frame throws(StorageError) in try known(frame.id) }
         let new = zip(frames, found).filter { $1 == nil }.map(\.0)
         guard !new.isEmpty else { return found.map { ($0!, false) } }
-        let ticket = try write(new, isDirect: isDirect) { id, location in
+        let ticket = try write(new, isDirect: isDirect, usingReserve: usingReserve) { id, location in
             pending[id] = PendingChunk(location: location, sequence: appended)
             unindexed.append(UnindexedRow(id: id, location: location, sequence: appended, checksum: new.first { $0.id == id }?.checksum))
         }
@@ -140,7 +146,7 @@ extension ChunkStore {
     }
 
     /// Writes frames at the tail of the active pack; the writer lock must be held. `register` runs
-    /// under the state lock, once a frame has its place and sequence. Compaction may use the reserve: it gives back more.
+    /// under the state lock, once a frame has its place and sequence. A move may use the reserve, which it gives back.
     func write(
         _ new: [NewFrame], isDirect: Bool = false, usingReserve: Bool = false, register: (ChunkID, ChunkLocation) -> Void
     ) throws(StorageError) -> StageTicket {

@@ -77,14 +77,15 @@ extension ChunkStore {
     }
 
     /// The chunks must differ. `raw` has their verified content.
-    private func append(_ chunks: [ReceivedChunk], verified raw: [SharedBytes], isDirect: Bool = false) throws(StorageError)
+    private func append(_ chunks: [ReceivedChunk], verified raw: [SharedBytes], isDirect: Bool = false, usingReserve: Bool = false)
+        throws(StorageError)
         -> [StagedChunk]
     {
         let appended = try (raw + chunks.map(\.payload)).withMemories { memories in
             let frames = chunks.enumerated().map { place, chunk in
                 NewFrame(id: chunk.reference.id, codec: chunk.codec, raw: memories[place], payload: memories[chunks.count + place])
             }
-            return Result { () throws(StorageError) in try append(frames, isDirect: isDirect) }
+            return Result { () throws(StorageError) in try append(frames, isDirect: isDirect, usingReserve: usingReserve) }
         }.get()
         return zip(chunks, appended).map { StagedChunk(reference: $0.reference, ticket: $1.ticket, isNew: $1.isNew) }
     }
@@ -92,7 +93,7 @@ extension ChunkStore {
     package func put(_ batch: [StoredChunk]) throws(StorageError) { try put(received: batch.map(ReceivedChunk.init)) }
 
     /// Verifies and stores a batch with one sync; durable on return. If it throws, some chunks may have been stored.
-    package func put(received batch: [ReceivedChunk]) throws(StorageError) {
+    package func put(received batch: [ReceivedChunk], usingReserve: Bool = false) throws(StorageError) {
         var last = StageTicket.durable
         var (new, seen): ([ReceivedChunk], Set<ChunkID>) = ([], [])
         for chunk in batch where seen.insert(chunk.reference.id).inserted {
@@ -103,7 +104,9 @@ extension ChunkStore {
         let isDirect = options.directBytes != nil && bucket == nil && new.map(\.payload).byteCount > Self.directBatchBytes
         for start in stride(from: 0, to: new.count, by: Self.hashedTogether) {
             let group = Array(new[start...].prefix(Self.hashedTogether))
-            for staged in try append(group, verified: try verify(group), isDirect: isDirect) { last = try last.merged(with: staged.ticket) }
+            for staged in try append(group, verified: try verify(group), isDirect: isDirect, usingReserve: usingReserve) {
+                last = try last.merged(with: staged.ticket)
+            }
         }
         try sync(through: last)
     }
