@@ -163,20 +163,22 @@ final class BucketMaintenance: Sendable {
         guard let next else { return }
         Thread.detachNewThread { [self] in
             var failure: StorageError?
+            var interval = Int(config.limits.upkeepIntervalSeconds)
             do throws(StorageError) {
-                try checkInventory(of: next)
+                // A wrong reply can make an intact object look corrupt.
+                if try !checkInventory(of: next) { interval = min(interval, 30) }
                 if next.id.rawValue == config.node.id { try inventory.claim() }
             } catch { failure = error }
             if let failure { report(failure) }
-            let interval = failure == nil ? Int(config.limits.upkeepIntervalSeconds) : 5
             state.withLock { state in
-                state.due[next.id] = .now + .seconds(interval)
+                state.due[next.id] = .now + .seconds(failure == nil ? interval : 5)
                 (state.listFailure, state.isCheckingInventory) = (failure, false)
             }
         }
     }
 
-    private func checkInventory(of node: NodeRecord) throws(StorageError) {
+    /// Returns false if some object could not be adopted because it is corrupt.
+    private func checkInventory(of node: NodeRecord) throws(StorageError) -> Bool {
         if node.id.rawValue == config.node.id {
             // Another directory's packs are adopted only once its claim is gone.
             if config.objectStore?.takeOver != nil { try inventory.claim() }
@@ -185,7 +187,6 @@ final class BucketMaintenance: Sendable {
             state.withLock { if !findings.isEmpty, !$0.isStopped { loop.post(.chunks(.decayed)) } }
         }
         let orphans = try inventory.orphans(in: Self.prefix(node.id, config), of: node.store)
-        guard !orphans.isEmpty else { return reportAdoption(of: node.id, hasFoundPacks: false) }
         let outcome = Outcome()
         let group = DispatchGroup()
         for orphan in orphans {
@@ -195,14 +196,21 @@ final class BucketMaintenance: Sendable {
                 guard outcome.failure.withLock({ $0 == nil }) else { return }
                 do throws(StorageError) { try inventory.adopt(orphan) } catch {
                     guard case .corrupt(let path, _, let what) = error else { return outcome.failure.withLock { $0 = error } }
+                    outcome.ignored.withLock { $0 += 1 }
                     logger.warning("an object in the bucket is ignored", metadata: ["object": "\(path)", "reason": "\(what)"])
                 }
             }
         }
         group.wait()
         if let failure = outcome.failure.withLock({ $0 }) { throw failure }
-        logger.notice("adopted packs in the bucket", metadata: ["of": "\(node.id)", "packs": "\(orphans.count)"])
-        reportAdoption(of: node.id, hasFoundPacks: true)
+        let ignored = outcome.ignored.withLock { $0 }
+        if ignored > 0 {
+            logger.error("adoption is incomplete, and will be repeated", metadata: ["of": "\(node.id)", "corrupt": "\(ignored)"])
+        } else if !orphans.isEmpty {
+            logger.notice("adopted packs in the bucket", metadata: ["of": "\(node.id)", "packs": "\(orphans.count)"])
+        }
+        reportAdoption(of: node.id, hasFoundPacks: orphans.count > ignored)
+        return ignored == 0
     }
 
     private func reportAdoption(of node: NodeID, hasFoundPacks: Bool) {
@@ -211,5 +219,6 @@ final class BucketMaintenance: Sendable {
 
     private final class Outcome: Sendable {
         let failure = Mutex<StorageError?>(nil)
+        let ignored = Mutex(0)
     }
 }
