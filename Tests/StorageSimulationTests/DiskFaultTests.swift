@@ -98,8 +98,10 @@ import Testing
         try store.delete([0, 1, 2, 4, 6, 7, 8, 9].map { id($0) })
         disk.makeUnreadable(Self.pack, at: 3 * 4_096)
         if losesFooter { disk.makeUnreadable(Self.pack, at: 10 * 4_096) }
-        #expect(try store.compact(budget: 1 << 20).removedPacks == 1)
+        #expect(try store.compact(budget: 1 << 20).removedPacks == 0)
         #expect(try store.quarantined() == [id(3)])
+        try store.put(chunk(3))
+        #expect(try store.compact(budget: 1 << 20).removedPacks == 1)
         #expect(try store.get(id(5)) == chunk(5))
         try store.close()
     }

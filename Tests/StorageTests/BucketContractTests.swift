@@ -204,6 +204,48 @@ import Testing
         try expectSamples(in: store)
     }
 
+    /// Zeroes every object, and returns what they held.
+    func zeroObjects() throws -> [(key: String, bytes: [UInt8])] {
+        try objects.list(prefix: "").filter { $0.key.hasSuffix(".pack") }.map { object in
+            let bytes = try #require(try objects.get(object.key, range: 0..<object.size)).array
+            try objects.put([UInt8](repeating: 0, count: bytes.count), to: object.key)
+            return (object.key, bytes)
+        }
+    }
+
+    @Test(arguments: [false, true]) func aMisreadPackIsKept(isFoundByCompaction: Bool) throws {
+        let store = try migrated()
+        let ids = samples.map { SHA256.hash($0) }
+        try store.delete([ids[0]])
+        let originals = try zeroObjects()
+        if !isFoundByCompaction { for id in ids { #expect(throws: StorageError.self) { try store.get(id) } } }
+        let step = try store.compact(budget: 1 << 20, thoroughUpTo: store.newestPack, erases: true)
+        #expect(step.isIdle && step.removedPacks == 0)
+        for (key, bytes) in originals { try objects.put(bytes, to: key) }
+        let suspects = try store.quarantined(among: ids)
+        #expect(!suspects.isEmpty)
+        store.readAgain(suspects)
+        #expect(try store.has(ids) == ids.map { $0 != ids[0] })
+        #expect(try store.compact(budget: 1 << 20).removedPacks > 0)
+        try store.close()
+    }
+
+    @Test func unreferencedCorruptChunksAreSweptWithTheirPacks() throws {
+        let store = try migrated()
+        let packs = try zeroObjects().count
+        for bytes in samples.prefix(12) { #expect(throws: StorageError.self) { try store.get(SHA256.hash(bytes)) } }
+        var page = try store.listIdle(after: nil, limit: 3, idle: .seconds(-1))
+        var listed = page.ids
+        while let next = page.next {
+            page = try store.listIdle(after: next, limit: 3, idle: .seconds(-1))
+            listed += page.ids
+        }
+        #expect(listed == samples.map { SHA256.hash($0) }.sorted())
+        _ = try store.sweep(listed, idle: .seconds(-3_600))
+        #expect(try store.quarantined() == [] && store.compact(budget: 1 << 20).removedPacks == packs)
+        try store.close()
+    }
+
     @Test(arguments: [false, true]) func aLostObjectIsUploadedAgainOrReportedMissing(isCached: Bool) throws {
         let store = try migrated(cacheBytes: isCached ? 1 << 20 : 1)
         let before = try objects.list(prefix: "")

@@ -16,10 +16,7 @@ extension DataPlane {
                 let have = try store.has(chunks.map(\.id))
                 return .audited(token, missing: zip(chunks, have).filter { !$0.1 }.map(\.0))
             }
-        case .probe(let chunks, let token):
-            answer(token, to: "look for chunks") { [store] () throws(StorageError) in
-                .audited(token, missing: zip(chunks, try store.canRead(chunks.map(\.id))).filter { !$0.1 }.map(\.0))
-            }
+        case .probe(let chunks, let token): upkeep.run { [self] in probe(chunks, token) }
         case .retainCached(let groups): upkeep.run { [store] in store.retainInReadCache(groups) }
         case .storeCached(let groups):
             bulkUpkeep.run { [store, logger] in
@@ -66,11 +63,28 @@ extension DataPlane {
         _ token: WaitToken, to purpose: String, on executor: BoundedExecutor? = nil,
         _ body: @escaping @Sendable () throws(StorageError) -> ChunkReport
     ) {
-        (executor ?? upkeep).run { [post, logger] in
-            do throws(StorageError) { post(.chunks(try body())) } catch {
-                logger.warning("chunk store maintenance failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
-                post(.chunks(.failed(token)))
-            }
+        (executor ?? upkeep).run { [self] in answerNow(token, to: purpose, body) }
+    }
+
+    private func answerNow(_ token: WaitToken, to purpose: String, _ body: () throws(StorageError) -> ChunkReport) {
+        do throws(StorageError) { post(.chunks(try body())) } catch {
+            logger.warning("chunk store maintenance failed", metadata: ["purpose": "\(purpose)", "error": "\(error)"])
+            post(.chunks(.failed(token)))
+        }
+    }
+
+    /// A chunk that no node has is about to count as lost, so a quarantined copy is read again first.
+    private func probe(_ chunks: [ChunkReference], _ token: WaitToken) {
+        let ids = chunks.map(\.id)
+        let suspects = (try? store.quarantined(among: ids)) ?? []
+        let look: @Sendable () throws(StorageError) -> ChunkReport = { [store] () throws(StorageError) in
+            store.readAgain(suspects)
+            return .audited(token, missing: zip(chunks, try store.canRead(ids)).filter { !$0.1 }.map(\.0))
+        }
+        if suspects.isEmpty {
+            answerNow(token, to: "look for chunks", look)
+        } else {
+            answer(token, to: "read chunks", on: bulkUpkeep, look)
         }
     }
 }

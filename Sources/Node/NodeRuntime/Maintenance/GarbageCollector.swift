@@ -195,6 +195,10 @@ final class GarbageCollector: Sendable {
             }
             if step.isIdle || step.isOutOfSpace || (step.copiedBytes == 0 && step.freedBytes == 0) { break }
         }
+        let quarantined = try await onStore { store throws(StorageError) in try store.statistics().quarantined }
+        if quarantined > 0 {
+            warn("packs with corrupt chunks are not compacted until those are repaired, or their files and versions are deleted")
+        }
         try await awaitBucketDeletions()
         let space = try await onStore { store throws(StorageError) in try store.contentSpace() }
         loop.post(.disk(capacity: space.capacity, free: space.free))

@@ -146,14 +146,24 @@ final class ChunkIndex: @unchecked Sendable {
         return try isolated.step() ? (isolated.unsigned(0), isolated.unsigned(1)) : nil
     }
 
-    func quarantinedChunks(limit: Int) throws(StorageError) -> [ChunkID] {
+    func quarantinedChunks(after: ChunkID? = nil, limit: Int) throws(StorageError) -> [ChunkID] {
         monitor.lock()
         defer { monitor.unlock() }
-        let rows = try database.prepare("SELECT id FROM quarantine ORDER BY id LIMIT ?1")
+        let rows = try database.prepare("SELECT id FROM quarantine \(after == nil ? "" : "WHERE id > ?2") ORDER BY id LIMIT ?1")
         rows.bind(1, limit)
+        if let after { rows.bind(2, after) }
         var ids: [ChunkID] = []
         while try rows.step() { if let id = rows.digest(0) { ids.append(id) } }
         return ids
+    }
+
+    func packsWithQuarantinedChunks() throws(StorageError) -> Set<UInt64> {
+        monitor.lock()
+        defer { monitor.unlock() }
+        let rows = try database.prepare("SELECT DISTINCT pack FROM quarantine")
+        var packs: Set<UInt64> = []
+        while try rows.step() { packs.insert(rows.unsigned(0)) }
+        return packs
     }
 
     /// Rows in the order of their ids.

@@ -37,6 +37,8 @@ extension ChunkStore {
     /// With `thoroughUpTo`, every pack up to that number is rewritten if 5% of it is dead. The bound lets the work end beside writers.
     /// With `erases` too, one dead chunk is enough.
     ///
+    /// A pack with a quarantined chunk stays until that chunk is stored again or swept: the fault may be transient, and the copy the last.
+    ///
     /// Safe at any crash: a pack goes only when the copies are synced and the index that names them is
     /// durable; copies that the index does not know are dead bytes of the active pack.
     package func compact(budget: Int, thoroughUpTo: UInt64? = nil, erases: Bool = false) throws(StorageError) -> CompactionStep {
@@ -66,7 +68,7 @@ extension ChunkStore {
             step.copiedBytes += try copy(&cursor, budget: budget - step.copiedBytes)
             if cursor.next < cursor.frames.count {
                 compaction = cursor
-            } else if try !retire(number, &step) {
+            } else if try !retire(number, &step), try !holdsQuarantined(number) {
                 guard !cursor.isComplete else { break }
                 compaction = CompactionCursor(pack: number, frames: try index.rows(inPack: number), isComplete: true)
             }
@@ -81,7 +83,8 @@ extension ChunkStore {
         try sealHollow(thoroughUpTo, erases: erases)
         let (current, next) = writer.withLock { (active?.number, nextPack) }
         var best: (number: UInt64, share: Double)?
-        let sealed = try index.packs().filter { $0.number != current && $0.number < next }
+        let held = try index.packsWithQuarantinedChunks()
+        let sealed = try index.packs().filter { $0.number != current && $0.number < next && !held.contains($0.number) }
         for row in sealed {
             let share = Double(row.liveBytes) / Double(max(row.length, 1))
             var isFragmented = share < options.fragmentationThreshold
@@ -154,7 +157,9 @@ extension ChunkStore {
         }
         var cursor = CompactionCursor(pack: number, frames: Array(moving.reversed()))
         step.copiedBytes += try copy(&cursor, budget: .max)
-        guard let end = try index.rows(inPack: number).last?.location.end else { return try retire(number, &step) }
+        let remaining = try index.rows(inPack: number)
+        if try holdsQuarantined(number) { return true }
+        guard let end = remaining.last?.location.end else { return try retire(number, &step) }
         let size = try file.size()
         guard end < size else {
             step.isOutOfSpace = true
@@ -215,10 +220,14 @@ extension ChunkStore {
         return nil
     }
 
+    private func holdsQuarantined(_ number: UInt64) throws(StorageError) -> Bool { try index.packsWithQuarantinedChunks().contains(number) }
+
     /// Removes a pack in which nothing lives; false where something still does.
     private func retire(_ number: UInt64, _ step: inout CompactionStep) throws(StorageError) -> Bool {
         guard !state.withLock({ unindexed.contains { $0.location.pack == number } }) else { return false }
         guard let row = try index.packs().first(where: { $0.number == number }), row.liveChunks == 0 else { return false }
+        // After the count of live chunks, since a reader can quarantine one at any time.
+        guard try !holdsQuarantined(number) else { return false }
         if options.mutant != .packRetiredEarly { try index.checkpoint() }
         let size = try reader(number)?.size() ?? 0
         try removePack(number)

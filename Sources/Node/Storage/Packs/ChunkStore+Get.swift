@@ -161,6 +161,13 @@ extension ChunkStore {
     /// Chunks that were found decayed and wait for a good copy, at most `limit`.
     package func quarantined(limit: Int = 1_000) throws(StorageError) -> [ChunkID] { try index.quarantinedChunks(limit: limit) }
 
+    package func quarantined(among ids: [ChunkID]) throws(StorageError) -> [ChunkID] {
+        try ids.map { id throws(StorageError) in try index.quarantined(id) == nil ? nil : id }.compactMap { $0 }
+    }
+
+    /// Reads quarantined chunks at their old places, and stores again those that are intact.
+    package func readAgain(_ ids: [ChunkID]) { for id in ids { _ = try? load(id) } }
+
     /// Returns how many of the chunks were stored. The caller must ensure that nothing references them.
     @discardableResult package func delete(_ ids: [ChunkID]) throws(StorageError) -> Int {
         try flush()

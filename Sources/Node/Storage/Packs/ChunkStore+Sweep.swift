@@ -73,15 +73,17 @@ extension ChunkStore {
     }
 
     /// Chunks behind `after`, in the order of their names, that nobody has touched within `idle`; of the
-    /// next `limit` that are stored. `next` is nil at the end. A negative `idle` lists them all.
+    /// next `limit` that are stored or quarantined. `next` is nil at the end. A negative `idle` lists them all.
     package func listIdle(after: ChunkID?, limit: Int, idle: Duration) throws(StorageError) -> (ids: [ChunkID], next: ChunkID?) {
-        let rows = try index.rows(after: after, limit: limit)
+        var page = try index.rows(after: after, limit: limit).map(\.id)
+        let quarantined = try index.quarantinedChunks(after: after, limit: limit)
+        if !quarantined.isEmpty { page = Array(Set(page + quarantined).sorted().prefix(limit)) }
         let horizon = options.now() - idle
         touchGuard.lock()
         defer { touchGuard.unlock() }
         if idle >= .zero { touches.horizon = horizon }
-        let ids = rows.map(\.id).filter { idle < .zero || touches.isIdle($0, since: horizon) }
-        return (ids, rows.count < limit ? nil : rows.last?.id)
+        let ids = page.filter { idle < .zero || touches.isIdle($0, since: horizon) }
+        return (ids, page.count < limit ? nil : page.last)
     }
 
     /// Deletes those of the chunks that nobody has touched within `idle`. A crash at any point leaves each
