@@ -95,3 +95,21 @@ def test_a_returning_node_does_not_turn_its_region_back(tmp_path):
         time.sleep(4)
         check_stored(world, "volume", "data")
         check_stored(world, "volume", "data", node=returning)
+
+
+def test_a_replaced_node_that_returns_to_an_isolated_region_relays_to_its_neighbour(tmp_path):
+    with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"], replica_grace_s=5) as world:
+        volume = world.json("volume", "create", "data", "--home", "berlin")
+        returning, neighbour = sorted(world.members("berlin"), key=lambda node: node.id not in volume["voters"])
+        world.cli("volume", "put", "data", "-", "/f", "--wait", "all", input="old")
+        # The commit index is saved once a second.
+        time.sleep(3)
+        lose(world, returning)
+        wait_for(lambda: neighbour.id in world.get(neighbour, f"/v1/filesystems/{volume['id']}").json()["voters"], timeout=120)
+        world.cli("volume", "put", "data", "-", "/f", "--force", input="new", node=neighbour)
+        lose(world, *world.nodes[2:])
+        returning.start()
+        wait_for(returning.is_ready)
+        # Its neighbour's first report arrives within this time.
+        time.sleep(4)
+        assert world.cli("volume", "get", "data", "/f", "-", node=returning).stdout == "new"

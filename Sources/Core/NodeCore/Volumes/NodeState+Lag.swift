@@ -243,10 +243,11 @@ extension NodeState {
         for (node, news) in byNode { sendProgress(news, to: node, into: &effects) }
     }
 
-    /// A node that was away knows nothing of us.
+    /// A node that was away knows nothing of us. One of this region may still run a replica that the plan has dropped meanwhile.
     mutating func tellProgress(to peer: NodeID, into effects: inout [Effect]) {
         var news: [VolumeProgress] = []
-        for id in groups.keys where withRecord(of: id, { $0.plan.contains(peer) }) == true {
+        let isNeighbour = region(of: peer) == settings.region
+        for id in groups.keys where isNeighbour || withRecord(of: id, { $0.plan.contains(peer) }) == true {
             if let one = progress(of: id) { news.append(one) }
         }
         sendProgress(news, to: peer, into: &effects)
