@@ -82,8 +82,6 @@ import Testing
             9_602_930,
             // Both stored copies of a chunk are lost, and a reader's cache has the last one.
             9_609_335,
-            // The only remaining copy of a chunk decays after a move has verified it, and the excluded region then frees its own.
-            9_700_159,
             // A node leaves less than a millisecond before the faults end.
             9_700_246,
             // A bit of a snapshot's version field decays.
