@@ -214,7 +214,8 @@ import Testing
     }
 
     @Test(arguments: [false, true]) func aMisreadPackIsKept(isFoundByCompaction: Bool) throws {
-        let store = try migrated()
+        try migrated().close()
+        let store = try open(cacheBytes: 1 << 20)
         let ids = samples.map { SHA256.hash($0) }
         try store.delete([ids[0]])
         let originals = try zeroObjects()
