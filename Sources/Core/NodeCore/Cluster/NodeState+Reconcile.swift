@@ -108,13 +108,13 @@ extension NodeState {
     }
 
     /// Whether the voters that would be new have caught up, and a majority of all would answer.
+    /// A machine that has lost power closes no connection, and looks reachable and current for a while.
     private func mayVote(_ voters: [NodeID], _ status: RaftStatus) -> Bool {
         func isReady(_ node: NodeID) -> Bool {
-            node == settings.id
-                || status.peers.contains {
-                    $0.id == node && $0.isReachable && $0.state == .replicate && $0.match + Self.lagAllowed >= status.commitIndex
-                        && $0.match > 0
-                }
+            guard node != settings.id else { return true }
+            guard !isGone(node, catalog), let peer = status.peers.first(where: { $0.id == node }) else { return false }
+            if !status.isQuiesced, let silence = peer.silence, silence > status.timing.electionTimeout + .seconds(2) { return false }
+            return peer.isReachable && peer.state == .replicate && peer.match > 0 && peer.match + Self.lagAllowed >= status.commitIndex
         }
         let fresh = voters.filter { !status.configuration.voters.contains($0) }
         return fresh.allSatisfy(isReady) && voters.count(where: isReady) >= Quorum.majority(of: voters.count)
