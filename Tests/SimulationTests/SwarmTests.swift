@@ -86,6 +86,10 @@ import Testing
             9_700_246,
             // A bit of a snapshot's version field decays.
             9_701_807,
+            // A paused candidate wins an old term after another node has been elected.
+            9_803_598,
+            // The catalog's plan promotes a learner that has just lost its power and been removed, beside a lost voter.
+            9_812_120,
         ] as [UInt64])
     func rareWorldsConverge(seed: UInt64) {
         let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())

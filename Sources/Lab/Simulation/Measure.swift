@@ -21,6 +21,7 @@ package struct Measure: Hashable, Sendable {
 /// Who leads each group, and whom it waits for since its leader was lost: by a crash, or cut off from most machines.
 struct FailoverWatch {
     private var leads: [GroupID: (node: Int, since: Int64)] = [:]  // looked up only
+    var newestTerms: [GroupID: UInt64] = [:]  // looked up only
     /// When somebody first campaigned after a group's leader was lost.
     private var campaigns: [GroupID: Int64] = [:]  // looked up only
     /// Groups that have a new leader and have not acknowledged a change since.

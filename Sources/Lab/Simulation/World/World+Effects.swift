@@ -70,6 +70,9 @@ extension World {
                 violate(.election, "\(known) and \(hosts[node].id) lead \(group) in term \(term)")
             }
             leaders[key] = hosts[node].id
+            // A machine that was paused may win an election that is long over.
+            guard wasRebuilt || term >= failovers.newestTerms[group] ?? 0 else { return }
+            failovers.newestTerms[group] = term
             leaderElected(group, node)
         case .groupHalted(let halt): violate(.format, "n\(node + 1) halts \(halt.group): \(halt)")
         case .fault(let text): trace.line(now, "n\(node + 1) fault: \(text)")
