@@ -25,8 +25,17 @@ private final class TestClock: Sendable {
 
         options.reserveBytes = 1 << 60
         let full = try ChunkStore(scratch.path + "/chunks", options: options)
-        #expect(try full.claim(ids).allSatisfy { $0 } && full.has(ids).allSatisfy { $0 })
+        #expect(try full.claim(Array(ids[..<20])).allSatisfy { $0 } && full.has(Array(ids[..<20])).allSatisfy { $0 })
+
+        // A closed store takes no chunk, like one without any space.
         try full.close()
+        #expect(full.storeCachedChunks(of: [GroupID(16)]) == 0)
+        options.readCache = try ReadCache(scratch.path + "/read-cache", capacity: 1)
+        let again = try ChunkStore(scratch.path + "/chunks", options: options)
+        #expect(throws: StorageError.self) { try again.put(Sample.random(99, 1_000)) }
+        again.storeHeldChunks()
+        #expect(try again.has(ids).allSatisfy { $0 } && !again.hasHeldChunks)
+        try again.close()
     }
 
     private let clock = TestClock()

@@ -21,7 +21,7 @@ package final class ReadCache: @unchecked Sendable {
     private let directory: String
     private let system: any FileSystem = .posix
     private let monitor = Monitor()
-    /// Near, then remote.
+    /// Near, remote, and then the chunks that wait for space in the packs. Those are not evicted.
     private var parts: [Part]
     private var bytesByGroup: [GroupID: UInt64] = [:]
     /// The last chunk did not fit on the disk without evicting others.
@@ -30,6 +30,7 @@ package final class ReadCache: @unchecked Sendable {
     private var dropped = LRUTable<ChunkID, (group: GroupID, isNear: Bool)>()
     /// Guards `dropped`. Unlike `monitor`, it is never held during a system call.
     private let droppedMonitor = Monitor()
+    private static let held = 2
     private static let droppedLimit = 65_536
 
     /// A nil `capacity` is a tenth of the disk.
@@ -37,7 +38,9 @@ package final class ReadCache: @unchecked Sendable {
         self.directory = directory
         try system.makeDirectories(directory)
         let total = if let capacity { capacity } else { try system.space(directory).capacity / 10 }
-        parts = [Part(name: "near", capacity: total / 8), Part(name: "remote", capacity: total - total / 8)]
+        parts = [
+            Part(name: "near", capacity: total / 8), Part(name: "remote", capacity: total - total / 8), Part(name: "held", capacity: .max),
+        ]
         for name in try system.names(directory) {
             let fields = name.split(separator: "-").map(String.init)
             guard fields.count == 4, let id = Digest(hex: fields[0]), let group = UInt64(fields[1]), let size = UInt32(fields[2]),
@@ -103,6 +106,21 @@ package final class ReadCache: @unchecked Sendable {
         evict(id, part)
         return true
     }
+
+    /// Exempts the chunks from eviction, also after a restart.
+    func hold(_ ids: [ChunkID]) {
+        monitor.withLock {
+            for id in ids {
+                guard let part = (0..<Self.held).first(where: { parts[$0].entries[id] != nil }), let entry = parts[part].entries[id],
+                    (try? system.rename(path(id, entry, part), to: path(id, entry, Self.held))) != nil
+                else { continue }
+                evict(id, part)
+                insert(id, entry, Self.held)
+            }
+        }
+    }
+
+    var heldChunks: [ChunkID] { monitor.withLock { parts[Self.held].entries.map(\.key) } }
 
     func remove(_ id: ChunkID) { monitor.withLock { for part in parts.indices { evict(id, part) } } }
 
@@ -193,10 +211,15 @@ extension ChunkStore {
 
     package func retainInReadCache(_ groups: [GroupID]) { for id in options.readCache?.retain(Set(groups)) ?? [] { cache.remove(id) } }
 
+    package var hasHeldChunks: Bool { options.readCache?.heldChunks.isEmpty == false }
+
+    /// Tries again to store the chunks for which there was no space.
+    package func storeHeldChunks() { _ = storeCached(options.readCache?.heldChunks ?? []) }
+
     /// Returns how many chunks it has moved from the read cache to the packs.
     package func storeCachedChunks(of groups: [GroupID]) -> Int { storeCached(options.readCache?.chunks(of: Set(groups)) ?? []).count }
 
-    /// Moves those of the chunks that are intact in the read cache to the packs, and returns them. On a full disk they stay cached.
+    /// Moves those of the chunks that are intact in the read cache to the packs, and returns them. On a full disk the cache holds them.
     func storeCached(_ ids: [ChunkID]) -> Set<ChunkID> {
         guard let readCache = options.readCache else { return [] }
         let cached = ids.filter(readCache.contains)
@@ -204,7 +227,10 @@ extension ChunkStore {
         for start in stride(from: 0, to: cached.count, by: 8) {
             let intact = cached[start...].prefix(8).compactMap(readCache.read).filter { (try? proved($0)) != nil }
             // An ordinary put would make space by evicting the chunks that are next. Each batch gives back what it borrows.
-            guard (try? put(received: intact.map(ReceivedChunk.init), usingReserve: true)) != nil else { break }
+            guard (try? put(received: intact.map(ReceivedChunk.init), usingReserve: true)) != nil else {
+                readCache.hold(Array(cached[start...]))
+                break
+            }
             for id in intact.map(\.reference.id) {
                 readCache.remove(id)
                 stored.insert(id)

@@ -17,7 +17,11 @@ extension DataPlane {
                 return .audited(token, missing: zip(chunks, have).filter { !$0.1 }.map(\.0))
             }
         case .probe(let chunks, let token): upkeep.run { [self] in probe(chunks, token) }
-        case .retainCached(let groups): upkeep.run { [store] in store.retainInReadCache(groups) }
+        case .retainCached(let groups):
+            upkeep.run { [self] in
+                store.retainInReadCache(groups)
+                if store.hasHeldChunks { bulkUpkeep.run { [store] in store.storeHeldChunks() } }
+            }
         case .storeCached(let groups):
             bulkUpkeep.run { [store, logger] in
                 let count = store.storeCachedChunks(of: groups)
