@@ -137,7 +137,7 @@ import Testing
                 #expect(try store.get(SHA256.hash(chunks[2])) == chunks[2])
                 let id = SHA256.hash(chunks[1])
                 let isPayload = place >= offsets[1] + ChunkFrame.headerSize
-                if hasIndex, isPayload {
+                if isPayload {
                     let expected = storageError { _ = try store.get(id) }
                     guard case .corruptChunk(id, let path, UInt64(offsets[1]), _) = expected, path.hasSuffix(Self.pack) else {
                         return #expect(Bool(false), "\(String(describing: expected))")
@@ -155,6 +155,24 @@ import Testing
                 try store.close()
             }
         }
+    }
+
+    @Test(arguments: [false, true]) func aChunkThatIsMisreadDuringARebuildSurvivesCompaction(byCheck: Bool) throws {
+        let chunks = [Sample.random(1, 400), Sample.random(2, 500), Sample.random(3, 300)]
+        let (scratch, offsets) = try prepare(chunks)
+        let ids = chunks.map { SHA256.hash($0) }
+        try scratch.flip(Self.pack, at: offsets[1] + 400)
+        for name in try scratch.names("") where name.hasPrefix("index") { try scratch.remove(name) }
+        if byCheck { _ = try StoreCheck.run(scratch.path, repair: true) }
+        let store = try open(scratch)
+        try store.delete([ids[0], ids[2]])
+        #expect(try store.compact(budget: .max, thoroughUpTo: store.newestPack).removedPacks == 0)
+        try store.close()
+
+        try scratch.flip(Self.pack, at: offsets[1] + 400)
+        let again = try open(scratch)
+        #expect(try again.get(ids[1]) == chunks[1])
+        try again.close()
     }
 
     @Test func indexThatIsNoDatabaseIsRebuilt() throws {

@@ -108,6 +108,25 @@ extension ChunkIndex {
         }
     }
 
+    /// Quarantines frames that a scan could not verify, unless their chunks have rows.
+    func quarantine(unverified frames: [(id: ChunkID, location: ChunkLocation)]) throws(StorageError) {
+        guard !frames.isEmpty else { return }
+        monitor.lock()
+        defer { monitor.unlock() }
+        try database.transaction { () throws(StorageError) in
+            for (id, location) in frames {
+                select.bind(1, id)
+                let hasRow = try select.step()
+                select.reset()
+                guard !hasRow else { continue }
+                isolate.bind(1, id)
+                isolate.bind(2, location.pack)
+                isolate.bind(3, location.offset)
+                try isolate.run()
+            }
+        }
+    }
+
     /// Moves rows to the new copies of their frames, except those that were deleted or moved meanwhile.
     func relocate(_ moves: [(id: ChunkID, from: ChunkLocation, to: ChunkLocation)]) throws(StorageError) {
         monitor.lock()

@@ -184,6 +184,10 @@ extension ChunkStore {
             // An unreadable tail is not a torn append: it must not be cut off, nor appended to.
             isDamaged = true
         }
+        // The fault may be transient. Before the rows, so that a crash repeats the scan.
+        if isDamaged || !isLast && !isSealed {
+            try index.quarantine(unverified: PackScanner.unverified(in: file, pack: number, range: covered..<UInt64.max, besides: entries))
+        }
         // Where a chunk was put again because its first copy had decayed, and the index has forgotten both, the row
         // still names the decayed one: the later frame is right.
         try index.add(entries.map { ($0.id, ChunkLocation(pack: number, entry: $0)) }, lengths: [number: tail], replacing: true)

@@ -153,6 +153,15 @@ struct PackScanner {
         return bytes.withUnsafeBytes { try? PackFooter.entries($0, at: place.offset) }
     }
 
+    /// The frames within `range` that the footer or their headers name, and that are not among the `sound` ones.
+    static func unverified(in file: File, pack: UInt64, range: Range<UInt64>, besides sound: [PackEntry]) throws(StorageError) -> [(
+        id: ChunkID, location: ChunkLocation
+    )] {
+        let offsets = Set(sound.map(\.offset))
+        let frames = try entries(file).filter { range.contains($0.offset) && !offsets.contains($0.offset) }
+        return frames.map { ($0.id, ChunkLocation(pack: pack, entry: $0)) }
+    }
+
     /// All frames with sound headers, by the footer where there is one.
     static func entries(_ file: File) throws(StorageError) -> [PackEntry] {
         if let listed = try footerEntries(file) { return listed }

@@ -40,6 +40,8 @@ package struct StoreCheck {
     private var result = StoreCheckResult()
     /// Every place where a chunk lies sound; the first is as good as any other.
     private var sound: [ChunkID: [ChunkLocation]] = [:]
+    /// Frames that have a name, and could not be verified.
+    private var unverified: [(id: ChunkID, location: ChunkLocation)] = []
     private var tails: [UInt64: UInt64] = [:]
     /// Where the last pack's unfinished append begins.
     private var torn: (pack: UInt64, offset: UInt64)?
@@ -130,7 +132,7 @@ package struct StoreCheck {
         }
         var scanner = try PackScanner(file, from: 0, depth: .checksums)
         var entries: [PackEntry] = []
-        var reported: UInt64 = 0
+        var (reported, isDamaged) = (UInt64(0), false)
         while let item = try scanner.next() {
             switch item {
             case .frame(let entry):
@@ -143,12 +145,17 @@ package struct StoreCheck {
             case .damaged(let offset, let length, let problem, let entry):
                 let name = entry.map { ", chunk \($0.id.hex)" } ?? ""
                 find(file.path, offset, "\(length) bytes lost: \(problem)\(name)")
+                isDamaged = true
             case .footer(let offset): try verifyFooter(file, at: offset, entries)
             case .torn(let offset, let problem):
                 let isTorn = isLast && scanner.firstUnreadable == nil
                 find(file.path, offset, isTorn ? "incomplete append: \(problem)" : "the rest of the pack is lost: \(problem)")
-                if isTorn { torn = (number, offset) }
+                if isTorn { torn = (number, offset) } else { isDamaged = true }
             }
+        }
+        if isDamaged {
+            let limit = torn?.pack == number ? torn?.offset : nil
+            unverified += try PackScanner.unverified(in: file, pack: number, range: 0..<(limit ?? .max), besides: entries)
         }
         if let offset = scanner.firstUnreadable { find(file.path, offset, "the disk cannot read a sector at or after this offset") }
         let end = entries.last.map { $0.offset + UInt64($0.frameSize) } ?? UInt64(PackHeader.size)
@@ -215,6 +222,7 @@ package struct StoreCheck {
         _ = try index.bind(storeHigh: identity.high, storeLow: identity.low)
         // Copies in a bucket are not verified, and a later one may have replaced a corrupt one.
         try index.add(sound.map { ($0.key, $0.value[result.uploadedPacks > 0 ? $0.value.count - 1 : 0]) }, lengths: tails)
+        try index.quarantine(unverified: unverified)
         try index.checkpoint()
         result.indexedChunks = sound.count
         result.wasRepaired = true
