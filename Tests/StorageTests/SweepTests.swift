@@ -33,6 +33,7 @@ private final class TestClock: Sendable {
         options.readCache = try ReadCache(scratch.path + "/read-cache", capacity: 1)
         let again = try ChunkStore(scratch.path + "/chunks", options: options)
         #expect(throws: StorageError.self) { try again.put(Sample.random(99, 1_000)) }
+        again.retainInReadCache([])
         again.storeHeldChunks()
         #expect(try again.has(ids).allSatisfy { $0 } && !again.hasHeldChunks)
         try again.close()

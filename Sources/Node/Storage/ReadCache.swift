@@ -131,11 +131,11 @@ package final class ReadCache: @unchecked Sendable {
         }
     }
 
-    /// Evicts the chunks of all other volumes, and returns them.
+    /// Evicts the chunks of all other volumes, and returns them. Held chunks stay, since a clone may share them.
     func retain(_ groups: Set<GroupID>) -> [ChunkID] {
         let victims: [ChunkID] = monitor.withLock {
             groups.isSuperset(of: bytesByGroup.keys)
-                ? [] : parts.flatMap { $0.entries.filter { !groups.contains($0.value.group) }.map(\.key) }
+                ? [] : parts[..<Self.held].flatMap { $0.entries.filter { !groups.contains($0.value.group) }.map(\.key) }
         }
         for id in victims { remove(id) }
         return droppedMonitor.withLock {

@@ -199,6 +199,7 @@ final class GarbageCollector: Sendable {
         if quarantined > 0 {
             warn("packs with corrupt chunks are not compacted until those are repaired, or their files and versions are deleted")
         }
+        if store.hasHeldChunks { warn("the read cache keeps possible last copies until the disk has space to store them") }
         try await awaitBucketDeletions()
         let space = try await onStore { store throws(StorageError) in try store.contentSpace() }
         loop.post(.disk(capacity: space.capacity, free: space.free))
