@@ -56,6 +56,8 @@ def test_the_removal_of_a_stopped_node_warns_of_its_changes(tmp_path):
     world = Regions(tmp_path, ["berlin", "berlin", "paris", "ohio"])
     serve_nfs(node := world.nodes[1])
     with world:
+        # A founder registers its NFS port some seconds after the start.
+        wait_for(lambda: '"nfs"' in world.get(world.nodes[0], "/v1/nodes").text)
         lose(world, node)
         world.cli("node", "drain", str(node.id), "--wait", 120)
         unconfirmed = world.cli("node", "remove", str(node.id), check=False)
