@@ -1,4 +1,5 @@
 import Dispatch
+import Glibc
 import Primitives
 import Storage
 import Synchronization
@@ -12,6 +13,23 @@ private final class TestClock: Sendable {
 }
 
 @Suite struct SweepTests {
+    @Test func aCachedChunkSurvivesAFailedOpen() throws {
+        let (source, scratch, bytes) = (try Scratch(), try Scratch(), Sample.random(1, 1_000))
+        let origin = try ChunkStore(source.path, options: Sample.smallStore)
+        let id = try origin.put(bytes).id
+        var options = Sample.smallStore
+        options.readCache = try ReadCache(scratch.path + "/read-cache", capacity: 1 << 20)
+        let reader = try ChunkStore(scratch.path + "/chunks", options: options)
+        try reader.putInReadCache(try origin.getStored(id), for: GroupID(16), isNear: false)
+        let (file, aside) = (try scratch.path + "/read-cache/" + scratch.names("read-cache")[0], scratch.path + "/aside")
+        #expect(rename(file, aside) == 0 && symlink(file, file) == 0)
+        #expect(try reader.claim([id]) == [false])
+        #expect(rename(aside, file) == 0)
+        #expect(try reader.claim([id]) == [true])
+        try reader.close()
+        try origin.close()
+    }
+
     @Test func storingCachedChunksOnAFullDiskEvictsNone() throws {
         let (source, scratch) = (try Scratch(), try Scratch())
         let origin = try ChunkStore(source.path, options: Sample.smallStore)

@@ -1,4 +1,5 @@
 import Chunks
+import Glibc
 package import Primitives
 
 /// Chunks that readers needed and that belong on other nodes, one file each. The store never reports them as durable.
@@ -60,13 +61,16 @@ package final class ReadCache: @unchecked Sendable {
     /// Also marks the chunk as recently used.
     func contains(_ id: ChunkID) -> Bool { use(id) != nil }
 
-    /// Unverified. A file that cannot be read is evicted.
+    /// Unverified. A file that is missing or corrupt is evicted. Other errors, such as a lack of descriptors, say nothing about it.
     func read(_ id: ChunkID) -> StoredChunk? {
         guard let path = use(id) else { return nil }
-        if let file = try? system.file(path, .read), let bytes = try? file.read(at: 0, count: Int(min(file.size(), 64 << 20))),
-            let chunk = try? StoredChunk(xdr: bytes), chunk.reference.id == id
-        {
-            return chunk
+        do throws(StorageError) {
+            let file = try system.file(path, .read)
+            let bytes = try file.readIfReadable(at: 0, count: Int(min(file.size(), 64 << 20)))
+            if let bytes, let chunk = try? StoredChunk(xdr: bytes), chunk.reference.id == id { return chunk }
+        } catch {
+            // `hold` may have renamed it meanwhile.
+            guard case .io(_, _, ENOENT) = error, use(id) == path else { return nil }
         }
         remove(id)
         return nil
