@@ -142,6 +142,26 @@ def test_a_new_file_is_not_deduplicated_against_a_corrupt_copy(tmp_path):
         assert (tmp_path / "copy").read_bytes() == data
 
 
+@pytest.mark.parametrize(("source", "clone"), [("volume", "nfs"), ("volume", "volume"), ("nfs", "nfs")])
+def test_a_clone_replaces_corrupt_copies_before_its_source_is_deleted(tmp_path, source, clone):
+    (tmp_path / "f").write_bytes(data := os.urandom(100_000))
+    with Regions(tmp_path, REGIONS, garbage_grace_s=4, upkeep_interval_s=3600) as world:
+        berlin, paris, _ = world.nodes
+        original = world.json(source, "create", "source")["id"]
+        # Another volume gives Paris a copy, even if the source has none there.
+        world.cli("volume", "create", "twin")
+        world.cli("volume", "put", "twin", tmp_path / "f", "/f", "--wait", "all")
+        world.cli(source, "put", "source", tmp_path / "f", "/f")
+        world.corrupt_everywhere(data, besides=berlin)
+        regions = {"replicate_to": ["paris"]} if clone == "volume" else {}
+        world.api(berlin)("POST", f"/filesystems/{original}/clones", json={"name": "copy", "kind": clone, "region": "paris", **regions})
+        world.cli(source, "delete", "source", "--yes")
+        world.cli("volume", "delete", "twin", "--yes")
+        world.collect_until(lambda: world.stored([berlin]) == [0])
+        world.cli(clone, "get", "copy", "/f", tmp_path / "got", node=paris)
+        assert (tmp_path / "got").read_bytes() == data
+
+
 def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):
     with Regions(tmp_path, REGIONS) as world:
         ohio = world.nodes[2]

@@ -112,4 +112,6 @@ package enum NodeMutant: Hashable, Sendable {
     case newReplicaServed
     /// The commit index reaches the disk only with the next entry.
     case commitNotSaved
+    /// A clone counts existing copies without reading them.
+    case cloneUnverified
 }

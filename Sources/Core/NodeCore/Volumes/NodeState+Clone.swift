@@ -51,6 +51,8 @@ struct CloneWork {
     let firstSpare: Int
     var counted: Set<Int> = []
     var envelope: [UInt8]?
+    /// Whether a copy that a node already has counts only after it was read.
+    var verifiesCopies = false
 }
 
 extension NodeState {
@@ -95,6 +97,7 @@ extension NodeState {
             let index = try readIndex(source.group, Step(.readIndex), &progress, into: &effects)
             try waitApplied(source.group, index, Step(.applied), &progress)
             progress.clone = try cloneWork(order, call, source, target, &progress)
+            progress.clone?.verifiesCopies = supports(.verifiedCopies) && leavesCopiesBehind(source, target)
         }
         guard var work = progress.clone else { return }
         let session = SessionContext(id: SessionID(0), filesystem: order.target, group: target.group, options: SessionOptions())
@@ -115,6 +118,19 @@ extension NodeState {
         }
         guard case .applied(_, let bytes) = value, let result = try? FilesResult(xdr: bytes) else { throw .failure(unexpected(operation)) }
         if case .failed(let failure) = result { throw .failure(failure) }
+    }
+
+    /// Whether some node can have copies of the source's chunks that it would not keep for the clone. It frees them with the source,
+    /// without asking anyone, and they may be the only intact ones.
+    private func leavesCopiesBehind(_ source: FilesystemRecord, _ clone: FilesystemRecord) -> Bool {
+        guard settings.mutant != .cloneUnverified else { return false }
+        func keepsChunks(of record: FilesystemRecord, _ node: NodeID, in region: RegionID) -> Bool {
+            record.kind == .volume ? record.policy.scope.mayHold(region) : record.plan.contains(node)
+        }
+        return directory.values.contains { node in
+            let mayBeLeaving = !source.isSettled && node.region == source.region
+            return (mayBeLeaving || keepsChunks(of: source, node.id, in: node.region)) && !keepsChunks(of: clone, node.id, in: node.region)
+        }
     }
 
     private mutating func cloneWork(
@@ -186,12 +202,17 @@ extension NodeState {
         let rule = ChunkPlacement(plan: target.plan, policy: target.policy, table: regionTable()).rule
         var underWay = 0
         var hasFailure = false
+        var fullNode: NodeID?
         for (number, batch) in work.batches.enumerated() {
             guard number < work.firstSpare || hasFailure else { break }
-            let place = Step(.place, number)
+            // A check quarantines corrupt copies, so the fetch after it replaces them.
+            let check = Step(.place, number, in: .holder)
+            let isChecking = if case .missing? = progress.result(of: check) { false } else { work.verifiesCopies }
+            let place = isChecking ? check : Step(.place, number)
             if let ended = progress.result(of: place) {
                 guard case .done = ended else {
                     hasFailure = true
+                    if case .failed(let failure) = ended, failure.code == .noSpace { fullNode = batch.node }
                     continue
                 }
                 if work.counted.insert(number).inserted { for index in batch.indices { work.copies[index].append(batch.region) } }
@@ -203,12 +224,17 @@ extension NodeState {
             let wanted = batch.indices.map { work.chunks[$0] }
             do throws(Interrupt) {
                 _ = try step(place, &progress) { node, token in
-                    node.call(source.group, .bring(wanted), fixed: batch.node, token: token)
+                    node.call(
+                        source.group, isChecking ? .content(.chunks(.verify, wanted)) : .bring(wanted), fixed: batch.node, token: token)
                 }
             } catch { if case .failure = error { continue } }
         }
         if underWay > 0, !(work.copies.allSatisfy { rule.isSatisfied(copiesIn: $0) }) { throw .waiting }
         guard work.copies.allSatisfy({ rule.isSatisfied(copiesIn: $0) }) else {
+            if let fullNode {
+                throw .failure(
+                    cloneFailure(order, .noSpace, "node \(fullNode) has no space for its content", "nothing was created; free some space"))
+            }
             throw .failure(
                 cloneFailure(
                     order, .unavailable, "too few nodes could fetch its content", "nothing was created; try again when more nodes are up"))
