@@ -17,13 +17,14 @@ extension World {
     /// region's replicas, or in regions with a majority of the voters. While replicas move, what was begun under the plan
     /// before may be kept by that one. A chunk that no disk has is as much a fault as one on too few, with one explanation:
     /// a fault of the world itself took it (`TakenCopy`). Nothing else may: what a crash, a sweep or a store loses is lost.
-    mutating func checkDurable(_ tags: [UInt64], _ place: Int, _ what: @autoclosure () -> String) {
+    /// Copies that were corrupted before `verifiedAfter` are no explanation: the operation had to read and replace them.
+    mutating func checkDurable(_ tags: [UInt64], _ place: Int, verifiedAfter: Int64 = .min, _ what: @autoclosure () -> String) {
         guard let present = notePlan(of: place) else { return }
         let earlier = knownPlans[place]?.dropLast().map(\.voters) ?? []
         for tag in tags {
             for id in chunks(of: tag) {
                 statistics.checks.count(.durability)
-                let holders = hosts.indices.filter { liesDurably(id, $0) || isExcused(id, $0) }
+                let holders = hosts.indices.filter { liesDurably(id, $0) || isExcused(id, $0, corruptSince: verifiedAfter) }
                 if isMajority(holders, of: present, place) || earlier.contains(where: { isMajority(holders, of: $0, place) }) { continue }
                 func names(_ nodes: [Int]) -> String { nodes.map { "n\($0 + 1)" }.joined(separator: ", ") }
                 let found = holders.isEmpty ? "no disk" : "\(names(holders)) only"
@@ -91,8 +92,8 @@ extension World {
         hosts[node].disk.storage?.liesDurably(chunk) ?? hosts[node].disk.holds(chunk)
     }
 
-    private func isExcused(_ chunk: ChunkID, _ node: Int) -> Bool {
-        takenCopies[chunk]?.contains { $0.node == node && ($0.isDecay || $0.at >= now - copiesTrusted) } ?? false
+    private func isExcused(_ chunk: ChunkID, _ node: Int, corruptSince: Int64) -> Bool {
+        takenCopies[chunk]?.contains { $0.node == node && $0.at >= ($0.isDecay ? corruptSince : now - copiesTrusted) } ?? false
     }
 
     /// For how long nodes count on copies without asking for them again (`NodeState.vouchInterval`), and the longest that a

@@ -1,3 +1,4 @@
+import Catalog
 import FileAPI
 import Namespace
 import NodeCore
@@ -16,6 +17,8 @@ struct CloneJob {
     var newest: UInt64 = 0
     /// When the answer came.
     var ended: Int64 = 0
+    /// Whether it had to verify its copies when the content was asked for.
+    var mustVerify = false
 
     var operation: FileOperation? { target.map { .clone(into: $0, version: version.map { VersionID($0) }) } }
 }
@@ -49,6 +52,7 @@ extension World {
         }
         if let id = filesystems[task.place].id {
             task.target = id
+            task.mustVerify = mustVerify(task.place)
             task.newest = histories.volumes[clients[index].plan.filesystem]?.newestAcknowledged(before: now)?.version ?? 0
             clients[index].job?.clone = task
             clients[index].job?.step = 1
@@ -63,6 +67,14 @@ extension World {
         }
         schedule(index, after: 250_000_000)
         return false
+    }
+
+    /// Whether the source has a replica on a machine that keeps no chunks for the clone. Deleting the source would free its copies.
+    private func mustVerify(_ place: Int) -> Bool {
+        guard options.firstLevel >= .verifiedCopies, filesystems[place].kind == .nfs, let clone = plan(of: place),
+            let source = filesystems[place].origin.flatMap({ plan(of: $0) })
+        else { return false }
+        return source.voters.contains { !clone.contains($0.node) }
     }
 
     mutating func cloneAnswered(_ index: Int) {
@@ -80,7 +92,7 @@ extension World {
         let files = values(in: copy.namespace.tree)
         statistics.clones += 1
         let written = files.keys.sorted().compactMap { files[$0] }.filter { !WrittenValue.isEdit($0) }
-        checkDurable(written, task.place, "the content")
+        checkDurable(written, task.place, verifiedAfter: task.mustVerify && mustVerify(task.place) ? job.began : .min, "the content")
         switch filesystems[source].kind {
         case .nfs:
             for file in Set(files.keys).union(histories.files(of: source)).sorted() {

@@ -95,6 +95,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case newReplicaServed = "new-replica-served"
     /// A node that restarts without a leader serves the version before its last.
     case commitNotSaved = "commit-not-saved"
+    /// A clone onto fewer nodes than its source counts their corrupt copies.
+    case cloneUnverified = "clone-unverified"
 
     /// Most alter the stand-in for disks, or were pinned with it.
     package var needsStandIn: Bool { self != .marksLost }
@@ -104,7 +106,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         switch self {
         case .voteNotPersisted: .election
         case .ackBeforeSync, .chunkAckBeforeSync, .pushAckBeforeStore, .commitBeforeChunks, .lostWrite, .sweepWithoutGrace, .vouchIgnored,
-            .rollbackToAnother, .changesDropped, .voteForShorterLog, .rebuildFromOldest:
+            .rollbackToAnother, .changesDropped, .voteForShorterLog, .rebuildFromOldest, .cloneUnverified:
             .durability
         case .proposalWithoutStamp, .reloadWithoutAsking, .ifUnchangedIgnored, .conflictsForgotten, .tagOnAnother, .readersWithoutFloor,
             .newReplicaServed, .commitNotSaved:
@@ -169,6 +171,7 @@ package enum Mutant: String, CaseIterable, Sendable {
         case .readersWithoutFloor: .readersWithoutFloor
         case .newReplicaServed: .newReplicaServed
         case .commitNotSaved: .commitNotSaved
+        case .cloneUnverified: .cloneUnverified
         case .changesDropped: .changesDropped
         case .olderVersionsUnmarked: .olderVersionsUnmarked
         default: nil
