@@ -6,7 +6,7 @@ struct MutantTable {
     /// Those that random worlds do not reach, and the scenarios that do.
     private static let places = [
         "vouch-ignored": "vouching", "lease-without-drift": "lease-drift", "copies-not-read": "surplus-copies",
-        "failed-listing-ignored": "leaderless-listing",
+        "failed-listing-ignored": "leaderless-listing", "clone-unverified": "clone-corruption",
     ]
 
     let source: ScenarioSource
