@@ -2,7 +2,9 @@
 
 import json
 import os
+import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -160,6 +162,23 @@ def test_a_clone_replaces_corrupt_copies_before_its_source_is_deleted(tmp_path, 
         world.collect_until(lambda: world.stored([berlin]) == [0])
         world.cli(clone, "get", "copy", "/f", tmp_path / "got", node=paris)
         assert (tmp_path / "got").read_bytes() == data
+
+
+def test_an_interrupted_clone_does_not_pass_for_intact(tmp_path):
+    (tmp_path / "f").write_bytes(os.urandom(100_000))
+    with Regions(tmp_path, REGIONS) as world, ThreadPoolExecutor() as pool:
+        ohio = world.nodes[2]
+        world.cli("nfs", "create", "source")
+        world.cli("nfs", "put", "source", tmp_path / "f", "/f")
+        # The clone waits for Ohio until its node is killed.
+        ohio.process.send_signal(signal.SIGSTOP)
+        cloning = pool.submit(world.cli, "nfs", "clone", "source", "copy", "--to", "volume", "--durability", "all", check=False)
+        wait_for(lambda: '"copy"' in world.cli("volume", "list", "--json").stdout)
+        world.kill()
+        assert cloning.result().returncode == 1
+        world.start().wait_for_members()
+        wait_for(lambda: "still being cloned" in str(check(world, "copy")[1]))
+        assert check(world, "copy")[0] == 1
 
 
 def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):

@@ -64,7 +64,7 @@ extension NodeState {
 
     private func hasFiles(_ group: GroupID) -> Bool { groups.with(group) { $0.machine.files != nil } ?? false }
 
-    private func isUnfinishedClone(_ record: FilesystemRecord) -> Bool {
+    func isUnfinishedClone(_ record: FilesystemRecord) -> Bool {
         guard record.options.origin != nil else { return false }
         guard let state = groups[record.group]?.machine.files?.namespace else { return true }
         return state.version == VersionID(0) && state.statistics.inodes <= 1

@@ -1,6 +1,7 @@
 import Catalog
-import FileAPI
+package import FileAPI
 import FileServer
+import Membership
 import Namespace
 import Placement
 package import Primitives
@@ -70,6 +71,11 @@ extension NodeState {
             .busy, operation: "use", object: "'\(record.label)'",
             cause: "it is still being cloned from \(record.options.origin?.description ?? "its source")",
             hint: "try again; if this persists, delete it and clone again")
+    }
+
+    /// Nil unless this node's replica is that of a clone without its content.
+    package func refusalOfUnfinishedClone(_ filesystem: FilesystemID) -> FileFailure? {
+        catalogRecord(filesystem).flatMap { isUnfinishedClone($0) ? refuseUnfinished($0) : nil }
     }
 
     // MARK: The node that is asked
@@ -212,7 +218,8 @@ extension NodeState {
             if let ended = progress.result(of: place) {
                 guard case .done = ended else {
                     hasFailure = true
-                    if case .failed(let failure) = ended, failure.code == .noSpace { fullNode = batch.node }
+                    let bytes = batch.indices.reduce(0) { $0 + UInt64(work.chunks[$1].length) }
+                    if let disk = swim.member(batch.node)?.facts, disk.capacityBytes > 0, disk.freeBytes < bytes { fullNode = batch.node }
                     continue
                 }
                 if work.counted.insert(number).inserted { for index in batch.indices { work.copies[index].append(batch.region) } }
@@ -237,7 +244,8 @@ extension NodeState {
             }
             throw .failure(
                 cloneFailure(
-                    order, .unavailable, "too few nodes could fetch its content", "nothing was created; try again when more nodes are up"))
+                    order, .unavailable, "too few nodes could fetch its content",
+                    "nothing was created; check that the nodes are up and have space"))
         }
     }
 }

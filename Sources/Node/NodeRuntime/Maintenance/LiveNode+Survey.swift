@@ -44,6 +44,8 @@ extension LiveNode {
                 cause: "it needs feature level \(FeatureLevel.contentSurveys), and the cluster is at \(level)", hint: "upgrade every node")
         }
         guard let group else { throw Self.noReplica(of: filesystem) }
+        // It references no chunk yet, and would pass for intact.
+        if let refusal = await loop.read({ $0.refusalOfUnfinishedClone(filesystem) }) { throw refusal }
         let start = clock.now
         var polls = 0
         while clock.now < start + within, !Task.isCancelled {
