@@ -48,7 +48,7 @@ package struct APIClient: Sendable {
     /// Such as `127.0.0.1:8080` or `https://10.0.1.10:7443` (`APIAddress`).
     package let address: String
     package let options: APIClientOptions
-    let token: String
+    let bearer: BearerToken
     let trust: ClientTrust
     let http: HTTPClient
     let operations: OperationConnections?
@@ -59,8 +59,12 @@ package struct APIClient: Sendable {
         address: String, token: String, options: APIClientOptions = APIClientOptions(), trust: ClientTrust = ClientTrust(),
         observer: (any CallObserver)? = nil
     ) {
+        self.init(address: address, bearer: BearerToken(token), options: options, trust: trust, observer: observer)
+    }
+
+    private init(address: String, bearer: BearerToken, options: APIClientOptions, trust: ClientTrust, observer: (any CallObserver)?) {
         self.address = address
-        self.token = token
+        self.bearer = bearer
         self.options = options
         self.trust = trust
         self.observer = observer
@@ -80,12 +84,12 @@ package struct APIClient: Sendable {
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         operations =
             options.streamsOperations
-            ? OperationConnections(address: address, token: token, trust: trust, connectTimeout: options.connectTimeout) : nil
+            ? OperationConnections(address: address, token: bearer, trust: trust, connectTimeout: options.connectTimeout) : nil
     }
 
     private init(address: String, token: String, sharing other: APIClient) {
-        (self.address, self.token, options, http, operations, observer) = (address, token, other.options, other.http, nil, nil)
-        trust = other.trust
+        (self.address, options, http, operations, observer) = (address, other.options, other.http, nil, nil)
+        (bearer, trust) = (BearerToken(token), other.trust)
     }
 
     /// A client that uses this one's connection pool. It ends with this one and needs no `shutdown`.
@@ -95,7 +99,7 @@ package struct APIClient: Sendable {
 
     /// A client of another node of the cluster, with the same token and CAs.
     package func sibling(_ address: String, options: APIClientOptions) -> APIClient {
-        APIClient(address: address, token: token, options: options, trust: trust)
+        APIClient(address: address, bearer: bearer, options: options, trust: trust, observer: nil)
     }
 
     package func shutdown() async {

@@ -24,16 +24,18 @@ final class OperationConnections: Sendable {
         var lines = [Line(), Line()]
         var notBefore: ContinuousClock.Instant?
         var isOver = false
+        /// The token with which the lines were opened.
+        var token = ""
     }
 
     private let state = Mutex(State())
     private let numbers = Atomic<UInt64>(0)
     private let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
-    private let (address, token): (String, String)
+    private let (address, token): (String, BearerToken)
     private let trust: ClientTrust
     private let connectTimeout: TimeAmount
 
-    init(address: String, token: String, trust: ClientTrust, connectTimeout: Duration) {
+    init(address: String, token: BearerToken, trust: ClientTrust, connectTimeout: Duration) {
         self.address = address
         self.token = token
         self.trust = trust
@@ -93,6 +95,8 @@ final class OperationConnections: Sendable {
     }
 
     private func connection(_ place: Int, _ deadline: NIODeadline) async throws -> OperationConnection? {
+        let current = token.value
+        if state.withLock({ exchange(&$0.token, with: current) != current }) { breakOff() }
         let (open, opening) = state.withLock { state -> (OperationConnection?, EventLoopFuture<OperationConnection?>?) in
             if let open = state.lines[place].connection, !open.isOver { return (open, nil) }
             if let opening = state.lines[place].opening { return (nil, opening) }
@@ -136,7 +140,8 @@ final class OperationConnections: Sendable {
         let place = HostPort(authority) ?? HostPort(host: authority, port: 80)
         let tls = try trust.configuration(for: address).map { try NIOSSLContext(configuration: $0) }
         let request = HTTPRequestHead(
-            version: .http1_1, method: .GET, uri: OperationStream.path, headers: ["host": authority, "authorization": "Bearer \(token)"])
+            version: .http1_1, method: .GET, uri: OperationStream.path,
+            headers: ["host": authority, "authorization": "Bearer \(token.value)"])
         let upgrade = NIOTypedHTTPClientUpgradeConfiguration(upgradeRequestHead: request, upgraders: [Upgrader()]) { channel in
             channel.close(promise: nil)
             return channel.eventLoop.makeSucceededFuture(nil)

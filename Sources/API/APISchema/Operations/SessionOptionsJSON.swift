@@ -23,6 +23,7 @@ extension SessionOptions: JSONEncodable {
                 $0.field("succeeds_node", succeeds.node.rawValue)
                 $0.field("succeeds_session", identifier: succeeds.session.rawValue)
             }
+            if let formerToken { $0.field("former_token_sha256", formerToken.hex) }
             if let commitEvery { $0.field("commit_every_s", commitEvery.inNanoseconds / 1_000_000_000) }
         }
     }
@@ -51,6 +52,7 @@ extension SessionOptions: JSONEncodable {
         if let node = try json.optionalUnsigned("succeeds_node") {
             succeeds = SessionPredecessor(node: NodeID(node), session: SessionID(try json.identifier("succeeds_session")))
         }
+        if json["former_token_sha256"] != nil { formerToken = try json.digest("former_token_sha256") }
         let seconds = try json.unsigned("commit_every_s", default: 0)
         guard seconds <= 3_600 else { throw JSON.invalid("commit_every_s", "must be at most 3600; 0 for never") }
         if seconds > 0 { commitEvery = .seconds(Int64(seconds)) }

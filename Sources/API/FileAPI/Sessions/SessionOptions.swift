@@ -52,6 +52,10 @@ package struct SessionOptions: Hashable, Sendable {
     package var succeeds: SessionPredecessor?
     /// The credential that opens the session; it becomes part of the session's id. Set by the API server, never by its clients.
     package var owner: SessionOwner?
+    /// Network file systems: the SHA-256 of the token that the client has replaced. It lets the session succeed that token's sessions.
+    package var formerToken: Digest?
+    /// The owner of those sessions. Set by the API server.
+    package var formerOwner: SessionOwner?
     /// Network file systems: a replacement, rename or removal fails with `conflict` unless this file is still in this version. For the
     /// session of one conditional request.
     package var expectedFile: FileVersion?
@@ -70,6 +74,9 @@ package struct SessionOptions: Hashable, Sendable {
     package var warms = false
     /// Each outcome tells where its time went (`FileOutcome.waits`).
     package var tellsWaits = false
+    /// Whether a session with these options may take over the locks and receipts of `other`.
+    package func maySucceed(_ other: SessionID) -> Bool { other.owner == owner || formerOwner != nil && other.owner == formerOwner }
+
     package init(
         readOnly: Bool = false, version: VersionID? = nil, userID: UInt32 = 0, groupID: UInt32 = 0, idleLimit: Duration = .seconds(600),
         attributeCache: Duration = .seconds(3)

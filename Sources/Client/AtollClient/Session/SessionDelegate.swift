@@ -4,6 +4,8 @@ package import FileAPI
 package protocol SessionDelegate: Sendable {
     /// Names the kind of owner in commit messages and errors, such as `mount`.
     var role: String { get }
+    /// Replaces the role and the process in commit messages, and is added to all of them.
+    var clientName: String? { get }
 
     /// Another node has taken the session over. Called before any operation is sent there.
     func moved(to link: SessionEndpoint.Link)
@@ -19,6 +21,7 @@ package protocol SessionDelegate: Sendable {
 }
 
 extension SessionDelegate {
+    package var clientName: String? { nil }
     package func moved(to link: SessionEndpoint.Link) {}
     package func willLoseChanges(_ cause: String) {}
     package func log(_ message: String) {}

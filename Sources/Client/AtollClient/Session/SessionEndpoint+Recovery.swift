@@ -10,7 +10,7 @@ import Synchronization
 // Another session in the place of one that is gone: its node ended, or does not answer, or has ended it.
 
 extension SessionEndpoint {
-    enum Liveness { case serves, hasEnded, isSilent }
+    enum Liveness { case serves, hasEnded, isSilent, hasOtherToken }
 
     static let heartbeat = Duration.seconds(5)
 
@@ -32,6 +32,7 @@ extension SessionEndpoint {
             return .serves
         } catch {
             if error.isOfSession { return .hasEnded }
+            if error.isOfOtherToken { return .hasOtherToken }
             if [.stale, .notFound, .permissionDenied].contains(error.code) { state.withLock { $0.volume.stopCaching() } }
             return [.unavailable, .timedOut].contains(error.code) ? .isSilent : .serves
         }
@@ -50,7 +51,7 @@ extension SessionEndpoint {
                 closeWhatWasLeft()
                 if beats % 3 == 0 { await nodes.learn(from: link.node.address) }
                 beats += 1
-            case .hasEnded: lose(link)
+            case .hasEnded, .hasOtherToken: lose(link)
             case .isSilent:
                 // One request that timed out is enough, so that a successor reclaims the locks well within their lease.
                 let since = silentSince.take() ?? asked
@@ -85,14 +86,14 @@ extension SessionEndpoint {
     }
 
     private func recover(_ lost: Link) async {
-        delegate.log("the node at \(lost.node.address) no longer serves this mount")
+        if !state.withLock({ $0.isChangingToken }) { delegate.log("the node at \(lost.node.address) no longer serves this mount") }
         var pause = Duration.milliseconds(50)
         while state.withLock({ $0.end == nil }) {
             let others = nodes.candidates.filter { $0.address != lost.node.address }
             let present = await isAlive(lost, within: others.isEmpty ? .seconds(4) : .seconds(1))
             // A node that is back may yet apply the requests that were broken off, so it gets a new session too if that fences them.
             if present == .serves, !state.withLock({ $0.fencesPredecessors }) {
-                state.withLock { $0.isRecovering = false }
+                state.withLock { ($0.isRecovering, $0.isChangingToken) = (false, false) }
                 return delegate.log("the node at \(lost.node.address) is back; the session is intact")
             }
             for node in present == .isSilent ? others + [lost.node] : nodes.candidates {
@@ -150,7 +151,7 @@ extension SessionEndpoint {
         state.withLock { state in
             state.link = link
             adopt?(&state)
-            (state.isRecovering, state.contact) = (false, .now)
+            (state.isRecovering, state.isChangingToken, state.contact) = (false, false, .now)
         }
         delegate.log("the node at \(node.address) now serves this mount")
     }

@@ -19,7 +19,7 @@ extension SessionEndpoint {
             return (state.files, state.contact)
         }
         let locking = files.filter { !$0.value.locks.isEmpty }.map(\.key)
-        let session = try await node.open(filesystem, options: options, within: .seconds(10))
+        let session = try await node.open(filesystem, options: successorOptions, within: .seconds(10))
         let link = Link(generation: lost.generation + 1, node: node, nodeID: nodeID, session: session)
         do throws(FileFailure) {
             // Writes come last: whether they are sent again depends on the locks, and on the receipts of the replaced sessions.
@@ -59,7 +59,7 @@ extension SessionEndpoint {
     /// Releases the locks that earlier sessions still hold, such as one whose grant never arrived. Opening a session does that.
     private func endPredecessors(through node: any SessionNode) async throws(FileFailure) {
         while let predecessor = state.withLock({ $0.predecessors.last }) {
-            var options = options
+            var options = successorOptions
             options.succeeds = predecessor
             await node.close(try await node.open(filesystem, options: options, within: .seconds(10)))
             state.withLock { $0.predecessors.removeAll { $0 == predecessor } }
@@ -182,7 +182,7 @@ extension Array {
 
 extension FileFailure {
     /// Another attempt, perhaps on another node, may succeed.
-    var isTransient: Bool { [.unavailable, .timedOut, .overloaded].contains(code) || isOfSession }
+    var isTransient: Bool { [.unavailable, .timedOut, .overloaded].contains(code) || isOfSession || isOfOtherToken }
 
     /// The node has no such session: it was idle too long, or the node has restarted.
     package var isOfSession: Bool { code == .badHandle && object.hasPrefix("session ") }

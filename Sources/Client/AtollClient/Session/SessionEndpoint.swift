@@ -87,6 +87,10 @@ package final class SessionEndpoint: MountableSession {
         /// Network file systems: the cluster refuses a session's late requests once it has a successor.
         var fencesPredecessors = false
         var checksNames = false
+        /// See `SessionOptions.formerToken`.
+        var formerToken: Digest?
+        /// From a change of the token until its failover has ended.
+        var isChangingToken = false
         var sent = SentChanges()
         var volume = VolumeState()
     }
@@ -102,6 +106,7 @@ package final class SessionEndpoint: MountableSession {
     package let nodes: any SessionNodes
     let filesystem: FilesystemID
     let options: SessionOptions
+    package let isReadOnly: Bool
     let timeoutPolicy: TimeoutPolicy
     let spool: JournalSpool?
     /// The copy of a volume's journal that outlives this process; nil if the owner keeps none.
@@ -121,7 +126,7 @@ package final class SessionEndpoint: MountableSession {
     ) {
         self.nodes = nodes
         self.filesystem = filesystem
-        self.options = options
+        (self.options, isReadOnly) = (options, status.readOnly)
         self.timeoutPolicy = timeoutPolicy
         self.spool = spool
         self.journalFile = journalFile
@@ -313,7 +318,7 @@ package final class SessionEndpoint: MountableSession {
 
     /// Whether it is worth another try, perhaps by another node.
     func mayGoOn(_ failure: FileFailure, _ operation: FileOperation, _ link: Link, _ isUncertain: inout Bool) async -> Bool {
-        if failure.isOfSession {
+        if failure.isOfSession || failure.isOfOtherToken {
             lose(link)
             return true
         }

@@ -50,6 +50,9 @@ extension CatalogState {
         tokensByHash[token.secretHash] = nil
     }
 
+    /// As `token`, but it also finds one that has expired or been revoked.
+    package func tokenID(secretHash: Digest) -> AccessTokenID? { tokensByHash[secretHash] }
+
     /// The token of a secret, by its SHA-256; nil where it is unknown, expired or revoked. The look-up
     /// is by hash, so its duration says nothing of the secret.
     package func token(secretHash: Digest, at time: WallTime) -> AccessToken? {

@@ -37,7 +37,7 @@ extension NodeState {
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
         guard supports(.mountSteps) else { throw refusal(.notSupported, operation, "reclaiming a lock needs feature level 11") }
-        guard former.allSatisfy({ $0.session.owner == session.id.owner && !$0.session.isNFSClient }) else {
+        guard former.allSatisfy({ session.options.maySucceed($0.session) && !$0.session.isNFSClient }) else {
             throw refusal(.permissionDenied, operation, "another token holds the lock")
         }
         let inode = try nfsHandle(handle, session, operation).inode

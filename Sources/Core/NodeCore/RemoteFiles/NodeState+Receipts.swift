@@ -22,7 +22,7 @@ extension NodeState {
         _ progress: inout RequestProgress
     ) throws(Interrupt) -> FileValue {
         try requireReceipts(operation)
-        guard sender.session.owner == session.id.owner else {
+        guard session.options.maySucceed(sender.session) else {
             throw refusal(.permissionDenied, operation, "another token has that session")
         }
         switch try compoundOrFail(Step(.call), [.receipt(sender.node, sender.session, mark)], session, operation, &progress).results[0] {

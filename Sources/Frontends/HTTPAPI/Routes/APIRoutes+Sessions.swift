@@ -58,7 +58,7 @@ extension APIRoutes {
     private static let sessionFields = [
         "read_only", "version", "user_id", "group_id", "idle_limit_ms", "attribute_cache_ms", "require_local", "keep_numbers", "ask_once",
         "wait_for_closes", "tell_waits", "start_at", "succeeds_node", "succeeds_session", "commit_every_s",
-        "keep_snapshot", "snapshot_version", "own_versions",
+        "keep_snapshot", "snapshot_version", "own_versions", "former_token_sha256",
     ]
 
     private func openSession(_ request: APIRequest) async throws -> Response {
@@ -68,8 +68,11 @@ extension APIRoutes {
         var options = try SessionOptions(json: json, resolved: version)
         if !request.principal.allows(record, write: true) { options.readOnly = true }
         options.owner = try request.principal.sessionOwner()
-        if let predecessor = options.succeeds {
-            options.succeeds = try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
+        if let hash = options.formerToken { options.formerOwner = await owner(ofToken: hash) }
+        if let predecessor = options.succeeds, !options.maySucceed(predecessor.session) {
+            // The catalog may have forgotten the former token. The locks of its sessions are then left to expire.
+            let isForgotten = options.formerToken != nil && predecessor.session.owner != nil && !request.principal.isAdmin
+            options.succeeds = isForgotten ? nil : try request.principal.authorizedPredecessor(predecessor, readOnly: options.readOnly)
         }
         let session = try await service.recentSession(on: record.id, options: options, within: request.within).id
         let status = await service.status()
@@ -83,6 +86,12 @@ extension APIRoutes {
                 if let distance { $0.field("distance", distance) }
             }
         }
+    }
+
+    /// The token may have expired or been revoked.
+    private func owner(ofToken hash: Digest) async -> SessionOwner? {
+        if configuration.adminTokens.hashes.contains(hash) { return .administrator }
+        return await service.catalog().tokenID(secretHash: hash).flatMap { SessionOwner(token: $0.rawValue) }
     }
 
     private func perform(_ request: APIRequest) async throws -> Response {

@@ -19,7 +19,9 @@ extension SessionEndpoint {
         case .commit(let options):
             // A user's request keeps its message.
             let isBackground = options.leavesOutOpenFiles
-            return .receipt(try await commit(isBackground ? signed(options) : options, until: end, reportsLoss: !isBackground))
+            return .receipt(
+                try await commit(
+                    isBackground || delegate.clientName != nil ? signed(options) : options, until: end, reportsLoss: !isBackground))
         case .reload(let mode, let discard): return .session(try await reload(mode, discard: discard, until: end))
         default: return try await once(operation, until: end)
         }
@@ -102,7 +104,7 @@ extension SessionEndpoint {
     // MARK: Commits
 
     private func signed(_ options: CommitOptions) -> CommitOptions {
-        let signature = "\(delegate.role) \(Self.process)"
+        let signature = delegate.clientName ?? "\(delegate.role) \(Self.process)"
         let message = options.message.isEmpty ? signature : "\(options.message) (\(signature))"
         var options = options
         if message.utf8.count <= 4_096 { options.message = message }

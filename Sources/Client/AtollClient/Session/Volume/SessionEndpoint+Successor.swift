@@ -34,7 +34,7 @@ extension SessionEndpoint {
         }
         while true {
             if let loss, volume.hasSynced { try requireSyncedChanges(despite: loss, journal: volume.journalNumber) }
-            var options = options
+            var options = successorOptions
             if loss == nil, volume.checkpoint == nil, options.version == nil { options.startsAt = volume.plainVersion }
             var replay: SessionReplay?
             var isRestored = false
@@ -48,7 +48,7 @@ extension SessionEndpoint {
                 return (session, { [attempt, loss] in self.adopt(attempt, status, after: loss, &$0) })
             } catch {
                 if let replay { await node.close(replay.session) }
-                let isLasting = ![.unavailable, .timedOut, .overloaded].contains(error.code) && !error.isOfSession
+                let isLasting = !error.isTransient && !error.isOfInvalidToken
                 guard isLasting, replay != nil || options.startsAt != nil && error.code == .notFound else { throw error }
                 let cause = "\(error.operation) \(error.object): \(error.cause)"
                 switch loss {

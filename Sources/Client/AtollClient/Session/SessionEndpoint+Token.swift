@@ -1,0 +1,54 @@
+package import FileAPI
+import FileService
+package import Primitives
+import Synchronization
+
+// A session belongs to the token that opened it. Another token therefore takes a failover, usually to the same node.
+
+extension SessionEndpoint {
+    /// The options with which a successor is opened.
+    var successorOptions: SessionOptions {
+        var options = options
+        options.formerToken = state.withLock { $0.formerToken }
+        // A token with more rights does not make the session writable.
+        if isReadOnly { options.readOnly = true }
+        return options
+    }
+
+    /// Calls `swap`, which makes the nodes' clients send the new token, and begins the failover. `former` is the SHA-256 of the old one.
+    /// It throws, and changes nothing, if a failover would lose changes and the old token still works.
+    package func replaceToken(_ former: Digest, isRefused: Bool, by swap: @Sendable () -> Void) async throws(FileFailure) {
+        func replace() {
+            state.withLock { state in
+                // Until the failover has ended, the session is still that of the first token.
+                if !isVolume, !state.isChangingToken { state.formerToken = former }
+                state.isChangingToken = true
+            }
+            swap()
+            lose(link)
+        }
+        guard isVolume, !isRefused, !snapshot.isRecovering else { return replace() }
+        if !survivesFailover { _ = await maintainCheckpoint() }
+        try await withSession(.sessionStatus, until: .now + .seconds(5)) { () async throws(FileFailure) in
+            guard survivesFailover else {
+                throw FileFailure(.busy, operation: "replace", object: "token", cause: "the staged changes must be committed first")
+            }
+            replace()
+        }
+    }
+
+    private var survivesFailover: Bool {
+        state.withLock { state in
+            let volume = state.volume
+            if volume.lostView != nil { return true }
+            return volume.checkpoint == nil ? volume.plainVersion != nil || options.version != nil : volume.journal.tear == nil
+        }
+    }
+}
+
+extension FileFailure {
+    /// The token is valid, but another one has opened the session.
+    package var isOfOtherToken: Bool { code == .permissionDenied && object.hasPrefix("session ") }
+
+    var isOfInvalidToken: Bool { code == .permissionDenied && object == "API" }
+}
