@@ -24,7 +24,8 @@ package struct MountOptions: Sendable {
     package var refusesLocks = false
     /// Whether other users than the one who mounts may use it; needs root.
     package var allowsOthers = false
-    /// Shows every object as belonging to this group, which also gets the owner's permissions. Nothing stored changes.
+    /// Shows the objects of other groups as belonging to this one, which also gets the owner's permissions. An object that is stored with
+    /// this group shows its own mode, so a chmod stores the group too.
     package var group: UInt32?
     /// Objects that the kernel may know before it is asked to let go of some. Of each the mount keeps some 600 bytes.
     var knownLimit = 250_000
@@ -34,6 +35,9 @@ package struct MountOptions: Sendable {
 
     /// Bytes that the kernel reads ahead, and around a page fault. A volume is near, so unused bytes cost little there.
     package var kernelReadahead: Int { kind == .volume ? 2 << 20 : 1 << 20 }
+
+    /// `group`, if the mount may give it to objects. That needs root.
+    var storedGroup: UInt32? { allowsOthers ? group : nil }
 
     /// Whether each request waits for another region.
     var isFar: Bool { kind == .nfs && home != nil && home != region }

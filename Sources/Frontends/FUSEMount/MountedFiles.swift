@@ -37,7 +37,7 @@ package final class MountedFiles: Sendable {
                 calls: calls, inodes: inodes, closes: closes, options: options, renewal: renewal,
                 locks: VolumeLocks(calls, inodes, options: options), hiddenNames: hidden)
         }
-        names = Names(calls: calls, inodes: inodes, policy: policy, writer: writer, closes: closes)
+        names = Names(calls: calls, inodes: inodes, policy: policy, writer: writer, closes: closes, options: options)
         attributes = Attributes(calls: calls, inodes: inodes, writer: writer, closes: closes, hiddenNames: hidden, options: options)
         xattrs = ExtendedAttributes(calls: calls, inodes: inodes)
         ranges = FileRanges(calls: calls, inodes: inodes, kernel: kernel, writer: writer)

@@ -263,7 +263,7 @@ enum FUSEOperations {
         table.fsyncdir = { request, number, _, _ in
             FUSESession.of(request!).carryOut(request!, .init(.fsyncdir, UInt64(number))) { asked throws(FileFailure) in
                 let files = asked.session.files
-                if number == NodeTable.root {
+                if asked.session.isMountRoot(UInt64(number), for: asked.thread) {
                     _ = try await files.commits.flushAndPublish(CommitOptions(message: "sync"))
                 } else {
                     try await files.opens.synchronizeNames()

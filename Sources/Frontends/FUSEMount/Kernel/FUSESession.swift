@@ -20,6 +20,8 @@ package final class FUSESession: @unchecked Sendable {
     package let options: MountOptions
     package let mountPoint: String
     package let control = MountControl()
+    /// Returns the paths within this mount that a thread sees as the roots of mounts, such as a container's `subPath`.
+    package let boundPaths = Hook<@Sendable (_ thread: Int32) -> [String]>()
     let tasks = RequestTasks()
     let log: RequestLog
     let probe: SizeProbe
@@ -126,6 +128,13 @@ package final class FUSESession: @unchecked Sendable {
                 _ = fuse_lowlevel_notify_inval_entry(session, number, $0.baseAddress?.assumingMemoryBound(to: CChar.self), name.count)
             }
         }
+    }
+
+    /// Whether the caller may know the directory as a mount point, so that `sync` of it is a request to commit.
+    func isMountRoot(_ number: UInt64, for thread: Int32) -> Bool {
+        guard number != NodeTable.root else { return true }
+        guard options.kind == .volume, !options.readOnly, let path = files.inodes.with({ $0.path(number) }) else { return false }
+        return boundPaths.function?(thread).contains(path) ?? false
     }
 
     func parameters(_ entry: Entry) -> fuse_entry_param {

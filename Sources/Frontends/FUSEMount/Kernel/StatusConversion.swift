@@ -6,7 +6,7 @@ import Primitives
 extension FileAttributes {
     /// As a mount with `MountOptions.group` shows them.
     func shared(with group: UInt32?) -> FileAttributes {
-        guard let group else { return self }
+        guard let group, self.group != group else { return self }
         var shown = self
         (shown.group, shown.mode) = (group, mode | (mode & 0o700) >> 3)
         return shown

@@ -64,6 +64,7 @@ struct Attributes: Sendable {
         try await writer.flush(number)
         var changes = changes
         changes.followsLinks = false
+        if changes.mode != nil, changes.group == nil { changes.group = options.storedGroup }
         let reply = try await calls.perform(on: [number]) { .setAttributes(path: $0[0].path, changes: changes) }
         let attributes = try reply.value.attributes()
         var freshness = inodes.freshness(asked: 0)

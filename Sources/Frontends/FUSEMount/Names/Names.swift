@@ -16,6 +16,7 @@ struct Names: Sendable {
     let policy: any MountPolicy
     let writer: FileWriter
     let closes: Closes
+    let options: MountOptions
 
     private enum Lookup {
         case found(Entry)
@@ -76,9 +77,10 @@ struct Names: Sendable {
     func make(_ place: Place, _ form: NewObject.Form, mode: UInt32, by caller: Caller) async throws(FileFailure)
         -> (entry: Entry, handle: HandleID?)
     {
+        let (word, group) = permissions(of: form, in: place.parent, mode: mode, caller)
         // The verifier lets the request be repeated if its reply is lost.
         let object = NewObject(
-            form, mode: NewMode.word(mode, umask: caller.umask), owner: caller.user, group: caller.group,
+            form, mode: word, owner: caller.user, group: group,
             verifier: UInt64.random(in: 1 ... .max))
         func send() async throws(FileFailure) -> SessionCalls.Reply {
             try await calls.perform(on: [place.parent]) { .make(path: $0[0].path.appending(place.name), object) }
@@ -90,6 +92,18 @@ struct Names: Sendable {
         }
         if case .opened(let handle, let attributes) = reply.value { return (give(attributes, at: place, in: reply.snapshot), handle) }
         return (give(try reply.value.attributes(), at: place, in: reply.snapshot), nil)
+    }
+
+    /// The mode and the group to store. With `MountOptions.group`, a new object is open to that group, except a directory that its
+    /// program makes private.
+    private func permissions(of form: NewObject.Form, in parent: UInt64, mode: UInt32, _ caller: Caller) -> (word: UInt32, group: UInt32) {
+        let word = NewMode.word(mode, umask: caller.umask)
+        guard let shared = options.group else { return (word, caller.group) }
+        if case .directory = form, mode & 0o027 == 0 { return (word, options.storedGroup ?? caller.group) }
+        let inherited = inodes[parent]?.attributes.flatMap { $0.mode & 0o2000 == 0 ? nil : $0.group }
+        guard inherited ?? caller.group == shared else { return (word, caller.group) }
+        let added = (NewMode.masked(word) & 0o700) >> 3
+        return (NewMode.word(mode | added, umask: caller.umask & ~added), caller.group)
     }
 
     func makeNode(_ place: Place, mode: UInt32, device: UInt64, by caller: Caller) async throws(FileFailure) -> Entry {
