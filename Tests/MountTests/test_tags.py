@@ -80,6 +80,8 @@ def test_retention_and_prune_keep_a_version_until_its_last_tag_goes(create):
     assert volume.versions() == [tagged, later[-1]]
     assert volume.published(tagged) == {"model": content}
     volume.api("DELETE", f"{volume.url}/tags/deleted")
+    assert prune() == 0, "the tag 'moved' can still be rolled back"
+    volume.api("DELETE", f"{volume.url}/tags/moved")
     prune()
     assert volume.versions() == later[-1:]
 

@@ -52,6 +52,52 @@ import Testing
         #expect(cluster.run(for: .seconds(3_600)) { !isStored(1) })
     }
 
+    private func namespace(_ volume: FilesystemID) throws -> NamespaceState { try #require(cluster.hosts[0].state.namespace(of: volume)) }
+
+    @Test func retentionKeepsTheVersionBeforeTheLastMove() throws {
+        let (volume, session) = try start(keeping: 1)
+        let author = TagAuthor(token: "token-1", client: String(repeating: "é", count: 200))
+        for index: UInt64 in 1...3 {
+            try save(index, session)
+            _ = try cluster.perform(.versions(.changeTag(TagChange("prod", to: VersionID(index)), by: author)), session, on: 0)
+        }
+        try change(TagChange("prod", to: VersionID(3)), session)
+        try save(4, session)
+
+        var (encoder, decoder) = (SnapshotEncoder(try namespace(volume), target: 100), SnapshotDecoder())
+        while let piece = encoder.next() { try decoder.consume(piece) }
+        let restored = try decoder.finish()
+        #expect(restored.history.versions.map(\.id.rawValue) == [2, 3, 4])
+        #expect(restored.tagLog.moves.map { $0.from?.rawValue } == [nil, 1, 2])
+        #expect(restored.tagLog.moves.allSatisfy { $0.author == author } && author.client.count == 80)
+
+        try change(TagChange("prod", to: nil), session)
+        try save(5, session)
+        #expect(try namespace(volume).history.versions.map(\.id.rawValue) == [5])
+    }
+
+    @Test func theHistoryIsBoundedAndKeepsEachTagsLastMove() throws {
+        let (volume, session) = try start()
+        try save(1, session)
+        var state = try namespace(volume)
+        func move(_ name: String, to version: Int, by author: TagAuthor? = TagAuthor()) {
+            _ = state.apply(
+                .changeTag(TagChange(name, to: VersionID(UInt64(version))), by: author),
+                context: CommandContext(time: state.history.latest.time))
+        }
+        move("quiet", to: 0)
+        move("quiet", to: 1)
+        for count in 0..<2 * TagLog.movesPerTag { move("busy", to: count % 2) }
+        #expect(state.tagLog.moves.count == 2 + TagLog.movesPerTag)
+        for tag in 0..<60 { for count in 0..<40 { move("tag\(tag)", to: count % 2) } }
+        #expect(state.tagLog.moves.count == TagLog.capacity)
+        #expect(state.tagLog.moves.filter { $0.name == "quiet" }.map(\.from) == [VersionID(0)])
+
+        // A node that has not yet learned of level 15 proposes moves without an author.
+        move("quiet", to: 0, by: nil)
+        #expect(!state.tagLog.moves.contains { $0.name == "quiet" })
+    }
+
     /// The watcher's own node has the content, but the region's other replica does not.
     @Test func aWatchEndsAsSoonAsTheRegionIsComplete() throws {
         let (volume, session) = try start()

@@ -20,7 +20,7 @@ extension FileOperation {
         case .mount(let step): step.operation?.object ?? "session"
         case .diff(let from, let to, _): "\(from)..\(to)"
         case .rollback(let version): version.description
-        case .versions(.changeTag(let change)): "'\(change.name)'"
+        case .versions(.changeTag(let change, _)): "'\(change.name)'"
         case .versions: "tags"
         case .resolveConflict(let index): "conflict \(index)"
         case .clone(let target, _): "into \(target)"

@@ -67,7 +67,7 @@ extension FileOperation {
         case .prune: ("prune", [.change, .volume])
         case .configureQuota: ("configure_quota", .change)
         case .versions(.changeTag): ("tag", [.change, .volume])
-        case .versions(.tags): ("tags", [.query, .volume])
+        case .versions(.tags), .versions(.tagHistory): ("tags", [.query, .volume])
         case .versions: ("watch", [.query, .volume])
         case .clone: ("clone", [])
         case .batch: ("batch", .change)

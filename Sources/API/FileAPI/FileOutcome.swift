@@ -36,6 +36,7 @@ package enum FileValue: Hashable, Sendable {
     case session(SessionStatus)
     case history([VersionSummary])
     case tags([VersionTag])
+    case tagMoves([TagMove])
     case changes([PathChange], truncated: Bool)
     case conflicts([ConflictSummary])
     /// Of `testLock`: the lock in the way.

@@ -28,22 +28,56 @@ extension APIClient {
         return try await resolve(reference, in: volume)
     }
 
-    /// Tags `version`, by default the newest, and returns it. It is not retried, because that could undo a later move.
+    /// Tags `version`, by default the newest. It is not retried, because that could undo a later move.
     @discardableResult
-    package func setTag(_ name: String, of volume: FilesystemID, to version: VersionID?, expected: VersionID? = nil)
-        async throws(FileFailure) -> VersionID
+    package func setTag(_ name: String, of volume: FilesystemID, to version: VersionID?, expected: VersionID? = nil, client: String = "")
+        async throws(FileFailure) -> TagPosition
     {
-        let call = try tagCall(.PUT, name, volume).with { writer in
+        let call = try tagCall(.PUT, name, volume, client: client).with { writer in
             writer.object {
                 $0.field("version", version?.rawValue)
                 $0.field("if_version", expected?.rawValue)
             }
         }
-        return VersionID(try await versionJSON(call).unsigned("version"))
+        return try TagPosition(json: try await versionJSON(call))
     }
 
-    package func deleteTag(_ name: String, of volume: FilesystemID) async throws(FileFailure) {
-        _ = try await versionJSON(try tagCall(.DELETE, name, volume))
+    /// Returns a tag to the version before its last move. It is not retried, because a second rollback undoes the first.
+    package func rollBackTag(_ name: String, of volume: FilesystemID, expected: VersionID?, client: String) async throws(FileFailure)
+        -> TagPosition
+    {
+        let call = try tagCall(.POST, name, volume, suffix: "/rollback", client: client).with { writer in
+            writer.object { $0.field("if_version", expected?.rawValue) }
+        }
+        return try TagPosition(json: try await versionJSON(call, feature: "tag history"))
+    }
+
+    package func deleteTag(_ name: String, of volume: FilesystemID, client: String = "") async throws(FileFailure) {
+        _ = try await versionJSON(try tagCall(.DELETE, name, volume, client: client))
+    }
+
+    /// The moves of one tag, or of all, newest first.
+    package func tagHistory(of volume: FilesystemID, tag: String?) async throws(FileFailure) -> [TagMove] {
+        let call = Call(.GET, "/v1/filesystems/\(volume)/tag-history\(Self.query([("tag", tag)]))", object: volume.description)
+        return try await versionJSON(call, feature: "tag history").rows("moves") { row throws(FileFailure) in try TagMove(json: row) }
+    }
+
+    /// With `awaiting`, the node answers once all of them show that version, or after that time. `local` asks only this node.
+    package func followers(
+        of volume: FilesystemID, tag: String? = nil, awaiting: (version: VersionID, wait: Duration)? = nil, local: Bool = false
+    ) async throws(FileFailure) -> FollowerList {
+        let query = Self.query([
+            ("tag", tag), ("version", awaiting.map { "\($0.version.rawValue)" }),
+            ("wait_ms", awaiting.map { "\(max(0, $0.wait.inNanoseconds) / 1_000_000)" }), ("local", local ? "true" : nil),
+        ])
+        let call = Call(.GET, "/v1/filesystems/\(volume)/followers\(query)", object: volume.description)
+        return try FollowerList(json: try await versionJSON(call, feature: "list of followers"))
+    }
+
+    /// The report's id is a secret of the follower. The node lists a hash of it.
+    package func report(_ follower: FollowerReport, of volume: FilesystemID) async throws(FileFailure) {
+        let call = Call(.POST, "/v1/filesystems/\(volume)/followers", object: volume.description).with { follower.write(to: &$0) }
+        _ = try await versionJSON(call, feature: "list of followers")
     }
 
     /// One blocking query, which is not retried. `wait` also determines how soon a node that hangs is noticed.
@@ -58,16 +92,19 @@ extension APIClient {
     }
 
     /// A valid name needs no escaping.
-    private func tagCall(_ method: HTTPMethod, _ name: String, _ volume: FilesystemID) throws(FileFailure) -> Call {
+    private func tagCall(_ method: HTTPMethod, _ name: String, _ volume: FilesystemID, suffix: String = "", client: String = "")
+        throws(FileFailure) -> Call
+    {
         guard VersionTag.isValid(name: name) else { throw .invalidTag(name) }
-        return Call(method, "/v1/filesystems/\(volume)/tags/\(name)", object: "tag '\(name)'")
+        let query = Self.query([("client", client.isEmpty ? nil : client)])
+        return Call(method, "/v1/filesystems/\(volume)/tags/\(name)\(suffix)\(query)", object: "tag '\(name)'")
     }
 
-    private func versionJSON(_ call: Call) async throws(FileFailure) -> JSON {
+    private func versionJSON(_ call: Call, feature: String = "tags or watches") async throws(FileFailure) -> JSON {
         do throws(FileFailure) { return try await json(call) } catch {
             guard error.isMissingRoute else { throw error }
             throw FileFailure(
-                .notSupported, operation: error.operation, object: call.object, cause: "the node's version has no tags or watches",
+                .notSupported, operation: error.operation, object: call.object, cause: "the node's version has no \(feature)",
                 hint: "upgrade the cluster")
         }
     }

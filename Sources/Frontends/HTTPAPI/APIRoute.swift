@@ -86,7 +86,7 @@ struct RouteTable: Sendable {
 
     func match(_ method: HTTPRequest.Method, path: Substring) -> Match {
         var methods: [String] = []
-        let given = path.split(separator: "/", maxSplits: 5, omittingEmptySubsequences: false).dropFirst()
+        let given = path.split(separator: "/", maxSplits: 6, omittingEmptySubsequences: false).dropFirst()
         for entry in entries {
             guard let parameters = Self.match(entry, given) else { continue }
             if entry.route.method == method { return .found(entry.route, parameters) }

@@ -46,7 +46,7 @@ struct TaggedVersions {
                 try await emptyIfTagged()
                 try await write(item.tree)
             }
-            for name in item.tags { version = try await client.setTag(name, of: volume, to: version) }
+            for name in item.tags { version = try await client.setTag(name, of: volume, to: version, client: "restore").version }
         }
         guard try await tags().contains(where: { $0.name == VersionTag.restoreName }) else { return }
         if last.tree.digest != saved.tree.digest {

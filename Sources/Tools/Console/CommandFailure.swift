@@ -28,8 +28,6 @@ package struct CommandFailure: Error, CustomStringConvertible {
         speakOfTheCommandLine()
         switch failure.code {
         case .exists, .invalid, .nameTooLong, .outOfRange: exitCode = 2
-        // A word in place of a version has always been a usage error.
-        case .notFound where failure.cause == FileFailure.unknownTag("").cause: exitCode = 2
         // The name is taken, if by another kind.
         case .wrongKind: exitCode = takesName ? 2 : 1
         default: exitCode = 1

@@ -27,12 +27,14 @@ extension FilesystemVerb {
             if kind == .volume { showRetention(kept) }
             if quota.bytes != nil || quota.files != nil { Terminal.line("It has \(quota.summary).") }
             Terminal.line("")
-            Terminal.line(snippet(name))
+            Terminal.line(snippet(name, of: report, connection))
         }
     }
 
-    private func snippet(_ name: String) -> String {
-        let environment = target.environment == "main" ? "" : " -e \(target.environment)"
+    private func snippet(_ name: String, of report: FilesystemReport, _ connection: Connection) -> String {
+        var environment = target.environment == "main" ? "" : " -e \(target.environment)"
+        // A local cluster's default region may be outside the volume's.
+        if connection.directory != nil, !report.settings.replicateTo.isEmpty { environment += " --region \(report.region.name)" }
         return """
               atoll \(kind.word) put\(environment) \(name) ./file /dir/
               atoll \(kind.word) ls\(environment) \(name) /dir

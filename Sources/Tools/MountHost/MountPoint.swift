@@ -77,7 +77,7 @@ package struct MountPoint: Sendable {
     }
 
     /// Space, tab, newline and backslash are written in octal.
-    private static func unescaped(_ text: Substring) -> String {
+    static func unescaped(_ text: Substring) -> String {
         var bytes: [UInt8] = []
         var rest = Array(text.utf8)[...]
         while let byte = rest.popFirst() {

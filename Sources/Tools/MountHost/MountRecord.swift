@@ -50,6 +50,8 @@ package struct MountRecord: Codable, Sendable {
     var journal: String?
     /// The addresses of the region's nodes, any of which can rebuild its session.
     var neighbours: [String]?
+    /// See `MountSettings.clientName`.
+    var clientName: String?
 
     package var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
 

@@ -73,12 +73,13 @@ package struct MountRun: Sendable {
         let record: SharedRecord
         let over: MountEnd
         let tasks: [Task<Void, Never>]
+        let reporter: FollowerReporter
     }
 
     /// The mount of an `atoll run` has a `MountGuard` under it, and leaves signals to the run.
     private func begin(_ found: FilesystemReport, _ connection: Connection, isRun: Bool) async throws -> Served {
         Allocator.configure()
-        let delegate = MountSessionDelegate()
+        let delegate = MountSessionDelegate(clientName: settings.clientName)
         let tag = try await followedTag(found, connection)
         let (endpoint, nodes, version, journal, inherited) = try await endpoint(found, connection, delegate, startingAt: tag?.version)
         discardJournal.set { journal?.remove() }
@@ -135,7 +136,8 @@ package struct MountRun: Sendable {
                 address: endpoint.link.node.address, session: String(endpoint.link.session.rawValue), owner: MountRecord.own(),
                 state: "serving", failure: nil, log: nil, device: point.mounted?.device, tokenFile: tokenFile(connection),
                 caFile: ClientTrust.defaultFile.map { LocalFiles.absolute($0) }, readOnly: options.readOnly,
-                node: endpoint.link.nodeID.rawValue, journal: journal?.path, neighbours: nodes.candidates.map(\.address)), at: point,
+                node: endpoint.link.nodeID.rawValue, journal: journal?.path, neighbours: nodes.candidates.map(\.address),
+                clientName: settings.clientName), at: point,
             journal: journal)
         delegate.onMove.set { record.moved(to: $0) }
         delegate.onLoss.set { record.setLoss($0) }
@@ -157,16 +159,27 @@ package struct MountRun: Sendable {
         if settings.localLocks {
             Terminal.error("warning: locks hold within this machine only; other hosts of \(options.source) do not see them")
         }
-        if let device = point.mounted?.device { mount.whenMoved { MountPoint.path(ofDevice: device) } }
+        if let device = point.mounted?.device {
+            mount.whenMoved { MountPoint.path(ofDevice: device) }
+            mount.boundPaths.set { thread in MountTable(of: "\(thread)")?.entries.filter { $0.device == device }.map(\.root) ?? [] }
+        }
         var tasks = [Task { await endpoint.keepAlive() }, Task { await files.maintain() }] + background(files, found.id.kind)
         if found.id.kind == .volume, !options.readOnly { tasks.append(Task { await record.trackLosses(of: endpoint, files.commits) }) }
+        if let file = tokenFile(connection) {
+            let watch = TokenWatch(file: file, filesystem: found.id, client: connection.client, endpoint: endpoint, nodes: nodes)
+            tasks.append(Task { await watch.run() })
+        }
+        let name = settings.clientName ?? "\(LocalUser.host):\(point.path)"
+        let reporter = FollowerReporter(volume: found.id, name: name, tag: tag?.name, version: version, endpoint: endpoint, nodes: nodes)
         if settings.follows {
             let path = settings.subPath.flatMap { FilePath($0) }
-            let follower = Follower(volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes)
+            let follower = Follower(
+                volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes, reporter: reporter)
             tasks.append(Task { await follower.run(from: version) })
         }
         return Served(
-            endpoint: endpoint, journal: journal, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks)
+            endpoint: endpoint, journal: journal, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks,
+            reporter: reporter)
     }
 
     /// Also checks that the node can be followed. A region that is cut off starts on the position that it knows, and catches up later.
@@ -202,6 +215,7 @@ package struct MountRun: Sendable {
     private func end(_ served: Served) async throws {
         await served.over.ended { served.mount.files.hasWriters ? Self.farewell : .zero }
         for task in served.tasks { task.cancel() }
+        if settings.follows { await served.reporter.end() }
         // They have what was closed last, too.
         defer { endLogs(served) }
         try await finish(served)
@@ -313,11 +327,8 @@ package struct MountRun: Sendable {
         let (endpoint, record) = (served.endpoint, served.record)
         if served.mount.files.commits.hasWork { record.finishes() }
         do {
-            let receipt = try await Self.within(Self.lastCommit) {
+            _ = try await Self.within(Self.lastCommit) {
                 try await served.mount.files.commits.end { Terminal.error(Self.writeWarning + Terminal.escaped($0.description)) }
-            }
-            if let conflicts = receipt?.conflicts, !conflicts.isEmpty {
-                Terminal.error("\(conflicts.count) conflicts: see `atoll volume conflicts`")
             }
         } catch {
             let failure = (error as? FileFailure).map(finalFailure)
@@ -359,29 +370,6 @@ package struct MountRun: Sendable {
             }
             defer { group.cancelAll() }
             return try await group.next()!
-        }
-    }
-}
-
-/// When a mount is over: its reader has ended, or it shall end and has been given a while for that.
-final class MountEnd: Sendable {
-    private let (left, tellLeft) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-    private let (ends, tellEnd) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-
-    func over() {
-        tellEnd.finish()
-        tellLeft.finish()
-    }
-    func leave() { tellLeft.finish() }
-
-    func ended(after grace: () -> Duration) async {
-        for await _ in left {}
-        let grace = grace()
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { [ends] in for await _ in ends {} }
-            group.addTask { try? await Task.sleep(for: grace) }
-            await group.next()
-            group.cancelAll()
         }
     }
 }

@@ -7,6 +7,7 @@ import Primitives
 /// Connects a mount's session to its log and its request statistics.
 struct MountSessionDelegate: SessionDelegate {
     let role = "mount"
+    var clientName: String?
     /// Set after the session is open, because the mount is built on the session.
     let onMove = Hook<@Sendable (SessionEndpoint.Link) -> Void>()
     let onLoss = Hook<@Sendable (String) -> Void>()
@@ -17,6 +18,10 @@ struct MountSessionDelegate: SessionDelegate {
 
     func completed(_ operation: FileOperation, _ outcome: FileOutcome, node: String) {
         RequestTrace.current?.add(operation, outcome.cost, outcome.waits, by: node)
+        guard case .receipt(let receipt) = outcome.value, !receipt.conflicts.isEmpty else { return }
+        let paths = receipt.conflicts.prefix(3).map { String($0.path.description.prefix(200)) }.joined(separator: ", ")
+        let count = "\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`"
+        Terminal.error(MountNotice.conflict.line("\(receipt.version) overrode another client's change to \(paths); \(count)"))
     }
 
     func refused(_ operation: FileOperation, _ failure: FileFailure, node: String) {

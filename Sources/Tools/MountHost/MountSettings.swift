@@ -21,6 +21,8 @@ package struct MountSettings: Sendable {
     /// See `MountOptions.group`.
     package var group: UInt32?
     package var subPath: String?
+    /// Names the mount in commits, in the history of tags and in the list of followers.
+    package var clientName: String?
     /// Seconds between background commits; nil is 5, and 0 disables them.
     package var commitEvery: UInt64?
     /// Seconds; nil selects the default of the kind.

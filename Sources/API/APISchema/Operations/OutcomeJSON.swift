@@ -75,6 +75,9 @@ extension FileValue {
         case .tags(let tags):
             writer.field("type", "tags")
             writer.field("tags", tags)
+        case .tagMoves(let moves):
+            writer.field("type", "tag_moves")
+            writer.field("moves", moves)
         case .changes(let changes, let truncated):
             writer.field("type", "changes")
             writer.field("changes", changes)

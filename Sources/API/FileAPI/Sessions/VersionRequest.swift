@@ -4,7 +4,10 @@ package import Primitives
 package enum VersionRequest: Hashable, Sendable {
     /// Returns `tags`. It is linearizable unless `mayBeStale`.
     case tags(mayBeStale: Bool)
-    case changeTag(TagChange)
+    /// Returns `tagMoves`, as for this tag's `tagHistory`.
+    case changeTag(TagChange, by: TagAuthor = TagAuthor())
+    /// Returns `tagMoves`, newest first: those of one tag, or of all. It is linearizable unless `mayBeStale`.
+    case tagHistory(String?, mayBeStale: Bool)
     /// Returns `tags` with this tag once its revision is above `revision`, or with none after `wait`.
     case awaitTag(String, revision: UInt64, wait: Duration)
     /// Returns `history`, oldest first, once a version from `first` on is complete in this region, or empty after `wait`.

@@ -74,10 +74,13 @@ package struct FeatureLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Plans that give a draining node a vote, in a group that has lost its majority.
     package static let rebuildsOnDrainingNodes = FeatureLevel(14)
 
+    /// A history of each tag's moves. Retention keeps the version before the last move.
+    package static let tagHistory = FeatureLevel(15)
+
     /// The level of a node that declares none: that of the first release.
     package static let baseline = FeatureLevel(4)
     /// The highest level that this program supports.
-    package static let newest = FeatureLevel(14)
+    package static let newest = FeatureLevel(15)
 
     package static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.rawValue < b.rawValue }
     package var description: String { "\(rawValue)" }

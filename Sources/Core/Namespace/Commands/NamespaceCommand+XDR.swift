@@ -120,9 +120,10 @@ extension NamespaceOperation: XDRCodable {
                 writer.write(standIn.extents)
                 writer.write(standIn.change)
             }
-        case .changeTag(let change):
-            writer.write(UInt32(30))
+        case .changeTag(let change, let author):
+            writer.write(UInt32(author == nil ? 30 : 31))
             writer.write(change)
+            if let author { writer.write(author) }
         case .pruneVersions(let limit):
             writer.write(UInt32(28))
             writer.write(limit)
@@ -158,6 +159,7 @@ extension NamespaceOperation: XDRCodable {
             let standIn = try reader.bool() ? InlineStandIn(extents: try reader.array(), change: try reader.uint64()) : nil
             return .copyRange(source: source, target: target, copy, standIn: standIn)
         case 30: return .changeTag(try reader.value())
+        case 31: return .changeTag(try reader.value(), by: try reader.value(TagAuthor.self))
         case 28: return .pruneVersions(try reader.value(VersionLimit.self))
         default: throw .badValue(what: "namespace operation", value: UInt64(tag))
         }

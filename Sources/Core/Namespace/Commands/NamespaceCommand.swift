@@ -63,7 +63,7 @@ package enum NamespaceOperation: Hashable, Sendable {
     /// Drops old versions. It makes no version and changes no setting. Requires feature level 5.
     case pruneVersions(VersionLimit)
     /// Requires feature level 9.
-    case changeTag(TagChange)
+    case changeTag(TagChange, by: TagAuthor? = nil)
 }
 
 extension InodeID {

@@ -14,6 +14,7 @@ package struct SnapshotDecoder {
     private var references = ReferenceTable()
     private var conflicts: [ConflictRecord] = []
     private var tags = TagTable()
+    private var tagLog = TagLog()
     /// Newest first; the last one's tree is still being changed into what it was.
     private var versions: [VersionRecord] = []
     private var tree: NamespaceTree?
@@ -46,7 +47,7 @@ package struct SnapshotDecoder {
         var state = NamespaceState(
             tree: live, settings: header.settings, nextInode: header.nextInode, lastChange: header.lastChange, history: history,
             isSession: header.isSession)
-        state.tags = tags
+        (state.tags, state.tagLog) = (tags, tagLog)
         state.references = references
         state.conflictLog = ConflictLog(records: conflicts, lastID: header.lastConflict)
         let actual = state.namespaceDigest
@@ -77,6 +78,7 @@ package struct SnapshotDecoder {
             references.add(InodeID(key.first), key.second, times: try reader.uint32())
         case .conflict: conflicts.append(try reader.value())
         case .tags: tags = try reader.value()
+        case .tagMove: tagLog.moves.append(try reader.value())
         case .version: try version(&reader)
         case .delta: try delta(&reader)
         case .end:

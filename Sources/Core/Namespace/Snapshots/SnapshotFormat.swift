@@ -15,6 +15,7 @@ import Primitives
 /// | 6 | delta | a key, and the value there in the version before it, or none; after its version |
 /// | 7 | end | the namespace digest |
 /// | 8 | tags | the last revision and the tags; before the end, if the volume has ever had a tag |
+/// | 9 | tag move | one recorded move of a tag, oldest first; before the tags |
 ///
 /// The newest version is written as its difference from the live tree, each older one as its
 /// difference from the next newer: the whole is as large as the live tree and what ever changed.
@@ -27,6 +28,7 @@ enum SnapshotItem: UInt32 {
     case delta = 6
     case end = 7
     case tags = 8
+    case tagMove = 9
 
     static let magic: UInt32 = 0x4154_4e53
     static let formatVersion: UInt32 = 1
@@ -55,6 +57,7 @@ package struct SnapshotEncoder: Sendable {
         case conflicts(Int)
         case version(Int)
         case deltas(Int, NamespaceTree.Records.Differences)
+        case tagMoves(Int)
         case end
         case done
     }
@@ -112,7 +115,7 @@ package struct SnapshotEncoder: Sendable {
             phase = .conflicts(index + 1)
         case .version(let index):
             guard index >= 0 else {
-                phase = .end
+                phase = .tagMoves(0)
                 return
             }
             let versions = state.history.versions
@@ -125,6 +128,14 @@ package struct SnapshotEncoder: Sendable {
             let difference = differences.next()
             if let difference { Self.write(difference, &writer) }
             phase = difference == nil ? .version(index - 1) : .deltas(index, differences)
+        case .tagMoves(let index):
+            guard index < state.tagLog.moves.count else {
+                phase = .end
+                return
+            }
+            writer.write(SnapshotItem.tagMove.rawValue)
+            writer.write(state.tagLog.moves[index])
+            phase = .tagMoves(index + 1)
         case .end:
             if state.tags.isUsed {
                 writer.write(SnapshotItem.tags.rawValue)

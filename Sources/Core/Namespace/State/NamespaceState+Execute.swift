@@ -48,8 +48,8 @@ extension NamespaceState {
         case .commitChanges(let changes, let info): return try commit(changes, info, context)
         case .rollback(let version, let info): return try rollback(to: version, info, context)
         case .resolveConflict(let id, let resolution): return try resolveConflict(id, resolution, context)
-        case .changeTag(let change):
-            try changeTag(change)
+        case .changeTag(let change, let author):
+            try changeTag(change, by: author, at: context.time)
             return .done
         case .pruneVersions(let limit):
             history = prunedHistory(limit, at: context.time)

@@ -27,6 +27,7 @@ package struct NamespaceState: Sendable {
     package internal(set) var history: VersionHistory
     package internal(set) var conflictLog = ConflictLog()
     package internal(set) var tags = TagTable()
+    package internal(set) var tagLog = TagLog()
     /// Versions that sessions stand on, ascending. The owner of this state sets them, and encodes them in its snapshots.
     package private(set) var heldVersions: [VersionID] = []
     /// Within a batch: what it made last.
@@ -74,7 +75,7 @@ package struct NamespaceState: Sendable {
     package func contains(_ id: InodeID) -> Bool { tree.inode(id) != nil }
 
     /// Versions that no retention limit drops.
-    var pinnedVersions: [VersionID] { conflictLog.pinnedVersions + heldVersions + tags.all.map(\.version) }
+    var pinnedVersions: [VersionID] { conflictLog.pinnedVersions + heldVersions + tags.all.map(\.version) + tagLog.previousVersions }
 
     /// With `time`, also drops the versions that only a hold has kept from the retention limits.
     package mutating func hold(_ versions: [VersionID], pruningAt time: WallTime?) {

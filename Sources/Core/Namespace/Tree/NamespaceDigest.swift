@@ -41,6 +41,7 @@ extension NamespaceState {
         writer.write(conflictLog.lastID)
         writer.write(conflictLog.records)
         if tags.isUsed { writer.write(tags) }
+        if !tagLog.moves.isEmpty { writer.write(tagLog.moves) }
         return NamespaceDigest(tree: tree.digest, state: SHA256.hash(writer.bytes))
     }
 

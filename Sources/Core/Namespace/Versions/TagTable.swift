@@ -34,8 +34,16 @@ extension TagTable: XDRCodable {
 }
 
 extension NamespaceState {
-    /// A version that loses its tag stays until retention next runs, so a mistaken move can be undone.
-    mutating func changeTag(_ change: TagChange) throws(NamespaceError) {
+    /// Without an author, the move is not recorded.
+    mutating func changeTag(_ change: TagChange, by author: TagAuthor?, at time: WallTime) throws(NamespaceError) {
+        let before = tags[change.name]?.version
+        try moveTag(change)
+        guard change.version != before, change.name != VersionTag.restoreName else { return }
+        guard let author else { return tagLog.forget(change.name) }
+        tagLog.append(TagMove(name: change.name, from: before, to: change.version, time: time, author: author))
+    }
+
+    private mutating func moveTag(_ change: TagChange) throws(NamespaceError) {
         let (object, current) = ("'\(change.name)'", tags[change.name]?.version)
         if let expected = change.expected, expected != current {
             throw NamespaceError(

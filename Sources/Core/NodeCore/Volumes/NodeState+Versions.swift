@@ -15,12 +15,15 @@ extension NodeState {
         case .tags(let mayBeStale):
             if !mayBeStale { try followLeader(session.group, &progress, into: &effects) }
             return .tags(try latest(session, operation).tags.all)
-        case .changeTag(let change):
+        case .changeTag(let change, let author):
             // Replicas cannot decode a name that is too long.
             guard VersionTag.isValid(name: change.name) else { throw .failure(.invalidTag(change.name)) }
             guard supports(.tags) else { throw .failure(unsupported(.tags, operation: operation.name, object: operation.object)) }
-            try applyRetentionCommand(.changeTag(change), session, operation, &progress)
-            return .done
+            try applyRetentionCommand(.changeTag(change, by: supports(.tagHistory) ? author : nil), session, operation, &progress)
+            return .tagMoves(try latest(session, operation).tagLog.moves.reversed().filter { $0.name == change.name })
+        case .tagHistory(let name, let mayBeStale):
+            if !mayBeStale { try followLeader(session.group, &progress, into: &effects) }
+            return .tagMoves(try latest(session, operation).tagLog.moves.reversed().filter { $0.name == name ?? $0.name })
         case .awaitTag(let name, let revision, let wait):
             if let tag = try latest(session, operation).tags[name], tag.revision > revision { return .tags([tag]) }
             try awaitProgress(of: session.group, atMost: wait, &progress)

@@ -13,8 +13,8 @@ final class RequestRouter: Sendable {
     /// One hop to the node that the client names, and one from there to a replica.
     private static let hopLimit = 2
 
-    /// Routes that any node answers from the catalog.
-    private static let localRoutes: Set<Substring> = ["regions", "cache"]
+    /// Routes that any node answers without a replica.
+    private static let localRoutes: Set<Substring> = ["regions", "cache", "followers"]
     /// Routes that carry no names or content, so that a volume can be managed from outside its regions.
     private static let managementRoutes = localRoutes.union(["usage", "space", "quota", "retention", "prune", "clones", "content"])
 

@@ -17,6 +17,7 @@ extension APIRoutes {
 
     var filesystems: [APIRoute] {
         lifecycleRoutes + retentionRoutes + versionRoutes + quotaRoutes + regionRoutes + contentRoutes + [warmRoute]
+            + FollowerRoutes(self).all
     }
 
     private var lifecycleRoutes: [APIRoute] {

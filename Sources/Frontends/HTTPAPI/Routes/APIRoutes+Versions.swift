@@ -12,6 +12,7 @@ internal import ServiceLifecycle
 extension APIRoutes {
     var versionRoutes: [APIRoute] {
         let stale = APIRoute.Parameter(name: "stale", type: "boolean", about: "answer from this replica if the leader is unreachable")
+        let client = APIRoute.Parameter(name: "client", type: "string", about: "the caller's name, for the tag's history")
         return [
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}/tags", name: "listTags", about: "The tags of a volume, ordered by name.",
@@ -26,15 +27,33 @@ extension APIRoutes {
             ) { .json(try await versions($0).tag(try $0.text("tag"), mayBeStale: try $0.flag("stale"))) },
             APIRoute(
                 method: .put, path: "/v1/filesystems/{id}/tags/{tag}", name: "setTag",
-                about: "Creates or moves a tag atomically. Retention never drops a tagged version.", takes: .json,
+                about: "Creates or moves a tag atomically. Retention never drops a tagged version.", query: [client], takes: .json,
                 takesSchema: "TagChange", givesSchema: "Tag"
             ) { try await setTag($0) },
             APIRoute(
-                method: .delete, path: "/v1/filesystems/{id}/tags/{tag}", name: "deleteTag", about: "Deletes a tag.", gives: .none,
+                method: .delete, path: "/v1/filesystems/{id}/tags/{tag}", name: "deleteTag", about: "Deletes a tag.", query: [client],
+                gives: .none,
                 status: 204
             ) { request in
-                try await versions(request, write: true).change(TagChange(try request.text("tag"), to: nil))
+                try await versions(request, write: true).change(TagChange(try request.text("tag"), to: nil), by: request.tagAuthor())
                 return Response(status: .noContent)
+            },
+            APIRoute(
+                method: .post, path: "/v1/filesystems/{id}/tags/{tag}/rollback", name: "rollBackTag",
+                about: "Returns a tag to the version before its last move.", query: [client], takes: .json, takesSchema: "TagRollback",
+                givesSchema: "Tag"
+            ) { request in
+                let expected = try await request.json(knownFields: ["if_version"]).optionalUnsigned("if_version").map(VersionID.init)
+                let versions = try await versions(request, write: true)
+                return .json(try await versions.rollBack(try request.text("tag"), expected: expected, by: request.tagAuthor()))
+            },
+            APIRoute(
+                method: .get, path: "/v1/filesystems/{id}/tag-history", name: "getTagHistory",
+                about: "The recent moves of a volume's tags, newest first.",
+                query: [.init(name: "tag", type: "string", about: "only the moves of this tag"), stale], givesSchema: "TagHistory"
+            ) { request in
+                let moves = try await versions(request).tagHistory(try request.argument("tag"), mayBeStale: try request.flag("stale"))
+                return .json { writer in writer.object { $0.field("moves", moves) } }
             },
             APIRoute(
                 method: .get, path: "/v1/filesystems/{id}/watch", name: "watchVolume",
@@ -67,13 +86,8 @@ extension APIRoutes {
         let expected = try json.optionalUnsigned("if_version").map(VersionID.init)
         let named = try await resolve(try json.versionReference("version"), in: versions.volume, request)
         let version = if let named { named } else { try await versions.newest() }
-        try await versions.change(TagChange(name, to: version, expected: expected))
-        return .json { writer in
-            writer.object {
-                $0.field("name", name)
-                $0.field("version", version.rawValue)
-            }
-        }
+        let previous = try await versions.change(TagChange(name, to: version, expected: expected), by: request.tagAuthor())
+        return .json(TagPosition(name: name, version: version, previous: previous))
     }
 
     private func watch(_ request: APIRequest) async throws -> Response {
@@ -88,5 +102,13 @@ extension APIRoutes {
                 guard let tag else { return try await versions.watch(after: after, until: end) }
                 return try await versions.watch(tag: tag, after: after, until: end)
             })
+    }
+}
+
+extension APIRequest {
+    fileprivate func tagAuthor() throws(FileFailure) -> TagAuthor {
+        var token = principal.label
+        if case .token(let record) = principal, !record.about.isEmpty { token += " (\(record.about))" }
+        return TagAuthor(token: token, client: try argument("client") ?? "")
     }
 }

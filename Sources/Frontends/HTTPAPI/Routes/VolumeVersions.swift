@@ -38,7 +38,36 @@ struct VolumeVersions: Sendable {
         return status.version
     }
 
-    func change(_ change: TagChange) async throws { _ = try await perform(.versions(.changeTag(change))) }
+    /// Returns the version that the tag had before it came to the new one, if that is recorded.
+    @discardableResult
+    func change(_ change: TagChange, by author: TagAuthor) async throws -> VersionID? {
+        guard case .tagMoves(let moves) = try await perform(.versions(.changeTag(change, by: author))) else { throw unexpected }
+        return moves.first { $0.to == change.version }?.from
+    }
+
+    func tagHistory(_ name: String?, mayBeStale: Bool) async throws -> [TagMove] {
+        if let name, !VersionTag.isValid(name: name) { throw FileFailure.invalidTag(name) }
+        let value = try await perform(.versions(.tagHistory(name, mayBeStale: mayBeStale)), catchingUp: mayBeStale)
+        guard case .tagMoves(let moves) = value else { throw unexpected }
+        return moves
+    }
+
+    /// Undoes the tag's last move. It fails if the tag moves meanwhile.
+    func rollBack(_ name: String, expected: VersionID?, by author: TagAuthor) async throws -> TagPosition {
+        guard let last = try await tagHistory(name, mayBeStale: false).first, let current = last.to, let previous = last.from else {
+            let version = try await tag(name, mayBeStale: false).version
+            throw FileFailure(
+                .notFound, operation: "roll back", object: "tag '\(name)'", cause: "it has no recorded version before \(version)",
+                hint: "move it to a version of your choice")
+        }
+        guard expected ?? current == current else {
+            throw FileFailure(
+                .conflict, operation: "roll back", object: "tag '\(name)'", cause: "it is on \(current), not on \(expected ?? current)",
+                hint: "see `atoll volume tags`")
+        }
+        try await change(TagChange(name, to: previous, expected: current), by: author)
+        return TagPosition(name: name, version: previous, previous: current)
+    }
 
     func watch(after: UInt64?, until end: ContinuousClock.Instant) async throws -> WatchReport {
         let found = try await completeVersions(from: after.map { VersionID($0 + 1) }, limit: Self.watchedAtOnce, until: end)

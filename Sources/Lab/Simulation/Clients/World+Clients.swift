@@ -86,7 +86,7 @@ extension World {
         if mutant == .rollbackToAnother, case .rollback(let version) = operation, version.rawValue > 1 {
             asked = .rollback(to: VersionID(version.rawValue - 1))
         }
-        if mutant == .tagOnAnother, case .versions(.changeTag(let change)) = operation {
+        if mutant == .tagOnAnother, case .versions(.changeTag(let change, _)) = operation {
             asked = .versions(.changeTag(TagChange(change.name, to: change.version.map { VersionID(max($0.rawValue, 1) - 1) })))
         }
         if mutant == .sharedBesideExclusive, case .lock(let handle, let range, false, _) = operation {

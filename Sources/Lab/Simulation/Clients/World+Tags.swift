@@ -68,5 +68,13 @@ extension World {
         for tag in files.namespace.tags.all where !files.namespace.history.contains(tag.version) {
             violate(.durability, "\(filesystems[place].name) has dropped \(tag.version), which has the tag \(tag.name)")
         }
+        for tag in files.namespace.tags.all {
+            guard let move = files.namespace.tagLog.moves.last(where: { $0.name == tag.name }) else { continue }
+            if move.to != tag.version {
+                violate(.volume, "\(filesystems[place].name): the history of the tag \(tag.name) does not end on \(tag.version)")
+            } else if let previous = move.from, !files.namespace.history.contains(previous) {
+                violate(.durability, "\(filesystems[place].name) has dropped \(previous), the previous version of the tag \(tag.name)")
+            }
+        }
     }
 }

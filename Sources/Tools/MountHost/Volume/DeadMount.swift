@@ -38,7 +38,6 @@ struct DeadMount {
         left.remove()
         if let receipt = outcome.receipt, receipt.changes > 0 {
             Terminal.error("committed what the mount process had staged before it exited, as \(receipt.version)")
-            if !receipt.conflicts.isEmpty { Terminal.error("\(receipt.conflicts.count) conflicts: see `atoll volume conflicts`") }
         }
         return outcome.loss ?? earlierLoss.map { "had lost changes before that: \($0)" }
     }
@@ -77,7 +76,8 @@ struct DeadMount {
                 outcome.receipt = try await commit(
                     SessionEndpoint(
                         nodes, filesystem, options, link: link, status: status, timeoutPolicy: .fail(MountRun.lastCommit),
-                        spool: left.journal?.spool, journalFile: left.journal, delegate: MountSessionDelegate()))
+                        spool: left.journal?.spool, journalFile: left.journal,
+                        delegate: MountSessionDelegate(clientName: left.record.clientName)))
             }
         } catch {
             await nodes.shutdown()

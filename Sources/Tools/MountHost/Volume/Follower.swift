@@ -16,9 +16,11 @@ struct Follower: Sendable {
     let files: MountedFiles
     let endpoint: SessionEndpoint
     let nodes: RegionNodes
+    let reporter: FollowerReporter
 
     /// Runs until it is cancelled. `start` is the version that the mount shows.
     func run(from start: VersionID) async {
+        async let _ = reporter.run()
         var cursor: UInt64? = tag?.revision ?? start.rawValue
         var (losses, lastCause, pause) = (endpoint.snapshot.losses, "", Duration.milliseconds(50))
         while !Task.isCancelled {
@@ -43,12 +45,21 @@ struct Follower: Sendable {
     /// Waits for news, moves the mount, and returns the next cursor.
     private func advance(after cursor: UInt64?) async throws -> UInt64? {
         let client = nodes.node(endpoint.link.node.address).client
-        let report = try await client.watch(volume, tag: tag?.name, after: cursor)
-        guard let version = report.versions.last?.version else { return report.cursor }
+        var report = try await client.watch(volume, tag: tag?.name, after: cursor)
+        guard var version = report.versions.last?.version else { return report.cursor }
+        await reporter.willMove()
+        // The tag may have been rolled back while that version arrived. Whoever waited for the rollback has seen this follower at rest.
+        if let tag, case let later = try await client.watch(volume, tag: tag.name, after: report.cursor, wait: .zero),
+            let newer = later.versions.last?.version
+        {
+            (report, version) = (later, newer)
+        }
         if let root = try await root(in: version, client) {
             try await files.commits.move(to: version, root: root, within: APILimits.timeout)
+            await reporter.settled(on: version)
         } else {
             Terminal.error("warning: skipped \(version), which has no directory \(Terminal.escaped((subPath ?? .root).description))")
+            await reporter.settled(on: nil)
         }
         return report.cursor
     }

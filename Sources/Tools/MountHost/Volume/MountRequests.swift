@@ -20,6 +20,11 @@ struct MountReply {
     var cacheBytes: UInt64?
     /// With a status: how many chunks that cache could not keep since the mount began.
     var uncachedChunks: UInt64 = 0
+    /// With a tag: the version that it had before, and the commits of others that the mount does not show.
+    var previousVersion: VersionID?
+    var warning: String?
+    /// With a status, and when they were requested.
+    var followers: FollowerList?
 
     var bytes: [UInt8] {
         var writer = JSONWriter()
@@ -27,6 +32,9 @@ struct MountReply {
             writer.field("volume", volume)
             if let cacheBytes { writer.field("cache_bytes", cacheBytes) }
             writer.field("uncached_chunks", uncachedChunks)
+            if let previousVersion { writer.field("previous_version", previousVersion.rawValue) }
+            if let warning { writer.field("warning", warning) }
+            followers?.writeFields(to: &writer)
             switch result {
             case .success(let value): writer.field("outcome", FileOutcome(value: value, cost: OperationCost()))
             case .failure(let failure):
@@ -54,6 +62,8 @@ extension MountReply {
         guard let report = json["volume"] else { throw JSON.invalid("volume", "is missing") }
         volume = try FilesystemReport(json: report)
         (cacheBytes, uncachedChunks) = (json["cache_bytes"]?.uint64, json["uncached_chunks"]?.uint64 ?? 0)
+        (previousVersion, warning) = (json["previous_version"]?.uint64.map(VersionID.init), json["warning"]?.text)
+        if json["followers"] != nil { followers = try FollowerList(json: json) }
         if let outcome = json["outcome"] {
             result = .success(try FileOutcome(json: outcome).value)
         } else {
@@ -84,8 +94,12 @@ struct MountRequestHandler: Sendable {
         var current = volume
         do throws(FileFailure) {
             let json = try JSON.document(request, of: "request", values: 1_000)
-            if json["op"]?.text == "tag" {
-                return MountReply(volume: volume, result: .success(try await tag(try json.string("name")))).bytes
+            switch json["op"]?.text {
+            // Two operations, because an older mount would ignore an option.
+            case "tag": return try await tag(try json.string("name"), ifUnchanged: false).bytes
+            case "tag_if_unchanged": return try await tag(try json.string("name"), ifUnchanged: true).bytes
+            case "followers": return try await followers(json).bytes
+            default: break
             }
             let operation = try FileOperation(json: json)
             let limit = json["timeout_ms"]?.uint64.map { Duration.milliseconds(min($0, 600_000)) }
@@ -100,12 +114,15 @@ struct MountRequestHandler: Sendable {
             }
         } catch { result = .failure(error) }
         var reply = MountReply(volume: current, result: result, usage: usage, cacheBytes: files.hasDiskCache ? settings.cache.limit : nil)
-        if usage != nil { reply.uncachedChunks = await files.countUncachedChunks() }
+        if usage != nil {
+            reply.uncachedChunks = await files.countUncachedChunks()
+            reply.followers = try? await nodes.node(endpoint.link.node.address).probe.followers(of: volume.id)
+        }
         return reply.bytes
     }
 
     /// Commits, and tags the last version that this mount has published or loaded.
-    private func tag(_ name: String) async throws(FileFailure) -> FileValue {
+    private func tag(_ name: String, ifUnchanged: Bool) async throws(FileFailure) -> MountReply {
         guard VersionTag.isValid(name: name) else { throw .invalidTag(name) }
         guard settings.subPath.flatMap({ FilePath($0) })?.isRoot != false else {
             throw FileFailure(
@@ -113,20 +130,26 @@ struct MountRequestHandler: Sendable {
                 cause: "a tag covers the whole volume, but only a sub-path is mounted",
                 hint: "tag the volume by its name")
         }
-        guard case .receipt(var receipt) = try await perform(.commit(CommitOptions(message: "tag \(name)"))) else { return .done }
-        // An empty commit reports the newest version, which may be another client's.
-        let (version, link) = (try await files.commits.sessionStatus(within: APILimits.timeout).version, endpoint.link)
-        let client = nodes.node(link.node.address).client
-        if receipt.changes == 0, receipt.version != version {
-            let history = try await endpoint.perform(.history(limit: 10_000), within: APILimits.timeout)
-            guard case .history(let kept) = history, let own = kept.first(where: { $0.version == version }) else {
-                throw FileFailure(.notFound, operation: "tag", object: "mount", cause: "\(version) is no longer kept", hint: "reload first")
-            }
-            (receipt.version, receipt.digest) = (version, own.digest)
+        guard case .receipt(let receipt) = try await perform(.commit(CommitOptions(message: "tag \(name)"))) else {
+            return MountReply(volume: volume, result: .success(.done))
         }
-        try await client.setTag(name, of: volume.id, to: receipt.version)
-        return .receipt(receipt)
+        let tagging = MountTagging(
+            files: files, endpoint: endpoint, client: client, volume: volume.id, clientName: settings.clientName ?? LocalUser.name)
+        let outcome = try await tagging.tag(name, after: receipt, ifUnchanged: ifUnchanged)
+        var reply = MountReply(volume: volume, result: .success(.receipt(outcome.receipt)))
+        (reply.previousVersion, reply.warning) = (outcome.previous, outcome.unseen)
+        return reply
     }
+
+    /// Lets a pod without a token wait for a release.
+    private func followers(_ request: JSON) async throws(FileFailure) -> MountReply {
+        let awaiting = (VersionID(try request.unsigned("version")), Duration.milliseconds(min(try request.unsigned("wait_ms"), 20_000)))
+        var reply = MountReply(volume: volume, result: .success(.done))
+        reply.followers = try await client.followers(of: volume.id, tag: try request.string("tag"), awaiting: awaiting)
+        return reply
+    }
+
+    private var client: APIClient { nodes.node(endpoint.link.node.address).client }
 
     private func perform(_ operation: FileOperation, within limit: Duration? = nil) async throws(FileFailure) -> FileValue {
         switch operation {

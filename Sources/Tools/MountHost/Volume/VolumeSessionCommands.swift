@@ -1,11 +1,11 @@
 import APIClient
-import APISchema
+package import APISchema
 import Console
 package import FileAPI
 import FileCommands
 import FileService
 package import LocalCluster
-package import Primitives
+import Primitives
 
 /// `volume commit`, `reload` and `status`. `name` is a mount point, which selects the mount's session, or the name of a volume, which
 /// selects the staged session of this region.
@@ -44,17 +44,35 @@ package enum VolumeSessionCommands {
     }
 
     /// Commits the mount at `path`, and tags the result.
-    package static func tag(mountAt path: String, _ tag: String) async throws -> VersionID {
+    package static func tag(mountAt path: String, _ tag: String, ifUnchanged: Bool) async throws -> TagPosition {
         let reply = try MountPoint(path).request(for: "volume tag", flushes: true) { writer in
             writer.object {
-                $0.field("op", "tag")
+                $0.field("op", ifUnchanged ? "tag_if_unchanged" : "tag")
                 $0.field("name", tag)
             }
         }
-        guard case .receipt(let receipt)? = try await reply?.value("volume tag") else {
-            throw CommandFailure("volume tag", path, "no volume is mounted there", hint: "see `findmnt -t fuse.atoll`")
+        guard case .receipt(let receipt)? = try await reply?.value("volume tag") else { throw notMounted(path) }
+        if let warning = reply?.warning { Terminal.error("warning: \(Terminal.escaped(warning)); --if-unchanged refuses this") }
+        return TagPosition(name: tag, version: receipt.version, previous: reply?.previousVersion)
+    }
+
+    /// Has the mount at `path` wait for the followers of a tag, for at most `wait`.
+    package static func followers(mountAt path: String, of position: TagPosition, wait: Duration) async throws -> FollowerList {
+        let reply = try MountPoint(path).request(for: "volume tag", flushes: false) { writer in
+            writer.object {
+                $0.field("op", "followers")
+                $0.field("tag", position.name)
+                $0.field("version", position.version.rawValue)
+                $0.field("wait_ms", wait.inNanoseconds / 1_000_000)
+            }
         }
-        return receipt.version
+        _ = try await reply?.value("volume tag")
+        guard let list = reply?.followers else { throw notMounted(path) }
+        return list
+    }
+
+    private static func notMounted(_ path: String) -> CommandFailure {
+        CommandFailure("volume tag", path, "no volume is mounted there", hint: "see `findmnt -t fuse.atoll`")
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {
@@ -85,13 +103,13 @@ package enum VolumeSessionCommands {
             let sessions = StagedSessions(connection, verb.operation)
             if let session = try mount?.session(connection, verb.operation) ?? sessions.find(volume) {
                 guard case .session(let status) = try await sessions.perform(.sessionStatus, session, volume) else { return }
-                show(await addingGaps(to: status, volume, connection), volume, usage: await measure(volume, connection), json)
+                await showInFull(status, volume, connection, json)
             } else {
                 try sessions.warnOfMissingChanges(to: volume)
                 // Nothing is staged: a session for the moment tells the versions.
                 try await verb.session(volume, connection, readOnly: true) { files in
                     guard case .session(let status) = try await files.perform(.sessionStatus).value else { return }
-                    show(await addingGaps(to: status, volume, connection), volume, usage: await measure(volume, connection), json)
+                    await showInFull(status, volume, connection, json)
                 }
             }
         }
@@ -106,8 +124,14 @@ package enum VolumeSessionCommands {
         }
         guard case .session(let status) = try await reply.value(command) else { return true }
         if case .failure(let failure)? = reply.usage { warnUnmeasured(failure) }
-        show(status, reply.volume, usage: try? reply.usage?.get(), json)
+        show(status, reply.volume, usage: try? reply.usage?.get(), followers: reply.followers, json)
         return true
+    }
+
+    private static func showInFull(_ status: SessionStatus, _ volume: FilesystemReport, _ connection: Connection, _ json: Bool) async {
+        async let followers = try? connection.client.followers(of: volume.id)
+        let status = await addingGaps(to: status, volume, connection)
+        show(status, volume, usage: await measure(volume, connection), followers: await followers, json)
     }
 
     /// Replicas report the chunks of new commits only. A region may also lack older ones, after a move or a loss.
@@ -142,13 +166,16 @@ package enum VolumeSessionCommands {
         }
     }
 
-    private static func show(_ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, _ json: Bool) {
+    private static func show(
+        _ status: SessionStatus, _ volume: FilesystemReport, usage: VolumeUsage?, followers: FollowerList? = nil, _ json: Bool
+    ) {
         guard !json else {
             return Show.json { writer in
                 writer.object {
                     $0.field("volume", volume)
                     $0.field("session", status)
                     if let usage { $0.field("usage", usage) }
+                    followers?.writeFields(to: &$0)
                 }
             }
         }
@@ -174,5 +201,6 @@ package enum VolumeSessionCommands {
         }
         Terminal.line("")
         table.show()
+        if let followers { FollowerWait.show(followers) }
     }
 }

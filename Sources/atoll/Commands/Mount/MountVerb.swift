@@ -36,10 +36,12 @@ struct MountVerb: AsyncParsableCommand {
         help: ArgumentHelp(
             "For volumes: mount read-only, and move with this tag. Omit the tag to move to each new version.", valueName: "tag"))
     var follow: String?
-    @Option(help: ArgumentHelp("Show all files as belonging to this group, and give it their owner's permissions.", valueName: "gid"))
+    @Option(help: ArgumentHelp("Show files as belonging to this group, with their owner's permissions until a chmod.", valueName: "gid"))
     var group: UInt32?
     @Option(help: ArgumentHelp("Mount only this subdirectory.", valueName: "path"))
     var subPath: String?
+    @Option(help: ArgumentHelp("For volumes: the mount's name in commits, tag histories and lists of followers.", valueName: "name"))
+    var clientName: String?
     @Option(help: ArgumentHelp("Behavior while the file system is unreachable: block (default) or fail.", valueName: "block|fail"))
     var onUnreachable = Unreachable.block
     @Option(help: ArgumentHelp("With --on-unreachable fail: timeout for each operation (default 30).", valueName: "seconds"))
@@ -72,6 +74,7 @@ struct MountVerb: AsyncParsableCommand {
         if let commitEvery, commitEvery > 3_600 { throw ValidationError("--commit-every takes 0 to 3600 seconds") }
         if let attributeCache, !(0...3_600).contains(attributeCache) { throw ValidationError("--attribute-cache takes 0 to 3600 seconds") }
         guard foreground || !endWithInput else { throw ValidationError("--end-with-input requires --foreground") }
+        if let clientName, !(1...400).contains(clientName.utf8.count) { throw ValidationError("--client-name takes 1 to 400 bytes") }
         let (kind, _) = try parts()
         guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
             throw ValidationError("--at, --commit-every and --local-locks are for volumes")
@@ -121,7 +124,7 @@ struct MountVerb: AsyncParsableCommand {
         (settings.follows, settings.followedTag, settings.group) = (follow != nil, follow == Self.everyVersion ? nil : follow, group)
         (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)
         (settings.localLocks, settings.refuseLocks) = (locks.localLocks, locks.refuseLocks)
-        (settings.accessLog, settings.record) = (accessLog, record)
+        (settings.accessLog, settings.record, settings.clientName) = (accessLog, record, clientName)
         (settings.requireLocal, settings.endWithInput) = (distance.requireLocal, endWithInput)
         return settings
     }

@@ -170,6 +170,9 @@ struct VolumeRollback: AsyncParsableCommand {
                 default: Terminal.line("Version \(version) is the newest again.")
                 }
             }
+            if let tags = try? await connection.client.tags(of: volume.id), tags.contains(where: { $0.version > version }) {
+                Terminal.error("note: tags and their followers have not moved; see `atoll volume tag --rollback`")
+            }
         }
     }
 }

@@ -1,0 +1,106 @@
+internal import APIClient
+internal import APISchema
+internal import Catalog
+internal import FileAPI
+internal import HTTPTypes
+internal import Hummingbird
+internal import NodeAPI
+internal import Primitives
+
+/// The mounts that follow a volume. Each reports to its own node, and a listing asks every node of the volume's regions.
+struct FollowerRoutes: Sendable {
+    private static let pollInterval = Duration.milliseconds(250)
+
+    private let routes: APIRoutes
+    private let table = FollowerTable()
+
+    init(_ routes: APIRoutes) { self.routes = routes }
+
+    var all: [APIRoute] {
+        [
+            APIRoute(
+                method: .get, path: "/v1/filesystems/{id}/followers", name: "listFollowers",
+                about: "The mounts that follow a volume, each with its region and the version that it shows.",
+                query: [
+                    .init(name: "tag", type: "string", about: "only the followers of this tag"),
+                    .init(name: "version", type: "integer", about: "wait until all of them show this version"),
+                    .init(name: "wait_ms", type: "integer", about: "how long to wait (default 20,000; at most 25,000)"),
+                    .init(name: "local", type: "boolean", about: "only the reports that this node has received"),
+                ], givesSchema: "Followers"
+            ) { .json(try await list($0)) },
+            APIRoute(
+                method: .post, path: "/v1/filesystems/{id}/followers", name: "reportFollower",
+                about: "Reports the version that a follower shows. Mounts call it every five seconds.", takes: .json, gives: .none,
+                takesSchema: "Follower", status: 204
+            ) { request in
+                try await receive(request)
+                return Response(status: .noContent)
+            },
+        ]
+    }
+
+    private func volume(_ request: APIRequest) async throws(FileFailure) -> FilesystemRecord {
+        let record = try await routes.record(request, write: false)
+        guard record.kind == .volume else {
+            throw FileFailure(
+                .wrongKind, operation: "look up followers", object: record.id.description, cause: "a network file system has no versions",
+                hint: "name a volume")
+        }
+        return record
+    }
+
+    private func receive(_ request: APIRequest) async throws {
+        let (volume, sent) = (try await volume(request).id, try FollowerReport(json: try await request.json()))
+        if let tag = sent.tag, !VersionTag.isValid(name: tag) { throw FileFailure.invalidTag(tag) }
+        for (field, text) in [("name", sent.name), ("region", sent.region.name)] where text.utf8.count > 512 {
+            throw JSON.invalid(field, "must be at most 512 bytes")
+        }
+        // Whoever reads the list cannot report in a follower's name.
+        let id = String(SHA256.hash(Array("\(volume) \(sent.id)".utf8)).hex.prefix(32))
+        var report = FollowerReport(
+            id: id, name: sent.name, region: sent.region, tag: sent.tag, version: sent.version, sequence: sent.sequence)
+        (report.isMoving, report.hasEnded) = (sent.isMoving, sent.hasEnded)
+        table.record(report, of: volume)
+    }
+
+    private func list(_ request: APIRequest) async throws -> FollowerList {
+        let (volume, tag, version) = (try await volume(request), try request.argument("tag"), try request.number("version"))
+        if let tag, !VersionTag.isValid(name: tag) { throw FileFailure.invalidTag(tag) }
+        let milliseconds = try request.number("wait_ms") ?? 20_000
+        guard milliseconds <= 25_000 else { throw JSON.invalid("wait_ms", "must be at most 25,000") }
+        if try request.flag("local") { return local(volume.id, in: await routes.service.status().region) }
+        let end = ContinuousClock.now + min(.milliseconds(milliseconds), request.within * 2 / 3)
+        while true {
+            var list = await collect(volume, Peers(connections: routes.forwarder.client, for: request))
+            if let tag { list.followers.removeAll { $0.tag != tag } }
+            guard let version, !list.isComplete(on: VersionID(version)), .now < end else { return list }
+            try await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    private func local(_ volume: FilesystemID, in region: RegionID) -> FollowerList {
+        FollowerList(followers: table.reports(of: volume), unknownRegions: table.isComplete() ? [] : [region.name])
+    }
+
+    /// The followers of a dead node move to its neighbours. A region without a live node may be cut off, and still serve its followers.
+    private func collect(_ volume: FilesystemRecord, _ peers: Peers) async -> FollowerList {
+        let status = await routes.service.status()
+        let nodes = await routes.service.catalog().nodes.values.filter { $0.state != .removed && volume.policy.scope.mayHold($0.region) }
+        let members = status.liveMembers(among: nodes.map(\.id))
+        let lists = await withTaskGroup(of: FollowerList.self) { group in
+            for member in members where member.id != status.node {
+                group.addTask {
+                    await peers.call(member, within: ClusterSurvey.timeout) { try await $0.followers(of: volume.id, local: true) }
+                        ?? FollowerList(followers: [], unknownRegions: [member.region.name])
+                }
+            }
+            var lists = volume.policy.scope.mayHold(status.region) ? [local(volume.id, in: status.region)] : []
+            for await list in group { lists.append(list) }
+            return lists
+        }
+        let silent = Set(nodes.map(\.region)).subtracting(members.map(\.region) + [status.region]).map(\.name)
+        let newest = Dictionary(lists.flatMap(\.followers).map { ($0.id, $0) }) { $0.sequence < $1.sequence ? $1 : $0 }
+        let followers = newest.values.filter { !$0.hasEnded }.sorted { ($0.region.name, $0.name, $0.id) < ($1.region.name, $1.name, $1.id) }
+        return FollowerList(followers: followers, unknownRegions: Set(silent + lists.flatMap(\.unknownRegions)).sorted())
+    }
+}

@@ -1,0 +1,61 @@
+import APIClient
+import APISchema
+import AtollClient
+import FileAPI
+import Foundation
+import Primitives
+import Synchronization
+
+/// Reports to the mount's node which version a follower shows. A failure is ignored: the next report follows within seconds.
+final class FollowerReporter: Sendable {
+    private static let interval = Duration.seconds(5)
+
+    private let id = UUID().uuidString
+    private let volume: FilesystemID
+    private let name: String
+    private let tag: String?
+    private let endpoint: SessionEndpoint
+    private let nodes: RegionNodes
+    private let state: Mutex<(version: VersionID, isMoving: Bool, sequence: UInt64)>
+
+    init(volume: FilesystemID, name: String, tag: String?, version: VersionID, endpoint: SessionEndpoint, nodes: RegionNodes) {
+        (self.volume, self.name, self.tag) = (volume, String(decoding: name.utf8.prefix(500), as: UTF8.self), tag)
+        (self.endpoint, self.nodes) = (endpoint, nodes)
+        state = Mutex((version, false, 0))
+    }
+
+    /// Runs until it is cancelled. It is independent of the moves, so a follower that is stuck stays listed.
+    func run() async {
+        while !Task.isCancelled {
+            let isSent = await send(hasEnded: false)
+            try? await Task.sleep(for: isSent ? Self.interval : .seconds(1))
+        }
+    }
+
+    /// From here until `settled`, nobody may rely on the reported version.
+    func willMove() async {
+        state.withLock { $0.isMoving = true }
+        await send(hasEnded: false)
+    }
+
+    /// Call once programs see `version`, or with nil if the follower stays where it is.
+    func settled(on version: VersionID?) async {
+        state.withLock { ($0.version, $0.isMoving) = (version ?? $0.version, false) }
+        await send(hasEnded: false)
+    }
+
+    func end() async { await send(hasEnded: true) }
+
+    @discardableResult
+    private func send(hasEnded: Bool) async -> Bool {
+        let (version, isMoving, sequence) = state.withLock { state in
+            state.sequence += 1
+            return state
+        }
+        var report = FollowerReport(
+            id: id, name: name, region: RegionID(nodes.region), tag: tag, version: version,
+            sequence: hasEnded ? UInt64(Int64.max) : sequence)
+        (report.isMoving, report.hasEnded) = (isMoving, hasEnded)
+        return (try? await nodes.node(endpoint.link.node.address).probe.report(report, of: volume)) != nil
+    }
+}
