@@ -73,6 +73,40 @@ class Version:
 
 
 @dataclass(frozen=True)
+class TagMove:
+    """One move of a tag. `from_version` is None if it created the tag, and `to_version` if it deleted it.
+
+    The cluster has authenticated `token`. `client` is the name that the caller gave itself.
+    """
+
+    name: str
+    from_version: int | None
+    to_version: int | None
+    time: datetime
+    token: str
+    client: str
+
+
+@dataclass(frozen=True)
+class Follower:
+    """A mount that follows `tag`, or every version if that is None, and the version that it shows or is `moving` from."""
+
+    name: str
+    region: str
+    tag: str | None
+    version: int
+    moving: bool
+
+
+@dataclass(frozen=True)
+class Followers:
+    """A volume's followers. `unknown_regions` may have more, because not all their nodes could be asked."""
+
+    followers: tuple[Follower, ...]
+    unknown_regions: tuple[str, ...]
+
+
+@dataclass(frozen=True)
 class Change:
     """A difference between two versions. `kind` is added, removed, modified or renamed."""
 

@@ -3,11 +3,11 @@
 import dataclasses
 import time
 from collections.abc import Generator, Mapping, Sequence
-from typing import ClassVar
+from typing import ClassVar, Literal
 
 from . import _bucket_import, _mount_lookup, _mounts, _names, _threads, _unsupported, volume_mount
 from ._aio import Blocking, Context, Immediate, Stream, blocking, immediate
-from ._api import decode, placement, tags
+from ._api import decode, followers, placement, tags
 from ._api.files import Files
 from ._api.session import CommitOptions
 from ._api.transport import JSON
@@ -20,7 +20,19 @@ from ._output import ProgressCallback
 from ._watch import Watch
 from .client import Client
 from .exception import InvalidError, ResourceExhaustedError, TimeoutError
-from .records import Change, Conflict, FileEntry, FileEntryType, ImportResult, Receipt, Version, VolumeRegions, WarmResult
+from .records import (
+    Change,
+    Conflict,
+    FileEntry,
+    FileEntryType,
+    Followers,
+    ImportResult,
+    Receipt,
+    TagMove,
+    Version,
+    VolumeRegions,
+    WarmResult,
+)
 from .secret import Secret
 
 __all__ = ["BatchUpload", "FileEntry", "FileEntryType", "Volume"]
@@ -204,16 +216,60 @@ class Volume(Handle):
         return [decode.version(value) for value in self._query("history", limit=_limit(limit))["versions"]]
 
     @blocking
-    def tag(self, name: str, version: _names.VersionLike | None = None, *, if_version: int | Receipt | Version | None = None) -> int:
+    def tag(
+        self,
+        name: str,
+        version: _names.VersionLike | None = None,
+        *,
+        if_version: int | Receipt | Version | None = None,
+        wait: Literal["followers"] | None = None,
+        timeout: float = 120,
+    ) -> int:
         """Create or move a tag atomically, and return its version: by default the newest committed one. Retention keeps tagged versions.
 
-        With `if_version`, a tag that is not at that version raises `ConflictError`.
+        With `if_version`, a tag that is not at that version raises `ConflictError`. With `wait="followers"`, it returns once every
+        follower of the tag has moved; after `timeout` seconds, `TimeoutError` names those that have not.
         """
         _names.check_tag(name)
+        followers.check_wait(wait, timeout)
         target = None if version is None else _names.version_or_tag(version)
         expected = None if if_version is None else _names.version_number(if_version)
         files = self._writable_files()
-        return tags.move(files.transport, files.record, name, None if target is None else self._resolve(target), expected)
+        moved = tags.move(files.transport, files.record, name, None if target is None else self._resolve(target), expected)
+        return self._await_followers(name, moved, timeout) if wait else moved
+
+    @blocking
+    def rollback_tag(
+        self,
+        name: str,
+        *,
+        if_version: int | Receipt | Version | None = None,
+        wait: Literal["followers"] | None = None,
+        timeout: float = 120,
+    ) -> int:
+        """Return a tag to the version before its last move, and return that version. The options are those of `tag`."""
+        _names.check_tag(name)
+        followers.check_wait(wait, timeout)
+        files = self._writable_files()
+        moved = tags.roll_back(files.transport, files.record, name, None if if_version is None else _names.version_number(if_version))
+        return self._await_followers(name, moved, timeout) if wait else moved
+
+    def _await_followers(self, tag: str, version: int, timeout: float) -> int:
+        files = self._files()
+        followers.wait_until_moved(tag, version, timeout, lambda ms: followers.listing(files.transport, files.record, tag, version, ms))
+        return version
+
+    @blocking
+    def tag_history(self, name: str | None = None) -> list[TagMove]:
+        """The recent moves of one tag, or of all, newest first."""
+        files = self._files()
+        return tags.history(files.transport, files.record, None if name is None else _names.check_tag(name))
+
+    @blocking
+    def followers(self, tag: str | None = None) -> Followers:
+        """The mounts that follow this volume, or only this tag."""
+        files = self._files()
+        return followers.decode(followers.listing(files.transport, files.record, None if tag is None else _names.check_tag(tag)))
 
     @blocking
     def tags(self, *, stale: bool = False) -> dict[str, int]:

@@ -2,11 +2,12 @@
 
 import contextlib
 import os
+import warnings
 from typing import Literal, TypeAlias
 
 from . import _mount_requests, _names
 from ._aio import blocking
-from ._api import decode
+from ._api import decode, followers
 from ._api.session import CommitOptions
 from ._api.transport import JSON
 from .exception import InvalidError, VolumeConflictError, VolumeMountError
@@ -50,16 +51,31 @@ class VolumeMount:
         self._perform(reload_request(mode, max_staleness, min_version, discard))
 
     @blocking
-    def tag(self, name: str) -> Receipt:
-        """Commit, and tag the resulting version. A read-only mount and a mount of a sub-path refuse this."""
-        return decode.receipt(self._perform({"op": "tag", "name": _names.check_tag(name)}))
+    def tag(self, name: str, *, if_unchanged: bool = False, wait: Literal["followers"] | None = None, timeout: float = 120) -> Receipt:
+        """Commit, and tag the resulting version. A read-only mount and a mount of a sub-path refuse this.
+
+        If that version has commits of other clients that the mount does not show, it warns, or with `if_unchanged` raises
+        `VolumeConflictError`. `wait` and `timeout` are as in `Volume.tag`.
+        """
+        followers.check_wait(wait, timeout)
+        reply = self._send({"op": "tag_if_unchanged" if if_unchanged else "tag", "name": _names.check_tag(name)})
+        receipt = decode.receipt(reply["outcome"])
+        if "warning" in reply:
+            warnings.warn(f"tag {name!r}: {reply['warning']}", stacklevel=2)
+        if wait:
+            request = {"op": "followers", "tag": name, "version": receipt.version}
+            followers.wait_until_moved(name, receipt.version, timeout, lambda ms: self._send({**request, "wait_ms": ms}))
+        return receipt
 
     def _perform(self, request: JSON) -> JSON:
+        return dict(self._send(request)["outcome"])
+
+    def _send(self, request: JSON) -> JSON:
         subject, entries = f"{request['op']} {self.path}", _mount_requests.table()
         if entries is not None and all(entry.path != self.path for entry in entries):
             mounted = f"volumes are mounted on {', '.join(entry.path for entry in entries)}" if entries else "this process sees none"
             raise VolumeMountError(f"cannot {subject}: it is not the root of a volume's mount; {mounted}")
-        return perform(self.path, request, subject)
+        return _reply(self.path, request, subject)
 
 
 def commit_request(message: str, wait: decode.Wait, if_unchanged: bool) -> JSON:
@@ -83,13 +99,19 @@ def reload_request(mode: ReloadMode, max_staleness: float | None, min_version: i
 
 def perform(directory: str, request: JSON, subject: str) -> JSON:
     """The outcome of a request to the mount on `directory`."""
+    return dict(_reply(directory, request, subject)["outcome"])
+
+
+def _reply(directory: str, request: JSON, subject: str) -> JSON:
     reply = _mount_requests.send(directory, request, subject)
     if "outcome" in reply:
-        return dict(reply["outcome"])
+        return reply
     code, cause, hint = (reply["error"][field] for field in ("code", "cause", "hint"))
     is_reload = request["op"] == "reload"
     if code == "busy":
         raise VolumeConflictError(f"cannot {subject}: there are open files preventing the operation{_open_files(directory)}")
+    if code == "conflict" and request["op"] == "tag_if_unchanged":
+        raise VolumeConflictError(f"cannot tag {directory}: {cause}; {hint}")
     if code == "conflict":
         advice = "call commit() first, or reload(discard=True)" if is_reload else "reload(discard=True) and make the change again"
         raise VolumeConflictError(f"cannot {subject}: {cause}; {advice}")

@@ -1,7 +1,12 @@
 """A volume's tags. Names are already validated."""
 
-from ..exception import ConflictError, TimeoutError
-from . import catalog, errors
+import contextlib
+import getpass
+import socket
+
+from ..exception import ConflictError, NotFoundError, TimeoutError
+from ..records import TagMove
+from . import catalog, decode, errors
 from .transport import TRANSIENT, Request, Transport
 
 
@@ -20,7 +25,7 @@ def resolve(transport: Transport, record: catalog.Record, version: int | str, *,
 
 def move(transport: Transport, record: catalog.Record, name: str, version: int | None, if_version: int | None) -> int:
     fields = {key: value for key, value in (("version", version), ("if_version", if_version)) if value is not None}
-    request = Request("PUT", _url(record, name), f"set tag {name!r} of {record.label}", json=fields)
+    request = Request("PUT", _url(record, name), f"set tag {name!r} of {record.label}", query={"client": _client()}, json=fields)
     may_be_done = False
 
     def attempt(node: str) -> int:
@@ -42,8 +47,34 @@ def move(transport: Transport, record: catalog.Record, name: str, version: int |
     raise TimeoutError(f"cannot {request.subject}: a response was lost and the tag has moved; the outcome is unknown, so check tags()")
 
 
+def history(transport: Transport, record: catalog.Record, name: str | None) -> list[TagMove]:
+    request = Request("GET", f"/filesystems/{record.id}/tag-history", f"read the tag history of {record.label}", query={"tag": name})
+    return [
+        TagMove(row["name"], row["from"], row["to"], decode.moment(row["time_ns"]), row["token"], row["client"])
+        for row in transport.call(request)["moves"]
+    ]
+
+
+def roll_back(transport: Transport, record: catalog.Record, name: str, if_version: int | None) -> int:
+    """A conditional move, because a repeated rollback would undo the first."""
+    moves = history(transport, record, name)
+    if not moves or moves[0].to_version is None or moves[0].from_version is None:
+        current = resolve(transport, record, name)
+        raise NotFoundError(f"cannot roll back tag {name!r} of {record.label}: it has no recorded version before {current}")
+    if if_version not in (None, moves[0].to_version):
+        raise ConflictError(f"cannot roll back tag {name!r} of {record.label}: it is on version {moves[0].to_version}, not {if_version}")
+    return move(transport, record, name, moves[0].from_version, moves[0].to_version)
+
+
 def delete(transport: Transport, record: catalog.Record, name: str) -> None:
-    transport.delete(_url(record, name), f"delete tag {name!r} of {record.label}")
+    transport.delete(_url(record, name), f"delete tag {name!r} of {record.label}", {"client": _client()})
+
+
+def _client() -> str:
+    # A container's user may have no name.
+    with contextlib.suppress(KeyError, OSError):
+        return f"{getpass.getuser()}@{socket.gethostname()}"
+    return socket.gethostname()
 
 
 def _url(record: catalog.Record, name: str) -> str:

@@ -59,14 +59,14 @@ class Transport:
         """Send a request that is safe to repeat."""
         return self.retrying(lambda node: self.send(node, request))
 
-    def delete(self, url: str, subject: str) -> None:
+    def delete(self, url: str, subject: str, query: Mapping[str, str] | None = None) -> None:
         """A missing object is no error if an attempt whose response was lost may have deleted it."""
         may_be_done = False
 
         def attempt(node: str) -> None:
             nonlocal may_be_done
             try:
-                self.send(node, Request("DELETE", url, subject))
+                self.send(node, Request("DELETE", url, subject, query=query or {}))
             except TRANSIENT as error:
                 may_be_done = may_be_done or not isinstance(error, errors.NotSentError)
                 raise

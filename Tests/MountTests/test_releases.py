@@ -1,0 +1,142 @@
+"""Releases: tagging what a mount shows, the history of a tag, rollback, and followers."""
+
+import json
+import signal
+
+import pytest
+
+import atoll
+from atoll.exception import ConflictError, NotFoundError, TimeoutError, VolumeConflictError
+from clusters import wait_for
+from mounts import LOCAL, MANUAL, THIRD, assert_refused, bearer, files_in
+
+
+def test_if_unchanged_tags_exactly_what_the_mount_shows(cluster, volume):
+    volume.put({"model": b"whole"})
+    point = volume.mount(*MANUAL)
+    (point / "first").write_bytes(b"own")
+    assert cluster.cli("volume", "tag", point, "own", "--if-unchanged").stderr == ""
+    torn = volume.put({"model": b"torn"})
+    # The other commit is newer than all that the mount shows.
+    assert cluster.json("volume", "tag", point, "own", "--if-unchanged")["version"] == torn - 1
+
+    (point / "note").write_bytes(b"approved")
+    for _ in range(2):
+        refused = cluster.cli("volume", "tag", point, "prod", "--if-unchanged", check=False)
+        assert refused.returncode == 1 and f"v{torn} " in refused.stderr and "/model" in refused.stderr
+    with pytest.raises(VolumeConflictError, match="/model"):
+        atoll.VolumeMount(point).tag("prod", if_unchanged=True)
+    assert "prod" not in volume.tags()
+
+    assert "/model" in cluster.cli("volume", "tag", point, "unchecked").stderr
+    with pytest.warns(UserWarning, match="/model"):
+        atoll.VolumeMount(point).tag("unchecked")
+    cluster.cli("volume", "reload", point)
+    cluster.cli("volume", "tag", point, "prod", "--if-unchanged")
+    assert volume.published(volume.tags()["prod"]) == files_in(point) == {"model": b"torn", "first": b"own", "note": b"approved"}
+
+
+def test_if_unchanged_refuses_after_the_other_commit_was_dropped(cluster, create):
+    volume = create("volume", "--keep-versions", 1)
+    point = volume.mount(*MANUAL)
+    volume.put({"model": b"torn"})
+    (point / "note").write_bytes(b"approved")
+    assert_refused(cluster.cli("volume", "tag", point, "prod", "--if-unchanged", check=False), "does not show")
+
+
+def test_a_tag_has_a_history_and_rolls_back_to_a_version_that_retention_kept(cluster, create):
+    volume = create("volume", "--keep-versions", 1)
+    first = volume.put({"model": b"1"})
+    volume.api("PUT", f"{volume.url}/tags/prod", json={}, client="ci", headers=bearer(volume.token(write=True)))
+    assert_refused(cluster.cli("volume", "tag", volume.name, "prod", "--rollback", check=False), "no recorded version")
+    with pytest.raises(NotFoundError):
+        volume.handle.rollback_tag("prod")
+    point = volume.mount(*MANUAL, "--client-name", "pod a/b")
+    (point / "model").write_bytes(b"2")
+    assert f"previous version is v{first}" in cluster.cli("volume", "tag", point, "prod").stdout
+    assert volume.handle.history()[0].message == "tag prod (pod a/b)"
+    second = volume.tags()["prod"]
+    volume.put({"model": b"3"})
+
+    assert_refused(cluster.cli("volume", "tag", volume.name, "prod", "--rollback", "--if-at", first, check=False), f"v{second}")
+    with pytest.raises(ConflictError):
+        volume.handle.rollback_tag("prod", if_version=first)
+    volume.api("POST", f"{volume.url}/tags/prod/rollback", json={}, headers=bearer(volume.token(write=False)), expect=403)
+    assert cluster.json("volume", "tag", volume.name, "prod", "--rollback") == {
+        "name": "prod",
+        "version": first,
+        "previous_version": second,
+    }
+    assert volume.published(first) == {"model": b"1"}
+    assert volume.handle.rollback_tag("prod") == second
+    volume.handle.delete_tag("prod")
+
+    moves = volume.handle.tag_history("prod")[::-1]
+    steps = [(None, first), (first, second), (second, first), (first, second), (second, None)]
+    assert [(move.from_version, move.to_version) for move in moves] == steps
+    assert [move.client for move in moves[:2]] == ["ci", "pod a/b"] and all("@" in move.client for move in moves[2:])
+    assert moves[0].token.startswith("token-") and moves[1].token == "admin"
+    assert "pod a/b" in cluster.cli("volume", "tags", volume.name, "prod", "--history").stdout
+    assert cluster.json("volume", "tags", volume.name, "other", "--history") == {"moves": []}
+
+
+def test_a_missing_tag_exits_as_not_found(cluster, volume):
+    assert cluster.cli("volume", "ls", volume.name, "--at", "prod", check=False).returncode == 1
+
+
+def test_the_advice_of_create_works_for_chosen_regions(cluster, volume, tmp_path):
+    name = f"{volume.name}-narrow"
+    [advice] = [line for line in cluster.cli("volume", "create", name, "--replicate-to", THIRD).stdout.splitlines() if " put " in line]
+    (tmp_path / "file").touch()
+    cluster.cli(*advice.replace("./file", str(tmp_path / "file")).split()[1:])
+    cluster.cli("volume", "delete", name, "--yes")
+
+
+def test_a_release_waits_for_its_followers_and_names_one_that_is_stuck(cluster, volume):
+    first = volume.put({"model": b"1"})
+    volume.tag("prod")
+    near = volume.mount("--follow", "prod", "--client-name", "near")
+    far, process = volume.mount_in_foreground("--follow", "prod", "--client-name", "far", region=THIRD)
+    volume.mount("--follow", "--client-name", "newest")
+
+    def listed():
+        status = cluster.json("volume", "status", volume.name)
+        return sorted((each["name"], each["region"], each["tag"], each["version"]) for each in status["followers"])
+
+    wait_for(lambda: listed() == [("far", THIRD, "prod", first), ("near", LOCAL, "prod", first), ("newest", LOCAL, None, first)])
+    writer = volume.mount(*MANUAL)
+    (writer / "model").write_bytes(b"2")
+    assert "All 2 followers" in cluster.cli("volume", "tag", writer, "prod", "--wait", "followers").stdout
+    assert files_in(near) == files_in(far) == {"model": b"2"}
+    assert "near" in cluster.cli("volume", "status", writer).stdout
+
+    process.send_signal(signal.SIGSTOP)
+    try:
+        result = cluster.cli(
+            "volume", "tag", volume.name, "prod", "--rollback", "--wait", "followers", "--timeout", 8, "--json", check=False
+        )
+        assert result.returncode == 1 and f"far in {THIRD} is on v{first + 1}" in result.stderr
+        assert json.loads(result.stdout)["version"] == first
+        with pytest.raises(TimeoutError, match="far in"):
+            volume.handle.tag("prod", first, wait="followers", timeout=0.5)
+    finally:
+        process.send_signal(signal.SIGCONT)
+    volume.handle.tag("prod", first, wait="followers")
+    assert files_in(near) == files_in(far) == {"model": b"1"}
+    atoll.VolumeMount(writer).tag("prod", wait="followers")
+    assert files_in(far) == {"model": b"2"}
+    cluster.cli("unmount", far)
+    assert [each.name for each in volume.handle.followers("prod").followers] == ["near"]
+
+
+@pytest.mark.long
+def test_a_region_that_is_cut_off_fails_the_wait(cluster, volume, faults):
+    volume.tag("prod", volume.put({"model": b"1"}))
+    point = volume.mount("--follow", "prod")
+    second = volume.put({"model": b"2"})
+    faults.isolate(LOCAL)
+    result = cluster.cli("volume", "tag", volume.name, "prod", "--wait", "followers", "--timeout", 20, check=False)
+    assert_refused(result, f"followers in {LOCAL} are unknown")
+    faults.restart_node()
+    assert volume.handle.tag("prod", second, wait="followers") == second
+    assert files_in(point) == {"model": b"2"}
