@@ -146,3 +146,24 @@ def test_read_only_token_cannot_roll_back_or_dismiss(visitors, cluster, api, nam
     tab(page, "Conflicts").click()
     expect(rows(page, "Conflicts")).to_have_count(1)
     expect(page.get_by_role("tabpanel").get_by_role("button")).to_have_count(0)
+
+
+def test_a_tag_is_moved_and_rolled_back(visitors, cluster, api, name):
+    filesystem = api.create(name)
+    for content in (b"1", b"2"):
+        put(api, filesystem, "model", content)
+    api("PUT", f"{filesystem}/tags/prod", json={"version": 1}, client="<b>ci</b>")
+    follower = {"id": "1", "name": "pod default/server", "region": REGIONS[0], "tag": "prod", "version": 1, "sequence": 1}
+    api("POST", f"{filesystem}/followers", json=follower)
+    page = visitors.open(cluster, f"/apps/default/{name}?tab=history")
+    expect(rows(page, "Tags")).to_contain_text(["<b>ci</b>, admin"])
+
+    button(page, "Tag v2").click()
+    page.get_by_role("dialog").get_by_label("Name").fill("prod")
+    confirm(page, "Tag")
+    expect(rows(page, "Followers")).to_contain_text([f"pod default/server{REGIONS[0]}prodv1 Has not moved"])
+    screenshot(page, "filesystem-release")
+    button(page, "Roll back prod").click()
+    confirm(page, "Roll back")
+    expect(rows(page, "Recent moves of tags")).to_contain_text(["v2 to v1dashboard", "v1 to v2dashboard", "Created on v1"])
+    assert api("GET", f"{filesystem}/tags/prod").json()["version"] == 1

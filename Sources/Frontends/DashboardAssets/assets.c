@@ -99,6 +99,9 @@ static const unsigned char fs_regions_js[] = {
 static const unsigned char fs_replication_js[] = {
 #embed "static/fs-replication.js"
 };
+static const unsigned char fs_tags_js[] = {
+#embed "static/fs-tags.js"
+};
 static const unsigned char fs_uploads_js[] = {
 #embed "static/fs-uploads.js"
 };
@@ -222,6 +225,7 @@ static const atoll_asset assets[] = {
     ASSET("static/fs-preview.js", fs_preview_js),
     ASSET("static/fs-regions.js", fs_regions_js),
     ASSET("static/fs-replication.js", fs_replication_js),
+    ASSET("static/fs-tags.js", fs_tags_js),
     ASSET("static/fs-uploads.js", fs_uploads_js),
     ASSET("static/layout.js", layout_js),
     ASSET("static/live.js", live_js),

@@ -1,12 +1,12 @@
 // The History tab of a volume: its versions and tags, the diff between two versions, and rollback.
-import { api } from "./api.js";
 import { badge, byId, el, update } from "./dom.js";
 import { confirmAction, emptyState, toast } from "./feedback.js";
 import { formatBytes, formatCount, formatTime } from "./format.js";
 import { Area, footnote, table } from "./fs-area.js";
-import { known, READ_TIMEOUT_MS, reading, writing } from "./fs-client.js";
+import { known, reading, writing } from "./fs-client.js";
 import { fromField, toText } from "./fs-paths.js";
 import { goTo, placeLink } from "./fs-place.js";
+import { moveTag, readTags, tagTables } from "./fs-tags.js";
 
 const POLL_MS = 4000;
 const VERSIONS_MAX = 10_000;
@@ -24,6 +24,12 @@ const TAGGED_COLUMNS = { Version: "nowrap", "Older tags": "fill name", Actions: 
 
 const area = new Area(byId("versions"));
 let limit = 50;
+/** The volume's tags, as they were last read. */
+let shownTags = [];
+
+function refresh() {
+  if (!byId("history").hidden) area.reload();
+}
 
 async function rollBack(version) {
   const isDone = await confirmAction({
@@ -35,7 +41,7 @@ async function rollBack(version) {
       toast(`Version ${receipt.version} has the content of version ${version}.`);
     },
   });
-  if (isDone && !byId("history").hidden) area.reload();
+  if (isDone) refresh();
 }
 
 const tagBadges = (names) => names.map((name) => el("span", { class: "badge volume tag", title: "Tag" }, name));
@@ -43,7 +49,9 @@ const tagBadges = (names) => names.map((name) => el("span", { class: "badge volu
 function actions(version, isNewest) {
   const action = (text) => ({ class: "button quiet", "aria-label": `${text} v${version}` });
   const rollback = el("button", { ...action("Roll back to"), type: "button", onclick: () => rollBack(version) }, "Roll back");
-  return [known.mayWrite && !isNewest && rollback, placeLink({ tab: "files", path: "/", version }, action("Browse"), "Browse")];
+  const tag = el("button", { ...action("Tag"), type: "button", onclick: async () => (await moveTag(version, shownTags)) && refresh() }, "Tag");
+  const browse = placeLink({ tab: "files", path: "/", version }, action("Browse"), "Browse");
+  return [known.mayWrite && !isNewest && rollback, known.mayWrite && tag, browse];
 }
 
 function versionRow({ version, message, time, region, changes, tags = [] }, index, versions) {
@@ -64,13 +72,7 @@ function versionRow({ version, message, time, region, changes, tags = [] }, inde
 }
 
 /** A row for each tagged version below `oldestListed`, newest first. */
-async function olderTaggedRows(oldestListed, signal) {
-  const route = `/filesystems/${known.filesystem.id}/tags`;
-  const { tags } = await api("GET", route, { query: { stale: true }, signal, timeoutMs: READ_TIMEOUT_MS }).catch((error) => {
-    // During an upgrade, the request may be forwarded to a node without this route.
-    if (error.code === "not_found" || error.code === "not_supported") return { tags: [] };
-    throw error;
-  });
+function olderTaggedRows(oldestListed, tags) {
   const names = new Map();
   for (const { name, version } of tags) {
     if (version < oldestListed) names.set(version, [...(names.get(version) ?? []), name]);
@@ -89,10 +91,13 @@ async function loadVersions(signal, draw) {
   if (versions[0].version === 0 && !versions[0].tags?.length) {
     return draw(emptyState("history", "No commits yet", "Each commit creates a version that you can browse, compare and roll back to."));
   }
-  const tagged = versions.length > limit ? await olderTaggedRows(versions[limit - 1].version, signal) : [];
+  const release = await readTags(signal);
+  shownTags = release.tags;
+  const tagged = versions.length > limit ? olderTaggedRows(versions[limit - 1].version, shownTags) : [];
   const hasMore = versions.length > limit && limit < VERSIONS_MAX - 1;
   const more = hasMore && el("button", { type: "button", onclick: showMore }, "Show older versions");
   draw(
+    ...tagTables(release, refresh),
     table("Versions", COLUMNS, versions.map(versionRow).slice(0, limit)),
     el("div", { class: "card-foot" }, el("span", { class: "muted" }, "Select a version to see its changes."), more),
     tagged.length > 0 && table("Older tagged versions", TAGGED_COLUMNS, tagged),
