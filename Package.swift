@@ -304,6 +304,7 @@ let package = Package(
         tests(
             "StorageSimulation",
             ["Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Workloads", "Simulation", "Comparison"]),
+        tests("CSIDriver", ["Primitives", "APISchema"]),
         tests("PacketRouter", ["Primitives", "Transport"]),
         .testTarget(
             name: "ProcessTests",

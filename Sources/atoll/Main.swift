@@ -29,7 +29,8 @@ struct Atoll: AsyncParsableCommand {
                 subcommands: [MountVerb.self, UnmountVerb.self, Run.self, MountStats.self, MountProfileVerb.self, Explain.self, CSI.self]),
             CommandGroup(name: "Backup", subcommands: [BackupCommand.self, RestoreCommand.self]),
             CommandGroup(
-                name: "Administration", subcommands: [NodeVerb.self, CollectGarbage.self, CA.self, Keys.self, Token.self, RouterVerb.self]),
+                name: "Administration",
+                subcommands: [NodeVerb.self, CollectGarbage.self, CA.self, Keys.self, Token.self, RouterVerb.self, Kubernetes.self]),
             CommandGroup(name: "Diagnostic", subcommands: [Doctor.self, Check.self, Inspect.self, Bench.self]),
         ])
 }

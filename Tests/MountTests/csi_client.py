@@ -9,6 +9,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 MULTI_NODE_READER_ONLY, MULTI_NODE_MULTI_WRITER = 3, 5
 GET_VOLUME_STATS, VOLUME_CONDITION, VOLUME_MOUNT_GROUP = 2, 4, 6
 BYTES, INODES = 1, 2
+CREATE_DELETE_VOLUME, EXPAND_VOLUME = 1, 9
 
 # On the wire, an enumeration is an int32 and a map is a repeated entry.
 MESSAGES = {
@@ -38,6 +39,25 @@ MESSAGES = {
     "GetStats": {1: "string volume_id", 2: "string volume_path"},
     "Stats": {1: "repeated Usage usage", 2: "Condition volume_condition"},
     "Usage": {1: "int64 available", 2: "int64 total", 3: "int64 used", 4: "int32 unit"},
+    "PluginCapabilities": {1: "repeated PluginCapability capabilities"},
+    "PluginCapability": {1: "RPC service", 2: "RPC volume_expansion"},
+    "CapacityRange": {1: "int64 required_bytes", 2: "int64 limit_bytes"},
+    "Create": {
+        1: "string name",
+        2: "CapacityRange capacity_range",
+        3: "repeated VolumeCapability volume_capabilities",
+        4: "repeated Entry parameters",
+        5: "repeated Entry secrets",
+        6: "Empty volume_content_source",
+    },
+    "Created": {1: "Volume volume"},
+    "Volume": {1: "int64 capacity_bytes", 2: "string volume_id", 3: "repeated Entry volume_context"},
+    "Delete": {1: "string volume_id", 2: "repeated Entry secrets"},
+    "Expand": {1: "string volume_id", 2: "CapacityRange capacity_range", 3: "repeated Entry secrets"},
+    "Expanded": {1: "int64 capacity_bytes", 2: "bool node_expansion_required"},
+    "Validate": {1: "string volume_id", 3: "repeated VolumeCapability volume_capabilities", 5: "repeated Entry secrets"},
+    "Validated": {1: "Confirmed confirmed", 2: "string message"},
+    "Confirmed": {2: "repeated VolumeCapability volume_capabilities"},
     "Condition": {1: "bool abnormal", 2: "string message"},
 }
 
@@ -46,8 +66,13 @@ METHODS = {
     "GetInfo": ("pluginregistration.Registration", "Empty", "Registration"),
     "NotifyRegistrationStatus": ("pluginregistration.Registration", "RegistrationStatus", "Empty"),
     "GetPluginInfo": ("csi.v1.Identity", "Empty", "PluginInfo"),
-    "GetPluginCapabilities": ("csi.v1.Identity", "Empty", "Capabilities"),
+    "GetPluginCapabilities": ("csi.v1.Identity", "Empty", "PluginCapabilities"),
     "Probe": ("csi.v1.Identity", "Empty", "Readiness"),
+    "ControllerGetCapabilities": ("csi.v1.Controller", "Empty", "Capabilities"),
+    "CreateVolume": ("csi.v1.Controller", "Create", "Created"),
+    "DeleteVolume": ("csi.v1.Controller", "Delete", "Empty"),
+    "ControllerExpandVolume": ("csi.v1.Controller", "Expand", "Expanded"),
+    "ValidateVolumeCapabilities": ("csi.v1.Controller", "Validate", "Validated"),
     "NodeGetInfo": ("csi.v1.Node", "Empty", "NodeInfo"),
     "NodeGetCapabilities": ("csi.v1.Node", "Empty", "Capabilities"),
     "NodePublishVolume": ("csi.v1.Node", "Publish", "Empty"),

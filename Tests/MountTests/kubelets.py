@@ -85,7 +85,7 @@ class Daemon:
 
 
 class Kubelet:
-    def __init__(self, cluster, endpoint, *options):
+    def __init__(self, cluster, endpoint, *options, mounter_options=()):
         # A socket's path must be short, and other users must be able to reach the targets.
         self.directory = directory = Path(tempfile.mkdtemp(prefix="atoll-csi-", dir="/tmp"))
         directory.chmod(0o755)
@@ -93,7 +93,7 @@ class Kubelet:
         self.pods, self.state, self.cache = directory / "pods", directory / "state", directory / "cache"
         container = ["unshare", "--mount", "--propagation", "unchanged", "sh", "-c", MOUNTER_CONTAINER, "sh"]
         storage = ["--state-dir", self.state, "--cache-dir", self.cache, "--cache-size", "64MiB"]
-        self.mounter = Daemon(directory, "mounter", *container, cluster.program, "csi", "mounter", *storage)
+        self.mounter = Daemon(directory, "mounter", *container, cluster.program, "csi", "mounter", *storage, *mounter_options)
         arguments = ["--mounter-socket", self.mounter.socket, "--node-id", "machine-1", "--endpoint", f"http://{endpoint}", *options]
         self.driver = Daemon(directory, "driver", cluster.program, "csi", *arguments)
         self.call = Client(self.driver.socket)
@@ -136,7 +136,7 @@ class Kubelet:
 class PodVolume:
     """A volume of a new pod. All pods use one volume id, as those of a claim do."""
 
-    def __init__(self, kubelet, name, *, token=None, group="", flags=(), mode=MULTI_NODE_MULTI_WRITER, readonly=False, **attributes):
+    def __init__(self, kubelet, name, *, token=None, group="", flags=(), access=MULTI_NODE_MULTI_WRITER, readonly=False, **attributes):
         self.kubelet, uid = kubelet, str(uuid.uuid4())
         self.path = kubelet.pods / uid / "volumes/kubernetes.io~csi/data/mount"
         self.path.parent.mkdir(parents=True)
@@ -145,7 +145,7 @@ class PodVolume:
         self.request = {
             "volume_id": "data",
             "target_path": str(self.path),
-            "volume_capability": {"mount": {"mount_flags": flags, "volume_mount_group": str(group)}, "access_mode": {"mode": mode}},
+            "volume_capability": {"mount": {"mount_flags": flags, "volume_mount_group": str(group)}, "access_mode": {"mode": access}},
             "readonly": readonly,
             "secrets": entries({"token": kubelet.cluster.token if token is None else token}),
             "volume_context": entries(self.attributes),

@@ -13,7 +13,7 @@ import csi_client
 from clusters import wait_for
 from csi_client import encode, entries
 from kubelets import PUBLISH, Kubelet, fails
-from mounts import LOCAL_NODE, MIB, assert_read_only, files_in, is_mounted, together
+from mounts import LOCAL_NODE, MIB, assert_read_only, files_in, is_mounted, run, together
 from tiers import count
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="the CSI mounter needs root")
@@ -47,7 +47,7 @@ def test_registration_and_identity(cluster, kubelet):
     assert "1.0.0" in registration.supported_versions
     call("NotifyRegistrationStatus", plugin_registered=True)
     assert plugin.vendor_version and plugin.vendor_version in cluster.cli("--version").stdout
-    assert not call("GetPluginCapabilities").capabilities
+    assert [(each.service.type, each.volume_expansion.type) for each in call("GetPluginCapabilities").capabilities] == [(1, 0), (0, 1)]
     probe = call("Probe")
     assert probe.ready.value or not probe.HasField("ready")
     assert call("NodeGetInfo").node_id == "machine-1"
@@ -63,6 +63,62 @@ def test_options_change_the_registration(cluster, nodes):
         registration = kubelet.call("GetInfo")
         assert (registration.name, registration.endpoint) == ("other.example", "/host/csi.sock")
         assert kubelet.call("GetPluginInfo").name == "other.example"
+
+
+def test_a_refused_registration_ends_the_driver_and_the_probes_notice(cluster, nodes):
+    with Kubelet(cluster, nodes[LOCAL_NODE].address) as kubelet:
+
+        def probes():
+            targets = [[kubelet.driver.socket], [kubelet.mounter.socket, "--mounter"]]
+            return [cluster.cli("csi", "probe", "--socket", *target, check=False).returncode for target in targets]
+
+        assert probes() == [0, 0]
+        kubelet.call("NotifyRegistrationStatus", plugin_registered=False, error="no such CSIDriver")
+        assert kubelet.driver.process.wait(timeout=60) == 1 and "no such CSIDriver" in kubelet.logs()
+        kubelet.mounter.kill()
+        assert probes() == [1, 1]
+
+
+def test_a_refused_mount_option_is_not_shown(kubelet, volume):
+    with fails("INVALID_ARGUMENT", "mount option") as raised:
+        kubelet.publish(volume.name, flags=["password=hunter2"])
+    assert "hunter2" not in raised.value.details() + kubelet.logs()
+
+
+@pytest.mark.parametrize("group", [GROUP, USER])
+def test_a_mode_that_a_program_sets_reads_back_in_later_pods(kubelet, filesystem, group):
+    first = kubelet.publish(filesystem.name, kind=filesystem.kind, group=group)
+    script = (
+        "umask 022; mkdir shared changed; touch shared/file key; chmod 700 changed; chmod 600 key; umask 077; mkdir -m 700 made; sync ."
+    )
+    assert first.shell(script, user=USER, group=group).stderr == ""
+    for pod in (first, kubelet.publish(filesystem.name, kind=filesystem.kind, group=group)):
+        assert pod.shell("stat -c %a changed key made shared shared/file", user=USER, group=group).stdout.split() == [
+            "700",
+            "600",
+            "700",
+            "775",
+            "664",
+        ]
+        assert pod.shell("echo more >>shared/file", user=COLLEAGUE, group=group).returncode == 0
+        assert pod.shell("ls changed", user=COLLEAGUE, group=group).returncode != 0
+
+
+@pytest.mark.parametrize("path", [None, "a/b"])
+def test_owner_and_mode_apply_to_what_the_driver_creates(kubelet, path):
+    pod = kubelet.publish(f"owned-{uuid.uuid4().hex[:8]}", create="true", subPath=path, owner=f"{USER}:{GROUP}", mode="750")
+    assert pod.shell("touch file; stat -c '%u %g %a' .", user=USER, group=USER).stdout == f"{USER} {GROUP} 750\n"
+
+
+def test_sync_under_a_bind_mount_commits_and_names_the_pod(kubelet, volume, tmp_path):
+    pod = kubelet.publish(volume.name, commitEvery=0)
+    (pod.path / "sub dir/inner").mkdir(parents=True)
+    script = 'mount --bind "$0/sub dir" "$1"; printf 1 >"$1/file"; sync "$1/$2"'
+    run("unshare", "--mount", "sh", "-ec", script, pod.path, tmp_path, "inner")
+    assert volume.published() == {}
+    run("unshare", "--mount", "sh", "-ec", script, pod.path, tmp_path, "")
+    assert volume.published() == {"sub dir/file": b"1"}
+    assert volume.handle.history()[0].message == "sync (pod default/job)"
 
 
 def test_calls_are_idempotent_and_unpublish_commits(kubelet, filesystem):
@@ -112,7 +168,7 @@ def test_two_pods_create_a_file_system_and_a_sub_path_at_once(cluster, nodes, ku
 def test_each_way_to_request_read_only(kubelet, volume):
     volume.put({"models/file": b"content", "hidden": b""})
     token = volume.token(write=False)
-    for options in [{"readOnly": "true"}, {"readonly": True}, {"mode": csi_client.MULTI_NODE_READER_ONLY}]:
+    for options in [{"readOnly": "true"}, {"readonly": True}, {"access": csi_client.MULTI_NODE_READER_ONLY}]:
         pod = kubelet.publish(volume.name, token=token, subPath="/models", **options)
         assert files_in(pod.path) == {"file": b"content"}
         assert_read_only(pod.path)
@@ -222,6 +278,9 @@ def test_a_wrong_attribute_or_token_is_reported_in_one_line(kubelet, create, vol
             *(({"commitEvery": value}, "commitEvery") for value in ("soon", "-1", "1,5", "nan", "1e400")),
             ({"name": share.name, "kind": "nfs", "version": 1}, "version"),
             ({"name": share.name, "kind": "nfs", "follow": "true"}, "follow"),
+            ({"owner": "root"}, "owner"),
+            ({"mode": "999"}, "mode"),
+            ({"id": share.id}, "id"),
             ({"flags": ["nonsense"]}, "mount"),
             ({"group": "staff"}, "staff"),
             ({"token": ""}, "token"),

@@ -4,15 +4,16 @@ import contextlib
 import os
 import random
 import signal
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 import pytest
 
 from clusters import running_cluster, wait_for
-from csi_client import encode
+from csi_client import encode, entries
 from kubelets import PUBLISH, Balancer, Kubelet, fails
-from mounts import HOME, HOME_NODE, assert_read_only, files_in
+from mounts import HOME, HOME_NODE, assert_read_only, files_in, is_mounted, run
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="the CSI mounter needs root")
 
@@ -243,3 +244,63 @@ def test_unpublish_reports_a_revoked_token(kubelet, volume):
     with fails(None, "token"):
         pod.unpublish()
     assert volume.published() == {}
+
+
+@pytest.mark.long
+def test_an_ending_pod_commits_with_the_token_of_its_successor(kubelet, volume):
+    token = volume.api("POST", "/tokens", json={"scopes": [{"filesystem": volume.id, "write": True}]}).json()
+    pod = kubelet.publish(volume.name, token=token["token"], commitEvery=0)
+    run("sh", "-ec", 'printf synced >"$0"; sync "$0"', pod.path / "file")
+    volume.api("DELETE", f"/tokens/{token['id']}")
+    wait_for(lambda: pod.statistics().volume_condition.abnormal)
+    with fails(None, "token"):
+        pod.unpublish()
+    kubelet.publish(volume.name, token=volume.token(write=True))
+    wait_for(lambda: volume.published() == {"file": b"synced"})
+
+
+def test_a_repeated_publish_rotates_the_token(kubelet, volume):
+    token = volume.api("POST", "/tokens", json={"scopes": [{"filesystem": volume.id, "write": True}]}).json()
+    pod = kubelet.publish(volume.name, token=token["token"], commitEvery=0)
+    (pod.path / "file").write_bytes(b"staged")
+    pod.publish(secrets=entries({"token": volume.token(write=True)}))
+    wait_for(lambda: "token replaced" in kubelet.logs())
+    volume.api("DELETE", f"/tokens/{token['id']}")
+    pod.unpublish()
+    assert volume.published() == {"file": b"staged"}
+
+
+def test_mounts_outlive_a_mounter_that_keeps_them(cluster, balancer, volume):
+    with Kubelet(cluster, balancer.address, mounter_options=["--keep-mounts"]) as kubelet:
+        pod = kubelet.publish(volume.name, commitEvery=0)
+        try:
+            with open(pod.path / "log", "wb", 0) as log:
+                for end in (signal.SIGTERM, signal.SIGKILL):
+                    kubelet.mounter.process.send_signal(end)
+                    kubelet.mounter.process.wait()
+                    log.write(b"down ")
+                    os.fsync(log)
+                    kubelet.mounter.start()
+                    pod.publish()
+                    log.write(b"up ")
+            assert not kubelet.mounter.children() and volume.published() == {}
+        finally:
+            retry(pod.unpublish)
+    assert volume.published() == {"log": b"down up down up "}
+
+
+def test_a_repair_keeps_a_read_only_container_read_only_and_frees_sub_paths(kubelet, volume, tmp_path):
+    volume.put({"sub/file": b""})
+    pod, sub_path = kubelet.publish(volume.name), kubelet.pods / "uid/volume-subpaths/data/main/0"
+    for directory in (sub_path, tmp_path / "ro", tmp_path / "rw"):
+        directory.mkdir(parents=True)
+    run("mount", "--bind", pod.path / "sub", sub_path)
+    script = 'mount --bind "$0" rw; mount --bind "$0" ro; mount -o remount,bind,ro ro; echo; read -r _; touch ro/refused rw/allowed'
+    command = ["unshare", "--mount", "--propagation", "slave", "sh", "-c", script, pod.path]
+    with subprocess.Popen(command, cwd=tmp_path, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as container:
+        container.stdout.readline()
+        with remounting(pod):
+            os.kill(*kubelet.mounter.children(), signal.SIGKILL)
+        container.communicate(b"\n")
+    assert sorted(files_in(pod.path)) == ["allowed", "sub/file"]
+    wait_for(lambda: not is_mounted(sub_path))

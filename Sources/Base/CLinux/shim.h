@@ -69,6 +69,14 @@ static inline int atoll_mount(const char *source, const char *path, const char *
 static inline int atoll_detach(const char *path) { return (int)syscall(SYS_umount2, path, 2); }
 static inline int atoll_pivot_root(const char *root, const char *old) { return (int)syscall(SYS_pivot_root, root, old); }
 
+// The calling thread alone moves to a mount namespace (CLONE_FS, CLONE_NEWNS), and takes the directory `root` as its root.
+static inline int atoll_enter_mounts(int namespace_file, int root) {
+    if (syscall(SYS_unshare, 0x200) != 0 || syscall(SYS_setns, namespace_file, 0x20000) != 0 || fchdir(root) != 0) return -1;
+    return (int)syscall(SYS_chroot, ".");
+}
+// Opens a directory with O_PATH, which asks nothing of its file system.
+static inline int atoll_open_path(const char *path) { return open(path, __O_PATH | O_CLOEXEC); }
+
 // The calling thread alone moves to a new network namespace, or to that of the descriptor.
 static inline int atoll_unshare_network(void) { return (int)syscall(SYS_unshare, ATOLL_CLONE_NEWNET); }
 static inline int atoll_enter_network(int namespace_file) { return (int)syscall(SYS_setns, namespace_file, ATOLL_CLONE_NEWNET); }

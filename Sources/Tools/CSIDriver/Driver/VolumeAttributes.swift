@@ -1,9 +1,12 @@
+import APIClient
 import FileAPI
 import Primitives
 
 /// The `volumeAttributes` of an inline volume or a PersistentVolume. A pod's author chooses them, so none names a host or a local path.
 struct VolumeAttributes: Sendable {
-    private static let known = ["name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "commitEvery"]
+    private static let known = [
+        "name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "commitEvery", "id", "region", "owner", "mode",
+    ]
 
     /// The attributes without those that Kubernetes adds.
     let given: [String: String]
@@ -17,8 +20,20 @@ struct VolumeAttributes: Sendable {
     let followedTag: String?
     let commitEvery: UInt64?
     let isReadOnly: Bool
+    /// Selects the file system in place of its name. The controller sets it.
+    let id: FilesystemID?
+    /// The next three apply to what the driver creates.
+    let region: RegionID?
+    let owner: (user: UInt32, group: UInt32)?
+    let mode: UInt32?
 
     var label: String { "\(kind.word)/\(name)" }
+
+    var newFilesystem: NewFilesystem {
+        var new = NewFilesystem(kind: kind, name: name, environment: environment, region: region, mode: .createIfMissing)
+        (new.rootOwner, new.rootGroup, new.rootMode) = (owner?.user, owner?.group, mode)
+        return new
+    }
 
     /// `readOnly` is set if the pod or the claim asks for that.
     init(_ context: [String: String], readOnly: Bool) throws {
@@ -46,6 +61,14 @@ struct VolumeAttributes: Sendable {
         (follows, followedTag) = (follow != "false", Bool(follow) == nil ? follow : nil)
         commitEvery = try value("commitEvery", "0 to 3600 whole seconds") { UInt64($0).flatMap { $0 <= 3_600 ? $0 : nil } }
         isReadOnly = [try value("readOnly", "true or false") { Bool($0) } ?? false, readOnly, follows, version != nil].contains(true)
+        id = try value("id", "the id of a file system of that kind") { [kind] in FilesystemID($0).flatMap { $0.kind == kind ? $0 : nil } }
+        region = try value("region", "the name of a region") { RegionID($0) }
+        owner = try value("owner", "UID or UID:GID, as numbers") { text -> (user: UInt32, group: UInt32)? in
+            let ids = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map { UInt32($0) }
+            guard let user = ids[0], let group = ids[ids.count - 1] else { return nil }
+            return (user, group)
+        }
+        mode = try value("mode", "permissions in octal, such as 770") { UInt32($0, radix: 8).flatMap { $0 <= 0o7777 ? $0 : nil } }
         guard !follows || version == nil else {
             throw RPCError(.invalidArgument, "the attributes version and follow exclude each other; remove one")
         }

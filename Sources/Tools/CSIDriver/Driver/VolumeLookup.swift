@@ -7,11 +7,13 @@ import Primitives
 /// Checks a volume's attributes against the cluster, and creates what they ask for.
 struct VolumeLookup {
     let attributes: VolumeAttributes
+    let pod: PodReference?
     let client: APIClient
 
     /// The arguments of `atoll mount`. They name an id and a version number, so that a second mount shows the same data.
     func mountArguments() async throws -> [String] {
-        let id = try await reporting("", missing: "correct the attribute 'name', or set create: \"true\"") { try await filesystem() }
+        let advice = attributes.id == nil ? "correct the attribute 'name', or set create: \"true\"" : "create a new claim"
+        let id = try await reporting("", missing: advice) { try await filesystem() }
         let version = try await shownVersion(of: id)
         let options = SessionOptions(readOnly: attributes.isReadOnly && !attributes.creates, version: version)
         let session = try await reporting("", missing: "see `atoll volume history`") { try await client.session(on: id, options: options) }
@@ -37,6 +39,7 @@ struct VolumeLookup {
 
     /// It looks first, because a token for one file system may not create any.
     private func filesystem() async throws -> FilesystemID {
+        if let id = attributes.id { return try await client.filesystem(id).id }
         let (kind, name, environment) = (attributes.kind, attributes.name, attributes.environment)
         do throws(FileFailure) { return try await client.filesystem(kind: kind, environment: environment, name: name).id } catch {
             if error.code == .notFound, error.object.hasPrefix("environment ") {
@@ -44,7 +47,7 @@ struct VolumeLookup {
             }
             guard error.code == .notFound, attributes.creates else { throw error }
         }
-        return try await client.createFilesystem(NewFilesystem(kind: kind, name: name, environment: environment, mode: .createIfMissing)).id
+        return try await client.createFilesystem(attributes.newFilesystem).id
     }
 
     private func shownVersion(of id: FilesystemID) async throws -> VersionID? {
@@ -67,7 +70,13 @@ struct VolumeLookup {
             }
         } catch let failure as FileFailure where failure.code == .notFound && creating {
             try await session.perform(.makeDirectory(path: attributes.subPath, mode: 0o755, parents: true))
-            if attributes.kind == .volume { try await session.perform(.commit(CommitOptions(message: "create a pod's sub-path"))) }
+            if attributes.owner != nil || attributes.mode != nil {
+                var changes = AttributeChanges()
+                (changes.mode, changes.owner, changes.group) = (attributes.mode, attributes.owner?.user, attributes.owner?.group)
+                try await session.perform(.setAttributes(path: attributes.subPath, changes: changes))
+            }
+            guard attributes.kind == .volume else { return }
+            try await session.perform(.commit(CommitOptions(message: "create the sub-path of \(pod?.description ?? "a pod")")))
         }
     }
 

@@ -34,9 +34,15 @@ struct ProtobufMessage: Sendable {
     /// Several occurrences of a message are merged.
     func message(_ field: UInt64) throws -> ProtobufMessage? { try records[field].map { try ProtobufMessage(ArraySlice($0.joined())) } }
 
+    /// The occurrences of a repeated message.
+    func messages(_ field: UInt64) throws -> [ProtobufMessage] { try records[field, default: []].map(ProtobufMessage.init) }
+
+    /// The occurrences of a length-delimited field, unchanged, under another number.
+    func copies(of field: UInt64, as number: UInt64) -> [ProtobufField] { records[field, default: []].map { .encoded(number, Array($0)) } }
+
     func map(_ field: UInt64) throws -> [String: String] {
         var pairs: [String: String] = [:]
-        for entry in try records[field, default: []].map(ProtobufMessage.init) { pairs[try entry.string(1)] = try entry.string(2) }
+        for entry in try messages(field) { pairs[try entry.string(1)] = try entry.string(2) }
         return pairs
     }
 
@@ -62,12 +68,14 @@ enum ProtobufField: Sendable {
     case number(UInt64, UInt64)
     case string(UInt64, String)
     case message(UInt64, [ProtobufField])
+    case encoded(UInt64, [UInt8])
 
     var bytes: [UInt8] {
         switch self {
         case .number(let field, let value): Self.varint(field << 3) + Self.varint(value)
         case .string(let field, let text): Self.record(field, Array(text.utf8))
         case .message(let field, let fields): Self.record(field, fields.flatMap(\.bytes))
+        case .encoded(let field, let body): Self.record(field, body)
         }
     }
 

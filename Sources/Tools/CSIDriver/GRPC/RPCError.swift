@@ -11,6 +11,7 @@ struct RPCError: Error, Codable, Sendable {
         case resourceExhausted = 8
         case failedPrecondition = 9
         case aborted = 10
+        case outOfRange = 11
         case unimplemented = 12
         case `internal` = 13
         case unavailable = 14

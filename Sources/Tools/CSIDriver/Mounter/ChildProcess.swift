@@ -5,7 +5,7 @@ import Synchronization
 
 /// This program as a child process, with its output in a file.
 final class ChildProcess: Sendable {
-    private let pid: Int32
+    let pid: Int32
     private let log: String
     private let status = Mutex<Int32?>(nil)
 

@@ -13,18 +13,30 @@ final class MountMonitor: Sendable {
 
     init(_ mount: PodMount) {
         self.mount = mount
-        logOffset = Mutex(off_t(FileStatus(mount.log)?.size ?? 0))
+        // A mount may have written to its log while no mounter ran.
+        logOffset = Mutex((try? LocalFiles.text(mount.logOffsetFile)).flatMap { off_t($0) } ?? 0)
     }
 
-    /// Copies the new lines of the mount's log to the mounter's, and empties a log that has grown large.
-    func forwardLog() {
+    /// Copies the new lines of the mount's log to the mounter's, and empties a log that has grown large. Returns the events among them.
+    func forwardLog() -> [PodNotice] {
         logOffset.withLock { offset in
-            guard FileStatus(mount.log)?.size ?? 0 > offset, let bytes = try? LocalFiles.read(mount.log) else { return }
-            for line in bytes.dropFirst(Int(offset)).split(separator: UInt8(ascii: "\n")) {
-                Terminal.error("\(mount): \(String(decoding: line, as: UTF8.self))")
-            }
+            guard FileStatus(mount.log)?.size ?? 0 > offset, let bytes = try? LocalFiles.read(mount.log) else { return [] }
+            let lines = bytes.dropFirst(Int(offset)).split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+            for line in lines { Terminal.error("\(mount): \(line)") }
             offset = off_t(bytes.count)
             if offset > Self.logLimit, truncate(mount.log, 0) == 0 { offset = 0 }
+            try? LocalFiles.write("\(offset)", to: mount.logOffsetFile)
+            return lines.compactMap(notice)
+        }
+    }
+
+    private func notice(in line: String) -> PodNotice? {
+        guard let pod = mount.order.pod, let kind = MountNotice.allCases.first(where: { line.hasPrefix($0.rawValue) }) else { return nil }
+        let message = "\(mount.order.label): \(line.dropFirst(kind.rawValue.count).prefix(900))"
+        switch kind {
+        case .conflict: return PodNotice(pod: pod, reason: "VolumeConflict", message: message)
+        case .tokenRefused: return PodNotice(pod: pod, reason: "TokenNotReplaced", message: message)
+        case .tokenReplaced: return PodNotice(pod: pod, reason: "TokenReplaced", message: message, isWarning: false)
         }
     }
 

@@ -8,6 +8,8 @@ struct MounterSettings: Sendable {
     let directory: String
     /// The cache options of `atoll mount`.
     let cacheArguments: [String]
+    /// Where the mount processes run, if not in the mounter's own cgroup.
+    let controlGroups: ControlGroups?
 
     var volumes: String { directory + "/volumes" }
     var caFile: String { directory + "/ca.pem" }
@@ -17,6 +19,8 @@ struct MounterSettings: Sendable {
 /// driver ends no mount.
 package actor Mounter {
     private static let capacity = 4_096
+    /// Notices that wait for the driver. The oldest are dropped.
+    private static let noticeLimit = 256
 
     private struct Entry {
         enum Activity { case idle, request, repair }
@@ -25,6 +29,10 @@ package actor Mounter {
         let monitor: MountMonitor
         var activity = Activity.idle
         var nextRepair = ContinuousClock.now
+        /// Its process may run although a step is missing, because a repair has failed or an earlier mounter was interrupted.
+        var isUnfinished = false
+        /// The pod has had an event for the end of its current process.
+        var isReported = false
 
         init(_ mount: PodMount) { (self.mount, monitor) = (mount, MountMonitor(mount)) }
     }
@@ -32,19 +40,27 @@ package actor Mounter {
     private let settings: MounterSettings
     /// By target.
     private var entries: [String: Entry] = [:]
+    private var notices: [PodNotice] = []
     private var isStopping = false
 
     private init(_ settings: MounterSettings) throws {
         self.settings = settings
-        for mount in try PodMount.stored(settings) { entries[mount.order.target] = Entry(mount) }
+        for mount in try PodMount.stored(settings) {
+            var entry = Entry(mount)
+            entry.isUnfinished = mount.isEnding || !mount.isPublished
+            entries[mount.order.target] = entry
+        }
     }
 
-    /// Runs until SIGTERM, and then commits every mount.
-    package static func run(socket: String, stateDirectory: String, cacheArguments: [String]) async throws {
+    /// Runs until SIGTERM, and then commits every mount unless it `keepsMounts`. `cgroups` is the machine's /sys/fs/cgroup.
+    package static func run(socket: String, stateDirectory: String, cacheArguments: [String], keepsMounts: Bool, cgroups: String?)
+        async throws
+    {
         guard geteuid() == 0 else { throw CommandFailure("csi mounter", "", "it needs root", hint: "run it in a privileged container") }
         try MountPoint.requireFUSE()
         try LocalFiles.makeDirectory(stateDirectory + "/volumes", mode: 0o700)
-        let settings = MounterSettings(directory: MountPoint(stateDirectory).path, cacheArguments: cacheArguments)
+        let settings = MounterSettings(
+            directory: MountPoint(stateDirectory).path, cacheArguments: cacheArguments, controlGroups: try cgroups.map(ControlGroups.init))
         let lock = open(settings.directory + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else { throw LocalFiles.failure("write", stateDirectory) }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
@@ -58,7 +74,7 @@ package actor Mounter {
         _ = await stop.wait()
         supervisor.cancel()
         try? await listener.close()
-        await mounter.stopAll()
+        await mounter.stopAll(keepingMounts: keepsMounts)
     }
 
     private func reply(to request: MounterRequest) async -> MounterReply {
@@ -72,6 +88,7 @@ package actor Mounter {
             case .publish(let order, let token): try await publish(order, token: token)
             case .unpublish(let target): return try await unpublish(target)
             case .statistics(let target): return await (try entry(target)).monitor.statistics()
+            case .notices: return MounterReply(notices: exchange(&notices, with: []))
             }
             return MounterReply()
         } catch {
@@ -100,9 +117,10 @@ package actor Mounter {
         guard mount.order.identity == identity else {
             throw RPCError(.alreadyExists, "\(target) is published already, as \(mount.order.label) with other attributes")
         }
-        // A running mount's session belongs to its token, which a last commit therefore needs.
-        guard !mount.isPublished else { return }
-        if await mount.stop() == nil { try mount.save(token: token) }
+        guard !mount.isPublished else { return try mount.replace(token: token) }
+        // Only the old token reaches the changes that a dead process had not synced.
+        _ = await mount.stop()
+        try mount.save(token: token)
         try await mount.publish()
     }
 
@@ -117,11 +135,23 @@ package actor Mounter {
             try await mount.publish()
             entries[order.target]?.activity = .idle
             Terminal.error("\(mount): mounted")
+            share(token, of: order)
         } catch {
             // The kubelet does not unpublish after every error, and no pod has used the mount.
             _ = await mount.stop()
             forget(mount)
             throw error
+        }
+    }
+
+    /// The kubelet sends no token for a pod that is ending. Its last commit gets that of the next pod in its namespace that writes to the
+    /// same file system.
+    private func share(_ token: String, of order: MountOrder) {
+        guard let namespace = order.pod?.namespace, !order.arguments.contains("--read-only") else { return }
+        for (target, entry) in entries where entry.mount.order.pod?.namespace == namespace {
+            guard entry.mount.order.arguments.first == order.arguments.first, entry.mount.isEnding, !entry.mount.isServing else { continue }
+            try? entry.mount.replace(token: token)
+            entries[target]?.nextRepair = .now
         }
     }
 
@@ -143,23 +173,30 @@ package actor Mounter {
     }
 
     private func forget(_ mount: PodMount) {
-        entries.removeValue(forKey: mount.order.target)?.monitor.forwardLog()
+        queue(entries.removeValue(forKey: mount.order.target)?.monitor.forwardLog() ?? [])
         mount.remove()
+    }
+
+    private func queue(_ new: [PodNotice]) { if !new.isEmpty { notices = (notices + new).suffix(Self.noticeLimit) } }
+
+    private func report(_ reason: String, _ message: String, of mount: PodMount) {
+        Terminal.error("\(mount): \(message)")
+        if let pod = mount.order.pod { queue([PodNotice(pod: pod, reason: reason, message: "\(mount.order.label): \(message)")]) }
     }
 
     // MARK: Supervision
 
     private func supervise() {
         for (target, entry) in entries where entry.activity == .idle && !isStopping {
-            entry.monitor.forwardLog()
-            guard entry.nextRepair <= .now, !entry.mount.isServing else { continue }
+            queue(entry.monitor.forwardLog())
+            guard entry.nextRepair <= .now, entry.isUnfinished || !entry.mount.isServing else { continue }
             entries[target]?.activity = .repair
             Task { await repair(entry.mount) }
         }
     }
 
     private func repair(_ mount: PodMount) async {
-        var pause = Duration.seconds(1)
+        var (pause, hasFailed) = (Duration.seconds(1), false)
         do {
             if mount.isOrphaned {
                 try await mount.unpublish()
@@ -169,20 +206,38 @@ package actor Mounter {
                 _ = await mount.stop()
                 pause = .seconds(60)
             } else {
-                Terminal.error("\(mount): the mount process has ended; committing its staged changes and mounting again")
-                try await mount.publish()
+                try await remount(mount)
             }
         } catch {
             Terminal.error("\(mount): \(RPCError(error).message)")
-            pause = .seconds(10)
+            (pause, hasFailed) = (.seconds(10), true)
         }
+        entries[mount.order.target]?.isUnfinished = hasFailed
         entries[mount.order.target]?.activity = .idle
         entries[mount.order.target]?.nextRepair = .now + pause
     }
 
-    /// The state and the targets stay, for the next mounter.
-    private func stopAll() async {
+    private func remount(_ mount: PodMount) async throws {
+        guard !mount.isPublished else { return }
+        if exchange(&entries[mount.order.target]!.isReported, with: true) == false {
+            let advice = "Restart the container, unless its volumeMount has mountPropagation: HostToContainer and is writable"
+            report("MountRestarted", "the mount process has ended; committing its staged changes and mounting again. \(advice)", of: mount)
+        }
+        let earlierLoss = mount.loss
+        try await mount.publish()
+        entries[mount.order.target]?.isReported = false
+        if let loss = mount.loss, loss != earlierLoss { report("CommitFailed", loss, of: mount) }
+    }
+
+    /// The state and the targets stay, for the next mounter. It also completes what is in progress after a short wait.
+    private func stopAll(keepingMounts: Bool) async {
         isStopping = true
+        guard !keepingMounts else {
+            for _ in 0..<100 where entries.values.contains(where: { $0.activity != .idle }) {
+                try? await Task.sleep(for: .milliseconds(50))
+            }
+            return
+        }
         await withTaskGroup(of: Void.self) { group in
             for target in entries.keys { group.addTask { await self.stop(target) } }
         }

@@ -5,10 +5,20 @@ import NIOPosix
 // A connection from the driver to the mounter carries one line of JSON each way. A mounter outlives upgrades of the driver, and stores
 // `MountOrder` on disk, so these types may only gain optional fields.
 
-struct PodReference: Codable, Sendable {
+struct PodReference: Codable, Sendable, CustomStringConvertible {
     let namespace: String
     let name: String
     let uid: String
+
+    var description: String { "pod \(namespace)/\(name)" }
+}
+
+/// An event that the driver shall record.
+struct PodNotice: Codable, Sendable {
+    let pod: PodReference
+    let reason: String
+    let message: String
+    var isWarning = true
 }
 
 /// Everything but the token that is needed to mount a volume, and to mount it again.
@@ -26,11 +36,13 @@ struct MountOrder: Codable, Sendable {
 
 struct MounterRequest: Codable, Sendable {
     enum Action: Codable, Sendable {
-        /// Succeeds if the target is published already, and fails with `notFound` if it is unknown.
+        /// Succeeds if the target is published already, whose mount then gets `token`. Fails with `notFound` if it is unknown.
         case confirm(target: String, identity: [String: String], token: String)
         case publish(order: MountOrder, token: String)
         case unpublish(target: String)
         case statistics(target: String)
+        /// Takes the notices that have arisen since the last such request.
+        case notices
     }
 
     let action: Action
@@ -52,6 +64,7 @@ struct MounterReply: Codable, Sendable {
     var inodes: Usage?
     /// Why the volume's condition is abnormal.
     var problem: String?
+    var notices: [PodNotice]?
 }
 
 enum MounterSocket {

@@ -14,8 +14,6 @@ import Primitives
 struct PodMount: Sendable {
     /// Dead mounts on one target, beyond which the top one is removed before it is covered.
     private static let layerLimit = 32
-    /// How long the last commit is retried.
-    private static let retrySeconds: Double = 86_400
 
     let order: MountOrder
     private let settings: MounterSettings
@@ -35,8 +33,10 @@ struct PodMount: Sendable {
         case output
         /// A loss of changes that has not been reported yet.
         case loss
-        /// The time of the first attempt to unpublish.
+        /// Exists from the first attempt to unpublish.
         case ending
+        /// How many bytes of the log have been forwarded.
+        case offset
     }
 
     private func path(_ file: File) -> String { directory + "/" + file.rawValue }
@@ -61,9 +61,14 @@ struct PodMount: Sendable {
     func save(token: String) throws {
         try LocalFiles.makeDirectory(directory, mode: 0o700)
         mkdir(point.path, 0o700)
-        try LocalFiles.write(token, to: path(.token), secret: true)
+        try replace(token: token)
         try LocalFiles.write(Array(try JSONEncoder().encode(order)), to: path(.order), secret: true)
         unlink(path(.ending))
+    }
+
+    /// A running mount notices the change by itself.
+    func replace(token: String) throws {
+        if (try? TokenFile.first(path(.token))) != token { try LocalFiles.write(token, to: path(.token), secret: true) }
     }
 
     /// Nothing is removed recursively: a directory could still be a mount.
@@ -74,6 +79,7 @@ struct PodMount: Sendable {
     }
 
     var log: String { path(.log) }
+    var logOffsetFile: String { path(.offset) }
     var loss: String? { try? LocalFiles.text(path(.loss)) }
     var isEnding: Bool { LocalFiles.exists(path(.ending)) }
     /// The kubelet has removed the pod's directory without a call, as it may after a reboot.
@@ -101,15 +107,19 @@ struct PodMount: Sendable {
             }
         }
         if target.mountCount >= Self.layerLimit { _ = target.unmount(lazily: true) }
+        let dead = target.mounted.flatMap { $0.isOurs ? DeadMountCopies(device: $0.device) : nil }
+        if !order.arguments.contains("--read-only") { try await dead?.isolateReadOnly() }
         guard target.mounted != nil || mkdir(order.target, 0o750) == 0 || errno == EEXIST,
             atoll_mount(point.path, order.target, nil, atoll_mount_bind_tree, nil) == 0
         else { throw RPCError(.internal, "cannot mount \(order.label) on \(order.target): \(MountPoint.words)") }
+        dead?.detachSubPaths()
     }
 
     private func start() async throws {
         let authorities = LocalFiles.exists(settings.caFile) ? settings.caFile : nil
         var words = ["mount", "--foreground", "--endpoint=\(await nodeAddress(authorities))", "--token-file=\(path(.token))"]
         if let authorities { words.append("--ca-file=\(authorities)") }
+        if let pod = order.pod { words.append("--client-name=\(pod.description.prefix(400))") }
         let child = try ChildProcess(words + settings.cacheArguments + order.arguments + [point.path], log: log)
         let end = ContinuousClock.now + .seconds(60)
         while !isServing {
@@ -119,6 +129,11 @@ struct PodMount: Sendable {
                 throw RPCError(.unavailable, "cannot mount \(order.label) within 60 s; check the cluster with `atoll doctor`")
             }
             try await Task.sleep(for: .milliseconds(20))
+        }
+        // Not earlier: the next mounter knows only of a process that has a record.
+        do { try settings.controlGroups?.adopt(child.pid) } catch {
+            await child.kill()
+            throw error
         }
     }
 
@@ -149,7 +164,9 @@ struct PodMount: Sendable {
         }
         unlink(path(.output))
         guard let child = try? ChildProcess(["unmount", point.path], log: path(.output)) else { return "cannot start `atoll unmount`" }
-        guard await !child.wait(atMost: .seconds(180)) else { return nil }
+        let hasSucceeded = await child.wait(atMost: .seconds(180))
+        copyConflictsToLog()
+        guard !hasSucceeded else { return nil }
         // Its advice is for a user of the command line.
         let reason = child.lastLine.replacing("unmount \(point.path): ", with: "").replacing("unmounted, but ", with: "")
             .components(separatedBy: "; " + Unmount.recoveryHint)[0]
@@ -161,6 +178,17 @@ struct PodMount: Sendable {
         return nil
     }
 
+    /// `atoll unmount` makes the commit of a process that has died.
+    private func copyConflictsToLog() {
+        let lines = ((try? LocalFiles.text(path(.output))) ?? "").split(separator: "\n").filter {
+            $0.hasPrefix(MountNotice.conflict.rawValue)
+        }
+        guard !lines.isEmpty, case let file = open(log, O_WRONLY | O_APPEND | O_CLOEXEC), file >= 0 else { return }
+        let text = lines.joined(separator: "\n") + "\n"
+        _ = write(file, text, text.utf8.count)
+        close(file)
+    }
+
     private func note(loss: String) {
         Terminal.error("\(self): \(loss)")
         try? LocalFiles.write(loss, to: path(.loss))
@@ -168,18 +196,10 @@ struct PodMount: Sendable {
 
     /// Detaches the target and commits. Throws while the changes are staged, and once if some are lost.
     func unpublish() async throws {
-        let now = Date().timeIntervalSince1970
-        let first = (try? LocalFiles.text(path(.ending))).flatMap { Double($0) } ?? now
         // A full disk must not prevent the commit.
-        try? LocalFiles.write("\(first)", to: path(.ending))
+        try? LocalFiles.write("", to: path(.ending))
         try Self.detach(target)
-        if let failure = await stop() {
-            guard now - first > Self.retrySeconds else {
-                throw RPCError(.unavailable, "cannot commit \(order.label) yet, and will retry: \(failure)")
-            }
-            note(loss: "gave up its last commit after 24 hours: \(failure)")
-            MountRecord.remove(point)
-        }
+        if let failure = await stop() { throw RPCError(.unavailable, "cannot commit \(order.label) yet, and will retry: \(failure)") }
         guard let loss else { return }
         MountRecord.remove(point)
         unlink(path(.loss))
@@ -195,5 +215,5 @@ struct PodMount: Sendable {
 }
 
 extension PodMount: CustomStringConvertible {
-    var description: String { Terminal.escaped("\(order.label) of \(order.pod.map { "pod \($0.namespace)/\($0.name)" } ?? order.target)") }
+    var description: String { Terminal.escaped("\(order.label) of \(order.pod?.description ?? order.target)") }
 }

@@ -1,0 +1,34 @@
+import APIClient
+import Console
+import Foundation
+
+/// The Atoll cluster of a plugin. Each call brings its own token.
+struct ClusterAccess: Sendable {
+    let endpoint: String
+    let caFile: String?
+
+    init(endpoint: String, caFile: String?) throws {
+        guard let address = APIAddress.parse(endpoint) else {
+            throw CommandFailure.usage("csi", "--endpoint", "\"\(endpoint)\" is not a valid address", hint: "give https://HOST:PORT")
+        }
+        if let caFile { _ = try LocalFiles.text(caFile) }
+        (self.endpoint, self.caFile) = (address, caFile)
+    }
+
+    /// The first line of the Secret's key, as in a token file. `reference` is the field that names the Secret.
+    static func token(in secrets: [String: String], _ subject: String, reference: String) throws -> String {
+        let token = secrets["token"]?.split(whereSeparator: \.isNewline).first?.trimmingCharacters(in: .whitespaces) ?? ""
+        guard (1...4_096).contains(token.utf8.count), token.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) else {
+            throw RPCError(
+                .invalidArgument, "\(subject): the token is missing or not ASCII; \(reference) must name a Secret with the key 'token'")
+        }
+        return token
+    }
+
+    func withClient<Value>(_ token: String, _ body: (APIClient) async throws -> Value) async throws -> Value {
+        let options = APIClientOptions(timeout: .seconds(20), retryFor: .seconds(3))
+        let client = APIClient(address: endpoint, token: token, options: options, trust: ClientTrust(caFile: caFile))
+        defer { Task { await client.shutdown() } }
+        return try await body(client)
+    }
+}
