@@ -70,7 +70,7 @@ def apps(nodes, driver):
     apps.add_token("atoll", nodes.token(apps.name, "--write"))
     yield apps
     uids = [pod["metadata"]["uid"] for pod in apps.get("pods")["items"]]
-    apps.kubectl("delete", "deployments,jobs,pods", "--all", "--timeout=300s")
+    apps.kubectl("delete", "deployments,statefulsets,jobs,pods", "--all", "--timeout=300s")
     wait_for(lambda: not any(uid in on_machine("cat", "/proc/mounts").stdout for uid in uids))
 
 

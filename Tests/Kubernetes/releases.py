@@ -57,11 +57,14 @@ class Driver(Namespace):
         super().__init__("atoll-csi", security="privileged")
         # Of the machine's directories, only /var/lib is private to the cluster.
         values = {"image": IMAGE, "endpoint": nodes.endpoint, "cache": {"dir": "/var/lib/atoll-cache"}}
+        values["claims"] = {"secret": "claims", "images": dict.fromkeys(["provisioner", "resizer"], "localhost/sidecar:1")}
+        self.create("Secret", "claims", stringData={"token": nodes.token("claims", "--write")})
         self.helm("install", "atoll-csi", CHARTS / "atoll-csi", "--wait", f"--set-file=ca={nodes.authority}/ca.pem", values=values)
 
     def upgrade(self, values):
         self.helm("upgrade", "atoll-csi", CHARTS / "atoll-csi", "--reuse-values", values=values)
-        self.wait_for_rollout("daemonset/atoll-csi-driver")
+        for component in ("driver", "mounter"):
+            self.wait_for_rollout(f"daemonset/atoll-csi-{component}")
 
     def pods(self, component):
         return self.containers(f"--selector=app.kubernetes.io/component={component}")

@@ -99,3 +99,14 @@ def test_file_limit_follows_the_memory_limit_or_else_the_request(nodes):
     assert file_limit() == 600 * 1024 // 3
     nodes.upgrade({"resources": {"limits": {"memory": "3Gi"}}}, "--wait")
     assert file_limit() == 1024 * 1024
+
+
+def test_pods_restart_without_zone_labels_and_the_wait_covers_that(nodes):
+    before = nodes.pods()
+    nodes.kubectl("label", "node/node", "topology.kubernetes.io/zone-")
+    try:
+        nodes.kubectl("rollout", "restart", "statefulset/atoll")
+        nodes.kubectl("exec", UPDATER, "--", "atoll", "kubernetes", "wait", nodes.name, "atoll")
+    finally:
+        nodes.kubectl("label", "node/node", "topology.kubernetes.io/zone=a")
+    assert all(containers not in ([], before[pod]) for pod, containers in nodes.pods().items())

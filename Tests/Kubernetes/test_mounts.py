@@ -8,11 +8,12 @@ import pytest
 
 from kube import ROOT, on_machine, wait_for
 from releases import IMAGE
+from sidecars import Sidecars
 from workloads import GROUP, IDLE, inline, pod_spec
 
 
-def test_deployment_serves_the_model_that_a_job_tags(apps):
-    def train(model, then="atoll volume tag /data production"):
+def test_deployment_serves_the_model_that_a_job_tags(apps, nodes):
+    def train(model, then="atoll volume tag /data production --if-unchanged --wait followers"):
         apps.run_job(model, inline("served", create="true"), f"printf {model} >/data/model; {then}")
 
     def served():
@@ -35,7 +36,14 @@ def test_deployment_serves_the_model_that_a_job_tags(apps):
     assert served() == ["first"] * 2
 
     train("second")
-    wait_for(lambda: served() == ["second"] * 2)
+    assert served() == ["second"] * 2
+    followers = json.loads(nodes.cli("volume", "status", "served", "--json").stdout)["followers"]
+    assert sorted(each["name"] for each in followers if each["tag"]) == [f"pod {apps.name}/{pod}" for pod in sorted(servers)]
+    assert f"pod {apps.name}/second-" in nodes.cli("volume", "tags", "served", "--history").stdout
+    assert f"pod {apps.name}/untagged-" in nodes.cli("volume", "history", "served").stdout
+
+    nodes.cli("volume", "tag", "served", "production", "--rollback", "--wait=followers")
+    assert served() == ["first"] * 2
     assert apps.containers("--selector=app=server") == servers
     assert apps.shell("pinned", "cat /data/model").stdout == "first"
 
@@ -70,7 +78,7 @@ def test_fs_group_grants_access_and_changes_nothing_stored(apps, kind):
     assert result.stdout == "600\n" and "Permission denied" in result.stderr
 
 
-def test_examples_of_the_manual_work(apps, nodes):
+def test_examples_of_the_manual_work(apps, nodes, driver):
     def example(page):
         text = re.search(r"```yaml\n(.*?)```", (ROOT / "docs" / page).read_text(), re.DOTALL)[1]
         text = re.sub(r"REGISTRY/\S+", f"{IMAGE['repository']}:{IMAGE['tag']}", text)
@@ -81,6 +89,7 @@ def test_examples_of_the_manual_work(apps, nodes):
         apps.kubectl("create", "--filename=-", input=example(page))
     apps.wait("job/train", "condition=Complete")
     assert nodes.cli("volume", "get", "models", "/model", "-", "--at=production").stdout
+    wait_for(lambda: Sidecars(driver).reconcile() or apps.get("persistentvolumeclaim", "share")["status"]["phase"] == "Bound")
     apps.run_job("claimed", {"persistentVolumeClaim": {"claimName": "share"}}, "touch /data/file")
 
 
@@ -93,6 +102,15 @@ def test_sub_path_and_read_only(apps, nodes):
     apps.start("reader", volume)
     result = apps.shell("reader", "cat /data/a/file; touch /data/new", check=False)
     assert result.stdout == "a" and "Read-only file system" in result.stderr
+
+
+def test_sync_under_a_sub_path_commits_and_a_conflict_raises_an_event(apps, nodes):
+    for pod in ("one", "two"):
+        apps.start(pod, inline("appended", create="true", commitEvery="0"), subPath="logs")
+    for pod in ("one", "two"):
+        apps.shell(pod, f"printf {pod} >>/data/log; sync /data")
+        wait_for(lambda pod=pod: nodes.read("appended", "/logs/log") == pod)
+    assert "/logs/log" in wait_for(lambda: apps.events("two", "VolumeConflict"))[0]
 
 
 def test_pods_share_the_disk_cache(apps, nodes):

@@ -1,6 +1,6 @@
 """Writes survive the deletion of a pod, the loss of its mount process, and upgrades."""
 
-import pytest
+import json
 
 from kube import on_machine, wait_for
 from releases import NEXT_IMAGE
@@ -59,31 +59,101 @@ def test_lost_writes_are_reported_and_release_the_pod(apps, nodes):
     wait_for(lambda: apps.events("writer", "CommitFailed"))
 
 
-@pytest.mark.parametrize("fault", ["kill-mounts", "kill-mounter", "replace-mounter"])
-def test_synced_writes_survive_the_mount_process(apps, nodes, driver, fault):
-    apps.start("volume", uncommitted(fault), propagation="HostToContainer")
-    apps.start("nfs", inline(f"{fault}-nfs", kind="nfs", create="true"), propagation="HostToContainer")
+def mount_processes():
+    """The machine has its own PID namespace, so these are the cluster's processes."""
+    return on_machine("pgrep", "--full", "^/usr/bin/atoll mount").stdout.split()
+
+
+def test_synced_writes_survive_the_mount_process(apps, nodes):
+    apps.start("volume", uncommitted("killed"), propagation="HostToContainer")
+    apps.start("nfs", inline("killed-nfs", kind="nfs", create="true"), propagation="HostToContainer")
     probe = {"exec": {"command": ["stat", "-f", "/data"]}, "periodSeconds": 2, "timeoutSeconds": 30}
-    apps.start("probed", uncommitted(fault), restart="Always", probe=probe)
+    apps.start("probed", uncommitted("killed"), restart="Always", probe=probe, subPath="sub")
     before = apps.containers()
     for pod in before:
         apps.shell(pod, f"printf synced >/data/{pod}; sync /data/{pod}")
-
-    # The machine has its own PID namespace, so these are the cluster's processes.
-    [mounter] = on_machine("pgrep", "--full", "^/usr/bin/atoll csi mounter").stdout.split()
-    mounts = on_machine("pgrep", "--parent", mounter).stdout.split()
-    if fault == "replace-mounter":
-        driver.kubectl("delete", "pod", *driver.pods("mounter"))
-    else:
-        on_machine("kill", "-KILL", *(mounts if fault == "kill-mounts" else [mounter]))
+    apps.start("reader", uncommitted("killed"), propagation="HostToContainer", readOnly=True)
+    on_machine("kill", "-KILL", *mount_processes())
 
     wait_for(lambda: apps.containers()["probed"] not in ([], before["probed"]))
     for pod in before:
         wait_for(lambda pod=pod: apps.shell(pod, f"stat -f /data >&2; cat /data/{pod}", check=False).stdout == "synced")
         apps.shell(pod, f"printf ' again' >>/data/{pod}")
+        wait_for(lambda pod=pod: apps.events(pod, "MountRestarted"))
     assert all(apps.containers()[pod] == before[pod] for pod in KINDS)
+    assert len(wait_for(lambda: apps.events("reader", "MountRestarted"))) == 1
+    assert apps.shell("reader", "touch /data/refused", check=False).returncode != 0
     apps.kubectl("delete", "pods", "--all", "--timeout=300s")
-    assert nodes.read(fault, "/volume") == nodes.read(fault, "/probed") == nodes.read(f"{fault}-nfs", "/nfs", "nfs") == "synced again"
+    assert (
+        nodes.read("killed", "/volume") == nodes.read("killed", "/sub/probed") == nodes.read("killed-nfs", "/nfs", "nfs") == "synced again"
+    )
+
+
+def test_open_files_outlive_the_mounter(apps, nodes, driver):
+    script = "trap exit TERM; exec 3>/data/log; for number in $(seq 100000); do echo $number >&3; echo $number; sleep 0.2; done"
+    for kind in KINDS:
+        apps.start(kind, inline(f"outlived-{kind}", kind=kind, create="true"), script, subPath="sub")
+    containers, processes = apps.containers(), mount_processes()
+
+    def kill():
+        on_machine("pkill", "-KILL", "--full", "^/usr/bin/atoll csi mounter")
+
+    def replace():
+        driver.kubectl("delete", "pod", *driver.pods("mounter"))
+
+    def upgrade():
+        driver.upgrade({"mounter": {"podAnnotations": {"changed": "yes"}}})
+
+    for fault in (kill, replace, upgrade):
+        before = list(driver.pods("mounter").values())
+        fault()
+        wait_for(lambda before=before: list(driver.pods("mounter").values()) not in (before, [], [[]]))
+    # The mounts must still resolve names and verify certificates, although their container has been removed.
+    for pod in nodes.pods():
+        nodes.kubectl("delete", "pod", pod)
+        nodes.wait(f"pod/{pod}", "condition=Ready")
+    for kind in KINDS:
+        apps.shell(kind, "printf later >/data/later; sync /data")
+    assert (apps.containers(), mount_processes()) == (containers, processes)
+
+    for kind in KINDS:
+        assert not apps.events(kind, "MountRestarted")
+        written = apps.logs(kind)
+        apps.kubectl("delete", "pod", kind)
+        assert nodes.read(f"outlived-{kind}", "/sub/log", kind).startswith(written)
+        assert nodes.read(f"outlived-{kind}", "/sub/later", kind) == "later"
+
+
+def test_a_token_rotates_under_running_pods(apps, nodes):
+    old, new = (json.loads(nodes.cli("token", "create", name, "--write", "--json").stdout) for name in ("old", "new"))
+    apps.add_token("rotated", old["token"])
+    for kind in KINDS:
+        apps.start(kind, inline(f"rotated-{kind}", "rotated", kind=kind, create="true"), WRITER)
+    containers = apps.containers()
+    apps.kubectl("patch", "secret", "rotated", "--patch", json.dumps({"stringData": {"token": new["token"]}}))
+    wait_for(lambda: all(apps.events(kind, "TokenReplaced") for kind in KINDS))
+    nodes.cli("token", "revoke", old["id"])
+    wanted = {kind: len(apps.logs(kind).split()) + 40 for kind in KINDS}
+    wait_for(lambda: all(len(apps.logs(kind).split()) >= wanted[kind] for kind in KINDS))
+    assert apps.containers() == containers
+    for kind in KINDS:
+        apps.shell(kind, "printf last >/data/last")
+        apps.kubectl("delete", "pod", kind, "--timeout=300s")
+        assert nodes.read(f"rotated-{kind}", "/last", kind) == "last"
+
+
+def test_deleting_a_pod_during_an_outage_loses_nothing_that_it_synced(apps, nodes):
+    apps.start("writer", uncommitted("outage"))
+    apps.shell("writer", "seq 500000 >/data/file; sync /data/file")
+    nodes.kubectl("scale", "statefulset/atoll", "--replicas=0")
+    try:
+        wait_for(lambda: not nodes.get("pods", "--selector=app.kubernetes.io/name=atoll")["items"])
+        apps.kubectl("delete", "pod", "writer", "--force", "--grace-period=0")
+        wait_for(lambda: apps.events("writer", "CommitFailed"))
+    finally:
+        nodes.kubectl("scale", "statefulset/atoll", "--replicas=3")
+    wait_for(lambda: len(nodes.read("outage", "/file").split()) == 500000)
+    nodes.wait("statefulset/atoll", "jsonpath={.status.availableReplicas}=3")
 
 
 def test_rolling_update_under_writes_loses_nothing(apps, nodes, driver, tmp_path):
@@ -97,14 +167,16 @@ def test_rolling_update_under_writes_loses_nothing(apps, nodes, driver, tmp_path
     for kind in KINDS:
         apps.start(kind, inline(f"busy-{kind}", kind=kind, create="true"), WRITER)
     wait_for_more_writes()
-    writers, mounters, replaced = apps.containers(), driver.pods("mounter"), nodes.pods() | driver.pods("driver")
+    writers, replaced = apps.containers(), nodes.pods() | driver.pods("driver") | driver.pods("mounter")
 
     nodes.upgrade({"image": NEXT_IMAGE})
     driver.upgrade({"image": NEXT_IMAGE})
     nodes.wait_for_rollout("deployment/atoll-updater")
     wait_for_more_writes()
-    assert not any(containers in replaced.values() for containers in (nodes.pods() | driver.pods("driver")).values())
-    assert apps.containers() == writers and driver.pods("mounter") == mounters
+    assert not any(
+        containers in replaced.values() for containers in (nodes.pods() | driver.pods("driver") | driver.pods("mounter")).values()
+    )
+    assert apps.containers() == writers
 
     for kind in KINDS:
         numbers = acknowledged(kind)

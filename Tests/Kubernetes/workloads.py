@@ -12,7 +12,7 @@ def inline(name, secret="atoll", **attributes):
     return {"csi": {"driver": "csi.atoll.storage", "volumeAttributes": attributes, "nodePublishSecretRef": {"name": secret}}}
 
 
-def pod_spec(volume, script=IDLE, *, image=None, user=1000, group=GROUP, propagation="None", restart="Never", probe=None):
+def pod_spec(volume, script=IDLE, *, image=None, user=1000, group=GROUP, propagation="None", restart="Never", probe=None, **mount):
     container = {
         "name": "main",
         "image": image or f"{IMAGE['repository']}:{IMAGE['tag']}",
@@ -20,7 +20,7 @@ def pod_spec(volume, script=IDLE, *, image=None, user=1000, group=GROUP, propaga
         "command": ["sh", "-ec", script],
         "livenessProbe": probe,
         "securityContext": {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}},
-        "volumeMounts": [{"name": "data", "mountPath": "/data", "mountPropagation": propagation}],
+        "volumeMounts": [{"name": "data", "mountPath": "/data", "mountPropagation": propagation, **mount}],
     }
     identity = {"runAsNonRoot": True, "runAsUser": user, "runAsGroup": user, "fsGroup": group}
     return {

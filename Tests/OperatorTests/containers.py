@@ -133,7 +133,7 @@ def test_csi_chart_passes_lint_and_the_kubernetes_schemas(tmp_path):
         "priorityClassName": "",
         "tolerations": [],
     }
-    for values, objects in [({}, 7), (optional, 4)]:
+    for values, objects in [({}, 7), (optional, 4), ({"claims": {"secret": "atoll"}}, 15), ({"keepMounts": False}, 7)]:
         (tmp_path / "chart.yaml").write_text(csi_template(values).stdout)
         assert tool("kubernetes-validate", "--strict", tmp_path / "chart.yaml").stdout.count("passed") == objects
 

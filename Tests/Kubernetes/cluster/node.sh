@@ -150,7 +150,7 @@ await ctr version
 # Makes the image localhost/NAME:1 of a directory. Usage: image NAME ENTRYPOINT_JSON
 image() {
     tar -C "$1" -cf layer.tar .
-    printf '{"architecture": "%s", "os": "linux", "config": {"Env": ["PATH=/bin"], "Cmd": %s},
+    printf '{"architecture": "%s", "os": "linux", "config": {"Env": ["PATH=/bin"], "Entrypoint": %s},
         "rootfs": {"type": "layers", "diff_ids": ["sha256:%s"]}}' \
         "$(dpkg --print-architecture)" "$2" "$(sha256sum layer.tar | cut -c-64)" >config.json
     printf '[{"Config": "config.json", "RepoTags": ["localhost/%s:1"], "Layers": ["layer.tar"]}]' "$1" >manifest.json
@@ -161,7 +161,10 @@ cp "$(command -v catatonit)" pause/pause
 image pause '["/pause", "-P"]'
 cp "$(command -v busybox)" busybox/bin
 for applet in $(busybox --list | grep -vx busybox); do ln -s busybox "busybox/bin/$applet"; done
-image busybox '["sh"]'
+image busybox '[]'
+# Stands in for the CSI sidecars, and ignores their arguments.
+cp -a busybox sidecar
+image sidecar '["sh", "-c", "trap exit TERM; sleep 86400 & wait", "sh"]'
 
 await kubectl get --raw /readyz
 start kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 --root-ca-file ca.pem \

@@ -26,7 +26,31 @@ cache:
   dir: /var/cache/atoll-csi
   size: 10GiB
 
-# Report a failed last commit as an event of the pod. This needs a ClusterRole that creates events.
+claims:
+  # Set this to provision claims: a Secret in the release's namespace whose key `token` may write to the classes' environments.
+  secret: ""
+  # The StorageClasses. Set one to null to omit it.
+  classes:
+    atoll-shared:
+      parameters: {kind: nfs, mode: "777"}
+      reclaimPolicy: Delete
+    atoll-versioned:
+      parameters: {kind: volume, mode: "777"}
+      reclaimPolicy: Delete
+  images:
+    provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.2.0
+    resizer: registry.k8s.io/sig-storage/csi-resizer:v1.13.2
+  # For each of the controller's three containers.
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+  tolerations: []
+
+# Mount processes outlive their mounter. They then use the machine's network, and run in its cgroup atoll-csi.
+keepMounts: true
+# RollingUpdate or OnDelete. The default is RollingUpdate, unless Helm finds a mounter that does not keep its mounts.
+mounterUpdates: ""
+
+# Report the problems of a mount as events of its pod. This needs a ClusterRole that creates events.
 events: true
 
 driver:
@@ -35,7 +59,7 @@ driver:
   podAnnotations: {}
 
 mounter:
-  # For all mounts of a machine together. Exceeding a memory limit interrupts them.
+  # The request reserves memory for all mounts of a machine. A limit covers them only without keepMounts.
   resources:
     requests: {cpu: 100m, memory: 512Mi}
   podAnnotations: {}

@@ -67,8 +67,8 @@ service:
   sessionAffinity: ClientIP
   annotations: {}
 
-# DoNotSchedule keeps the pods spread evenly over zones. It needs machines that have a zone label.
-zoneSpread: DoNotSchedule
+# ScheduleAnyway prefers an even spread over zones. DoNotSchedule requires it, and needs machines that have a zone label.
+zoneSpread: ScheduleAnyway
 # Each pod reads its machine's zone from the Kubernetes API, which needs a ClusterRole. With false, it uses only its own zone label,
 # which Kubernetes sets from 1.35 on.
 zoneLookup: true

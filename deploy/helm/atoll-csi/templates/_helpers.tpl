@@ -36,3 +36,45 @@ tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
 - name: mounter-socket
   hostPath: {path: {{ .Values.kubeletDir }}/plugins/{{ .Values.driverName }}, type: DirectoryOrCreate}
 {{- end }}
+
+{{/* Usage: include "atoll-csi.probes" (list ARGUMENT...). The probes do not depend on the Atoll cluster. */}}
+{{- define "atoll-csi.probes" -}}
+{{- $command := concat (list "/usr/bin/atoll" "csi" "probe") . -}}
+startupProbe:
+  exec: {command: {{ toJson $command }}}
+  periodSeconds: 2
+  timeoutSeconds: 15
+  failureThreshold: 60
+livenessProbe:
+  exec: {command: {{ toJson $command }}}
+  periodSeconds: 20
+  timeoutSeconds: 15
+  failureThreshold: 3
+{{- end }}
+
+{{- define "atoll-csi.restricted" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+  seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{/* Not empty if mounts outlive their mounter. The value is missing after `helm upgrade --reuse-values` from chart 0.1.0. */}}
+{{- define "atoll-csi.keepMounts" -}}
+{{ if ne (toString .Values.keepMounts) "false" }}true{{ end }}
+{{- end }}
+
+{{/* An update replaces the mounters by itself only if each running one keeps its mounts. */}}
+{{- define "atoll-csi.mounterUpdates" -}}
+{{- $strategy := ternary "RollingUpdate" "OnDelete" (not (empty (include "atoll-csi.keepMounts" .))) }}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+  {{- $labels := .metadata.labels | default dict }}
+  {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/component") "mounter") }}
+    {{- if not (has "--keep-mounts" (first .spec.containers).args) }}
+      {{- $strategy = "OnDelete" }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- .Values.mounterUpdates | default $strategy }}
+{{- end }}

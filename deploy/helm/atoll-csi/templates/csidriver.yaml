@@ -6,6 +6,8 @@ metadata:
 spec:
   attachRequired: false
   podInfoOnMount: true
+  # The kubelet repeats NodePublishVolume about once a minute, with the Secret's current token.
+  requiresRepublish: true
   # The kubelet passes fsGroup to the driver, and changes no file.
   fsGroupPolicy: File
   volumeLifecycleModes: [Persistent, Ephemeral]

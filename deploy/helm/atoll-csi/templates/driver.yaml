@@ -54,11 +54,8 @@ spec:
             - name: MACHINE
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-            seccompProfile: {type: RuntimeDefault}
+          {{- include "atoll-csi.restricted" . | nindent 10 }}
+          {{- include "atoll-csi.probes" (list (printf "--socket=/registry/%s" (base $socket))) | nindent 10 }}
           resources: {{- toYaml .Values.driver.resources | nindent 12 }}
           volumeMounts:
             - {name: config, mountPath: /etc/atoll-csi, readOnly: true}

@@ -1,6 +1,6 @@
 {{- if .Values.events }}
 {{- $role := printf "atoll-csi:%s:%s:events" .Release.Namespace .Release.Name }}
-# Lets the driver report a failed last commit to the pod, in any namespace.
+# Lets the driver report the problems of a mount to its pod, in any namespace.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

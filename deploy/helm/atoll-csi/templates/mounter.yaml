@@ -1,11 +1,13 @@
-# Runs the mount processes. Replacing its pod interrupts the machine's mounts, so an upgrade leaves that to the operator.
+{{- $keeps := include "atoll-csi.keepMounts" . }}
+# Starts and supervises the mount processes.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: {{ .Release.Name }}-mounter
   labels: {{- include "atoll-csi.labels" . | nindent 4 }}
 spec:
-  updateStrategy: {type: OnDelete}
+  updateStrategy: {type: {{ include "atoll-csi.mounterUpdates" . }}}
+  minReadySeconds: 5
   selector:
     matchLabels:
       {{- include "atoll-csi.selector" . | nindent 6 }}
@@ -21,7 +23,12 @@ spec:
       automountServiceAccountToken: false
       # FUSE reports a caller's process id only if the mount's PID namespace contains the caller.
       hostPID: true
-      # On SIGTERM the mounter commits every mount.
+      {{- if $keeps }}
+      # The network of a pod ends with it.
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
+      # Unless it keeps them, the mounter commits every mount on SIGTERM.
       terminationGracePeriodSeconds: 90
       containers:
         - name: mounter
@@ -31,17 +38,25 @@ spec:
             - mounter
             - --socket=/run/atoll-csi/mounter.sock
             - --state-dir=/var/lib/atoll-csi
+            {{- if $keeps }}
+            - --keep-mounts
+            - --cgroups=/run/cgroups
+            {{- end }}
             {{- if .Values.cache.enabled }}
             - --cache-dir=/var/cache/atoll
             - --cache-size={{ .Values.cache.size }}
             {{- end }}
           # For /dev/fuse and Bidirectional.
           securityContext: {privileged: true}
+          {{- include "atoll-csi.probes" (list "--mounter" "--socket=/run/atoll-csi/mounter.sock") | nindent 10 }}
           resources: {{- toYaml .Values.mounter.resources | nindent 12 }}
           volumeMounts:
             - {name: mounter-socket, mountPath: /run/atoll-csi}
             - {name: pods, mountPath: {{ .Values.kubeletDir }}/pods, mountPropagation: Bidirectional}
             - {name: state, mountPath: /var/lib/atoll-csi}
+            {{- if $keeps }}
+            - {name: cgroups, mountPath: /run/cgroups}
+            {{- end }}
             {{- if .Values.cache.enabled }}
             - {name: cache, mountPath: /var/cache/atoll}
             {{- end }}
@@ -49,6 +64,10 @@ spec:
         {{- include "atoll-csi.mounterSocket" . | nindent 8 }}
         - name: pods
           hostPath: {path: {{ .Values.kubeletDir }}/pods, type: Directory}
+        {{- if $keeps }}
+        - name: cgroups
+          hostPath: {path: /sys/fs/cgroup, type: Directory}
+        {{- end }}
         - name: state
           hostPath: {path: {{ .Values.stateDir }}/{{ .Values.driverName }}, type: DirectoryOrCreate}
         {{- if .Values.cache.enabled }}

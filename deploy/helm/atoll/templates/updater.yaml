@@ -27,19 +27,33 @@ spec:
       {{- include "atoll.pod" . | nindent 6 }}
       containers:
         - name: updater
-          command: [/bin/sh, /etc/atoll/update-pods.sh, {{ .Release.Namespace | quote }}, {{ .Release.Name | quote }}]
-          {{- include "atoll.scriptContainer" . | nindent 10 }}
+          args:
+            - kubernetes
+            - update-pods
+            - {{ .Release.Namespace | quote }}
+            - {{ .Release.Name | quote }}
+            - --domain={{ include "atoll.domain" . }}
+            - --ca-file=/secret/ca.pem
+            - --token-file=/secret/admin-token
+            - --marker=/tmp/updated
+          {{- include "atoll.container" . | nindent 10 }}
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
           startupProbe:
             exec: {command: [test, -e, /tmp/updated]}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 17280
           volumeMounts:
-            - {name: config, mountPath: /etc/atoll, readOnly: true}
+            - {name: secret, mountPath: /secret, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - name: config
-          configMap: {name: {{ .Release.Name }}}
+        - name: secret
+          secret:
+            secretName: {{ .Values.secretName | default .Release.Name }}
+            items: [{key: ca.pem, path: ca.pem}, {key: admin-token, path: admin-token}]
+            # 0440
+            defaultMode: 288
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
 ---
