@@ -104,6 +104,13 @@ def test_a_mode_that_a_program_sets_reads_back_in_later_pods(kubelet, filesystem
         assert pod.shell("ls changed", user=COLLEAGUE, group=group).returncode != 0
 
 
+def test_a_write_that_drops_a_set_id_bit_stores_no_wider_mode(kubelet, volume):
+    volume.api("PUT", f"{volume.url}/files/program", content=b"", permissions=0o2700, wait="all")
+    assert kubelet.publish(volume.name, group=GROUP).shell("echo >>program; sync .", user=USER, group=GROUP).stderr == ""
+    [stored] = volume.api("GET", f"{volume.url}/tree/program").json()["entries"]
+    assert (stored["group"], stored["permissions"]) == (0, 0o700)
+
+
 @pytest.mark.parametrize("path", [None, "a/b"])
 def test_owner_and_mode_apply_to_what_the_driver_creates(kubelet, path):
     pod = kubelet.publish(f"owned-{uuid.uuid4().hex[:8]}", create="true", subPath=path, owner=f"{USER}:{GROUP}", mode="750")

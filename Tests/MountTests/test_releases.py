@@ -8,7 +8,7 @@ import pytest
 import atoll
 from atoll.exception import ConflictError, NotFoundError, TimeoutError, VolumeConflictError
 from clusters import wait_for
-from mounts import LOCAL, MANUAL, THIRD, assert_refused, bearer, files_in
+from mounts import LOCAL, MANUAL, THIRD, assert_refused, bearer, files_in, run
 
 
 def test_if_unchanged_tags_exactly_what_the_mount_shows(cluster, volume):
@@ -34,6 +34,30 @@ def test_if_unchanged_tags_exactly_what_the_mount_shows(cluster, volume):
     cluster.cli("volume", "reload", point)
     cluster.cli("volume", "tag", point, "prod", "--if-unchanged")
     assert volume.published(volume.tags()["prod"]) == files_in(point) == {"model": b"torn", "first": b"own", "note": b"approved"}
+
+
+@pytest.mark.parametrize("change", ["mv a b", "mv d e", "ln a c", "mkdir e", "rmdir d", "chmod 700 d"])
+def test_if_unchanged_refuses_a_commit_that_changes_no_content(cluster, volume, change):
+    other = volume.mount(*MANUAL)
+    run("sh", "-ec", "echo a >a; echo b >b; mkdir d; sync .", cwd=other)
+    point = volume.mount(*MANUAL)
+    run("sh", "-ec", f"{change}; sync .", cwd=other)
+    (point / "note").write_bytes(b"approved")
+    assert_refused(cluster.cli("volume", "tag", point, "prod", "--if-unchanged", check=False), "does not show")
+
+
+def test_a_rollback_waits_for_a_follower_that_has_seen_neither_move(cluster, volume):
+    volume.tag("prod", volume.put({"model": b"1"}))
+    _, process = volume.mount_in_foreground("--follow", "prod")
+    wait_for(lambda: volume.handle.followers().followers)
+    process.send_signal(signal.SIGSTOP)
+    try:
+        volume.tag("prod", volume.put({"model": b"2"}))
+        with pytest.raises(TimeoutError, match="has not seen the move"):
+            volume.handle.rollback_tag("prod", wait="followers", timeout=0.5)
+    finally:
+        process.send_signal(signal.SIGCONT)
+    volume.handle.tag("prod", "prod", wait="followers")
 
 
 def test_if_unchanged_refuses_after_the_other_commit_was_dropped(cluster, create):
@@ -138,5 +162,7 @@ def test_a_region_that_is_cut_off_fails_the_wait(cluster, volume, faults):
     result = cluster.cli("volume", "tag", volume.name, "prod", "--wait", "followers", "--timeout", 20, check=False)
     assert_refused(result, f"followers in {LOCAL} are unknown")
     faults.restart_node()
+    # The node has forgotten its followers, and cannot know whether all have reported again.
+    assert volume.handle.followers().unknown_regions == (LOCAL,)
     assert volume.handle.tag("prod", second, wait="followers") == second
     assert files_in(point) == {"model": b"2"}

@@ -89,13 +89,12 @@ class TagMove:
 
 @dataclass(frozen=True)
 class Follower:
-    """A mount that follows `tag`, or every version if that is None, and the version that it shows or is `moving` from."""
+    """A mount that follows `tag`, or every version if that is None, and the version that it shows."""
 
     name: str
     region: str
     tag: str | None
     version: int
-    moving: bool
 
 
 @dataclass(frozen=True)

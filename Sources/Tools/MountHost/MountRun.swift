@@ -170,7 +170,7 @@ package struct MountRun: Sendable {
             tasks.append(Task { await watch.run() })
         }
         let name = settings.clientName ?? "\(LocalUser.host):\(point.path)"
-        let reporter = FollowerReporter(volume: found.id, name: name, tag: tag?.name, version: version, endpoint: endpoint, nodes: nodes)
+        let reporter = FollowerReporter(volume: found.id, name: name, tag: tag, version: version, endpoint: endpoint, nodes: nodes)
         if settings.follows {
             let path = settings.subPath.flatMap { FilePath($0) }
             let follower = Follower(

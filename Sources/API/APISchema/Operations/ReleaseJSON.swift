@@ -60,7 +60,9 @@ package struct FollowerReport: Hashable, Sendable, JSONEncodable {
     /// Counts the follower's reports, so that the newest is known when several nodes have one.
     package let sequence: UInt64
     package var ageMilliseconds: UInt64 = 0
-    /// It is about to leave `version`.
+    /// The revision of the tag's move that it has followed last.
+    package var revision: UInt64?
+    /// It has not followed the tag's last move, so it may yet leave `version`. Only the reply to a wait sets it.
     package var isMoving = false
     /// It has been unmounted. Only nodes exchange such reports.
     package var hasEnded = false
@@ -80,6 +82,7 @@ package struct FollowerReport: Hashable, Sendable, JSONEncodable {
             $0.field("version", version.rawValue)
             $0.field("sequence", sequence)
             $0.field("age_ms", ageMilliseconds)
+            $0.field("revision", revision)
             $0.field("moving", isMoving)
             if hasEnded { $0.field("ended", true) }
         }
@@ -90,7 +93,7 @@ package struct FollowerReport: Hashable, Sendable, JSONEncodable {
             id: try json.string("id"), name: try json.string("name"), region: RegionID(try json.string("region")), tag: json["tag"]?.text,
             version: VersionID(try json.unsigned("version")), sequence: try json.unsigned("sequence"))
         (ageMilliseconds, hasEnded) = (try json.unsigned("age_ms", default: 0), try json.bool("ended"))
-        isMoving = try json.bool("moving")
+        (revision, isMoving) = (try json.optionalUnsigned("revision"), try json.bool("moving"))
     }
 }
 

@@ -64,7 +64,16 @@ struct Attributes: Sendable {
         try await writer.flush(number)
         var changes = changes
         changes.followsLinks = false
-        if changes.mode != nil, changes.group == nil { changes.group = options.storedGroup }
+        if let mode = changes.mode, options.group != nil {
+            // A write drops the set-id bits with a chmod. It must not store the permissions that this mount adds.
+            if let known = inodes[number]?.attributes, known.mode & ~mode & 0o6000 != 0,
+                [known.mode, known.shared(with: options.group).mode].contains(where: { $0 & 0o1777 == mode & 0o1777 })
+            {
+                changes.mode = known.mode & 0o1777 | mode & 0o6000
+            } else if changes.group == nil {
+                changes.group = options.storedGroup
+            }
+        }
         let reply = try await calls.perform(on: [number]) { .setAttributes(path: $0[0].path, changes: changes) }
         let attributes = try reply.value.attributes()
         var freshness = inodes.freshness(asked: 0)

@@ -59,7 +59,7 @@ struct FollowerRoutes: Sendable {
         let id = String(SHA256.hash(Array("\(volume) \(sent.id)".utf8)).hex.prefix(32))
         var report = FollowerReport(
             id: id, name: sent.name, region: sent.region, tag: sent.tag, version: sent.version, sequence: sent.sequence)
-        (report.isMoving, report.hasEnded) = (sent.isMoving, sent.hasEnded)
+        (report.revision, report.hasEnded) = (sent.revision, sent.hasEnded)
         table.record(report, of: volume)
     }
 
@@ -68,18 +68,35 @@ struct FollowerRoutes: Sendable {
         if let tag, !VersionTag.isValid(name: tag) { throw FileFailure.invalidTag(tag) }
         let milliseconds = try request.number("wait_ms") ?? 20_000
         guard milliseconds <= 25_000 else { throw JSON.invalid("wait_ms", "must be at most 25,000") }
-        if try request.flag("local") { return local(volume.id, in: await routes.service.status().region) }
+        if try request.flag("local") { return local(volume, in: await routes.service.status().region) }
         let end = ContinuousClock.now + min(.milliseconds(milliseconds), request.within * 2 / 3)
+        let peers = Peers(connections: routes.forwarder.client, for: request)
+        // A follower that has seen neither a move nor its rollback is on the right version, and will still leave it.
+        var revision: UInt64 = 0
+        if let tag, version != nil { revision = try await self.revision(of: tag, volume, peers) }
         while true {
-            var list = await collect(volume, Peers(connections: routes.forwarder.client, for: request))
+            var list = await collect(volume, peers)
             if let tag { list.followers.removeAll { $0.tag != tag } }
+            for index in list.followers.indices { list.followers[index].isMoving = list.followers[index].revision ?? .max < revision }
             guard let version, !list.isComplete(on: VersionID(version)), .now < end else { return list }
             try await Task.sleep(for: Self.pollInterval)
         }
     }
 
-    private func local(_ volume: FilesystemID, in region: RegionID) -> FollowerList {
-        FollowerList(followers: table.reports(of: volume), unknownRegions: table.isComplete() ? [] : [region.name])
+    /// This node may have no replica.
+    private func revision(of tag: String, _ volume: FilesystemRecord, _ peers: Peers) async throws(FileFailure) -> UInt64 {
+        for member in await routes.service.status().liveMembers(among: volume.plan.replicas.map(\.node)).prefix(3) {
+            guard let tags = await peers.call(member, within: .seconds(6), { try await $0.tags(of: volume.id) }) else { continue }
+            guard let found = tags.first(where: { $0.name == tag }) else { throw .unknownTag(tag) }
+            return found.revision
+        }
+        throw FileFailure(
+            .unavailable, operation: "look up", object: "tag '\(tag)'", cause: "no replica answers", hint: "see `atoll status`")
+    }
+
+    private func local(_ volume: FilesystemRecord, in region: RegionID) -> FollowerList {
+        let isComplete = table.isComplete(forVolumeCreated: volume.created)
+        return FollowerList(followers: table.reports(of: volume.id), unknownRegions: isComplete ? [] : [region.name])
     }
 
     /// The followers of a dead node move to its neighbours. A region without a live node may be cut off, and still serve its followers.
@@ -94,7 +111,7 @@ struct FollowerRoutes: Sendable {
                         ?? FollowerList(followers: [], unknownRegions: [member.region.name])
                 }
             }
-            var lists = volume.policy.scope.mayHold(status.region) ? [local(volume.id, in: status.region)] : []
+            var lists = volume.policy.scope.mayHold(status.region) ? [local(volume, in: status.region)] : []
             for await list in group { lists.append(list) }
             return lists
         }

@@ -7,8 +7,6 @@ final class FollowerTable: Sendable {
     private static let capacity = 65_536
     /// A follower that is silent for this long counts as gone.
     private static let lifetime = Duration.seconds(60)
-    /// The time that the followers of a restarted node need to report again.
-    private static let warmUp = Duration.seconds(10)
 
     private struct Entry {
         let volume: FilesystemID
@@ -18,12 +16,14 @@ final class FollowerTable: Sendable {
 
     /// By the follower's id.
     private let entries = Mutex<[String: Entry]>([:])
-    private let incompleteUntil: Mutex<ContinuousClock.Instant>
+    private let started = (instant: ContinuousClock.now, time: WallTime.now())
+    private let overflowed = Mutex<ContinuousClock.Instant?>(nil)
 
-    init(now: ContinuousClock.Instant = .now) { incompleteUntil = Mutex(now + Self.warmUp) }
-
-    /// False while followers may be missing, after a start or after a report found no room.
-    func isComplete(now: ContinuousClock.Instant = .now) -> Bool { incompleteUntil.withLock { $0 <= now } }
+    /// False for one lifetime after reports were lost: in a restart of the node, or for lack of room.
+    func isComplete(forVolumeCreated created: WallTime, now: ContinuousClock.Instant = .now) -> Bool {
+        let lastLoss = overflowed.withLock { $0 } ?? (created > started.time ? nil : started.instant)
+        return lastLoss.map { now - $0 >= Self.lifetime } ?? true
+    }
 
     func record(_ report: FollowerReport, of volume: FilesystemID, now: ContinuousClock.Instant = .now) {
         let isRecorded = entries.withLock { entries in
@@ -36,7 +36,7 @@ final class FollowerTable: Sendable {
             entries[report.id] = Entry(volume: volume, report: report, time: now)
             return true
         }
-        if !isRecorded { incompleteUntil.withLock { $0 = now + Self.lifetime } }
+        if !isRecorded { overflowed.withLock { $0 = now } }
     }
 
     /// It includes the followers that have ended, because another node may have an earlier report of them.

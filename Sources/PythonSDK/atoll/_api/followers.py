@@ -18,7 +18,7 @@ def listing(transport: Transport, record: catalog.Record, tag: str | None, versi
 
 
 def decode(reply: JSON) -> Followers:
-    found = tuple(Follower(row["name"], row["region"], row["tag"], row["version"], row["moving"]) for row in reply["followers"])
+    found = tuple(Follower(row["name"], row["region"], row["tag"], row["version"]) for row in reply["followers"])
     return Followers(found, tuple(reply["unknown_regions"]))
 
 
@@ -33,12 +33,21 @@ def wait_until_moved(tag: str, version: int, timeout: float, ask: Callable[[int]
     """`ask` lists the tag's followers, and may wait for the given number of milliseconds."""
     deadline = time.monotonic() + timeout
     while True:
-        found = decode(ask(int(1000 * min(_POLL_SECONDS, max(0, deadline - time.monotonic())))))
-        unsettled = [each for each in found.followers if each.version != version or each.moving]
-        late = [f"{each.name} in {each.region} is {'leaving' if each.moving else 'on'} version {each.version}" for each in unsettled]
+        reply = ask(int(1000 * min(_POLL_SECONDS, max(0, deadline - time.monotonic()))))
+        found = decode(reply)
+        late = [
+            _position(each, version)
+            for each, row in zip(found.followers, reply["followers"], strict=True)
+            if each.version != version or row["moving"]
+        ]
         causes = late[:_NAMED_MAX] + [f"the followers in {region} are unknown" for region in found.unknown_regions]
         if not causes:
             return
         if time.monotonic() >= deadline:
             more = f"; {len(late) - _NAMED_MAX} more have not moved" if len(late) > _NAMED_MAX else ""
             raise TimeoutError(f"tag {tag!r} was moved to version {version}, but {'; '.join(causes)}{more}")
+
+
+def _position(follower: Follower, wanted: int) -> str:
+    state = "has not seen the move" if follower.version == wanted else f"is on version {follower.version}"
+    return f"{follower.name} in {follower.region} {state}"

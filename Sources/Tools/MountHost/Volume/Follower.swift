@@ -47,8 +47,7 @@ struct Follower: Sendable {
         let client = nodes.node(endpoint.link.node.address).client
         var report = try await client.watch(volume, tag: tag?.name, after: cursor)
         guard var version = report.versions.last?.version else { return report.cursor }
-        await reporter.willMove()
-        // The tag may have been rolled back while that version arrived. Whoever waited for the rollback has seen this follower at rest.
+        // The tag may have been rolled back while that version arrived.
         if let tag, case let later = try await client.watch(volume, tag: tag.name, after: report.cursor, wait: .zero),
             let newer = later.versions.last?.version
         {
@@ -56,10 +55,9 @@ struct Follower: Sendable {
         }
         if let root = try await root(in: version, client) {
             try await files.commits.move(to: version, root: root, within: APILimits.timeout)
-            await reporter.settled(on: version)
+            await reporter.moved(to: version, cursor: report.cursor)
         } else {
             Terminal.error("warning: skipped \(version), which has no directory \(Terminal.escaped((subPath ?? .root).description))")
-            await reporter.settled(on: nil)
         }
         return report.cursor
     }

@@ -16,12 +16,12 @@ final class FollowerReporter: Sendable {
     private let tag: String?
     private let endpoint: SessionEndpoint
     private let nodes: RegionNodes
-    private let state: Mutex<(version: VersionID, isMoving: Bool, sequence: UInt64)>
+    private let state: Mutex<(version: VersionID, revision: UInt64?, sequence: UInt64)>
 
-    init(volume: FilesystemID, name: String, tag: String?, version: VersionID, endpoint: SessionEndpoint, nodes: RegionNodes) {
-        (self.volume, self.name, self.tag) = (volume, String(decoding: name.utf8.prefix(500), as: UTF8.self), tag)
+    init(volume: FilesystemID, name: String, tag: VersionTag?, version: VersionID, endpoint: SessionEndpoint, nodes: RegionNodes) {
+        (self.volume, self.name, self.tag) = (volume, String(decoding: name.utf8.prefix(500), as: UTF8.self), tag?.name)
         (self.endpoint, self.nodes) = (endpoint, nodes)
-        state = Mutex((version, false, 0))
+        state = Mutex((version, tag?.revision, 0))
     }
 
     /// Runs until it is cancelled. It is independent of the moves, so a follower that is stuck stays listed.
@@ -32,15 +32,9 @@ final class FollowerReporter: Sendable {
         }
     }
 
-    /// From here until `settled`, nobody may rely on the reported version.
-    func willMove() async {
-        state.withLock { $0.isMoving = true }
-        await send(hasEnded: false)
-    }
-
-    /// Call once programs see `version`, or with nil if the follower stays where it is.
-    func settled(on version: VersionID?) async {
-        state.withLock { ($0.version, $0.isMoving) = (version ?? $0.version, false) }
+    /// Call once programs see `version`. `cursor` is that of the watch which reported it.
+    func moved(to version: VersionID, cursor: UInt64?) async {
+        state.withLock { ($0.version, $0.revision) = (version, tag == nil ? nil : cursor) }
         await send(hasEnded: false)
     }
 
@@ -48,14 +42,14 @@ final class FollowerReporter: Sendable {
 
     @discardableResult
     private func send(hasEnded: Bool) async -> Bool {
-        let (version, isMoving, sequence) = state.withLock { state in
+        let (version, revision, sequence) = state.withLock { state in
             state.sequence += 1
             return state
         }
         var report = FollowerReport(
             id: id, name: name, region: RegionID(nodes.region), tag: tag, version: version,
             sequence: hasEnded ? UInt64(Int64.max) : sequence)
-        (report.isMoving, report.hasEnded) = (isMoving, hasEnded)
+        (report.revision, report.hasEnded) = (revision, hasEnded)
         return (try? await nodes.node(endpoint.link.node.address).probe.report(report, of: volume)) != nil
     }
 }

@@ -26,7 +26,9 @@ package enum FollowerWait {
     package static func require(_ list: FollowerList, at position: TagPosition) throws {
         guard !list.isComplete(on: position.version) else { return }
         let late = list.followers.filter { !$0.rests(on: position.version) }
-        var causes = late.prefix(namedLimit).map { "\($0.name) in \($0.region) is \($0.isMoving ? "leaving" : "on") \($0.version)" }
+        var causes = late.prefix(namedLimit).map {
+            "\($0.name) in \($0.region) \($0.version == position.version ? "has not seen the move" : "is on \($0.version)")"
+        }
         if late.count > namedLimit { causes.append("\(late.count - namedLimit) more have not moved") }
         if !list.unknownRegions.isEmpty { causes.append(unknown(list)) }
         throw CommandFailure(

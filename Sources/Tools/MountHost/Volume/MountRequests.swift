@@ -94,15 +94,15 @@ struct MountRequestHandler: Sendable {
         var current = volume
         do throws(FileFailure) {
             let json = try JSON.document(request, of: "request", values: 1_000)
+            let limit = json["timeout_ms"]?.uint64.map { Duration.milliseconds(min($0, 600_000)) }
             switch json["op"]?.text {
             // Two operations, because an older mount would ignore an option.
-            case "tag": return try await tag(try json.string("name"), ifUnchanged: false).bytes
-            case "tag_if_unchanged": return try await tag(try json.string("name"), ifUnchanged: true).bytes
+            case "tag": return try await tag(try json.string("name"), ifUnchanged: false, within: limit).bytes
+            case "tag_if_unchanged": return try await tag(try json.string("name"), ifUnchanged: true, within: limit).bytes
             case "followers": return try await followers(json).bytes
             default: break
             }
             let operation = try FileOperation(json: json)
-            let limit = json["timeout_ms"]?.uint64.map { Duration.milliseconds(min($0, 600_000)) }
             result = .success(try await perform(operation, within: limit))
             let node = nodes.node(endpoint.link.node.address)
             // It may have been renamed since it was mounted.
@@ -122,7 +122,7 @@ struct MountRequestHandler: Sendable {
     }
 
     /// Commits, and tags the last version that this mount has published or loaded.
-    private func tag(_ name: String, ifUnchanged: Bool) async throws(FileFailure) -> MountReply {
+    private func tag(_ name: String, ifUnchanged: Bool, within limit: Duration?) async throws(FileFailure) -> MountReply {
         guard VersionTag.isValid(name: name) else { throw .invalidTag(name) }
         guard settings.subPath.flatMap({ FilePath($0) })?.isRoot != false else {
             throw FileFailure(
@@ -130,7 +130,7 @@ struct MountRequestHandler: Sendable {
                 cause: "a tag covers the whole volume, but only a sub-path is mounted",
                 hint: "tag the volume by its name")
         }
-        guard case .receipt(let receipt) = try await perform(.commit(CommitOptions(message: "tag \(name)"))) else {
+        guard case .receipt(let receipt) = try await perform(.commit(CommitOptions(message: "tag \(name)")), within: limit) else {
             return MountReply(volume: volume, result: .success(.done))
         }
         let tagging = MountTagging(

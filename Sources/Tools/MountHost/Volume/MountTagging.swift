@@ -51,13 +51,13 @@ struct MountTagging {
         guard origin.version != version else { return nil }
         guard origin.version < version else { return "the mount has moved past \(version) meanwhile" }
         let own = Set(origin.ownVersions)
-        let kept = try await history().filter { origin.version < $0.version && $0.version <= version && !own.contains($0.version) }
         let count = version.rawValue - origin.version.rawValue - UInt64(own.count { $0 <= version })
-        let others = kept.reversed().filter { $0.changes > 0 }
-        guard !others.isEmpty || kept.count < count else { return nil }
+        // A commit's count of changes leaves out renames and directories, so every commit of another client counts.
+        guard count > 0 else { return nil }
+        let kept = try await history().filter { origin.version < $0.version && $0.version <= version && !own.contains($0.version) }
         var named: [String] = []
-        for other in others.prefix(Self.namedLimit) { named.append(await describe(other)) }
-        let rest = count - UInt64(kept.count - others.count + named.count)
+        for other in kept.reversed().prefix(Self.namedLimit) { named.append(await describe(other)) }
+        let rest = count - UInt64(named.count)
         if rest > 0 { named.append("\(rest) \(named.isEmpty ? "no longer kept" : "more")") }
         return "\(version) includes commits that this mount does not show: \(named.joined(separator: "; "))"
     }
@@ -66,7 +66,9 @@ struct MountTagging {
         let text = "\(commit.version)" + (commit.message.isEmpty ? "" : " \"\(commit.message.prefix(120))\"")
         let diff = FileOperation.diff(from: VersionID(commit.version.rawValue - 1), to: commit.version, limit: UInt32(Self.namedLimit))
         // The version before it may no longer be kept.
-        guard case .changes(let changes, let isCut)? = try? await endpoint.perform(diff, within: APILimits.timeout) else { return text }
+        guard case .changes(let changes, let isCut)? = try? await endpoint.perform(diff, within: APILimits.timeout), !changes.isEmpty else {
+            return text
+        }
         return "\(text) changed "
             + (changes.map { String($0.path.description.prefix(120)) } + (isCut ? ["more"] : [])).joined(separator: ", ")
     }

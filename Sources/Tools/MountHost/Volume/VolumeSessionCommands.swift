@@ -44,11 +44,12 @@ package enum VolumeSessionCommands {
     }
 
     /// Commits the mount at `path`, and tags the result.
-    package static func tag(mountAt path: String, _ tag: String, ifUnchanged: Bool) async throws -> TagPosition {
+    package static func tag(mountAt path: String, _ tag: String, ifUnchanged: Bool, within limit: Duration?) async throws -> TagPosition {
         let reply = try MountPoint(path).request(for: "volume tag", flushes: true) { writer in
             writer.object {
                 $0.field("op", ifUnchanged ? "tag_if_unchanged" : "tag")
                 $0.field("name", tag)
+                $0.field("timeout_ms", limit.map { $0.inNanoseconds / 1_000_000 })
             }
         }
         guard case .receipt(let receipt)? = try await reply?.value("volume tag") else { throw notMounted(path) }

@@ -52,7 +52,7 @@ struct VolumeTag: AsyncParsableCommand {
         // The last listing needs time of its own.
         let end = ContinuousClock.now + (target.limit.map { $0 - min($0 / 2, .seconds(3)) } ?? FollowerWait.standardLimit)
         if isMount {
-            let position = try await VolumeSessionCommands.tag(mountAt: name, tag, ifUnchanged: ifUnchanged)
+            let position = try await VolumeSessionCommands.tag(mountAt: name, tag, ifUnchanged: ifUnchanged, within: target.limit)
             return try await finish(position, until: end) {
                 try await VolumeSessionCommands.followers(mountAt: name, of: position, wait: $0)
             }
