@@ -100,10 +100,11 @@ class NumberedFiles:
     def size(self):
         return self.count * self.file_size
 
-    def add(self, count):
-        """Writes through each node in turn."""
+    def add(self, count, nodes=None):
+        """Writes through each of `nodes` in turn, by default all."""
+        nodes = nodes or self.world.nodes
         for _ in range(count):
-            node = self.world.nodes[self.count % len(self.world.nodes)]
+            node = nodes[self.count % len(nodes)]
             self.world.api(node)("PUT", f"{self.url}/files/{self.count}", content=self._content(self.count))
             self.count += 1
 

@@ -15,14 +15,17 @@ def test_old_content_spreads_and_survives_collection(tmp_path, monkeypatch):
             old.setenv("ATOLL_BINARY", os.environ["OLD_ATOLL"])
             world = stack.enter_context(Regions(tmp_path, "aaaaa", cache_bytes=16 * MIB))
         files = NumberedFiles(world, 4 * MIB)
-        files.add(12)
+        # The first release does not forward requests to a node with a replica.
+        record = world.api(world.nodes[0])("GET", files.url).json()
+        replicas = [node for node in world.nodes if node.id in record["voters"] + record["learners"]]
+        files.add(12, replicas)
         assert world.stored().count(0) == 2, "OLD_ATOLL already spreads content"
         for node in world.nodes:
             assert world.cli("volume", "create", "early", "--replicate-to", "a", check=False).returncode in (1, 2)
             node.process.terminate()
             assert node.process.wait(timeout=60) == 0, node.log
             world.restart(node)
-            files.add(1)
+            files.add(1, replicas)
         wait_for(lambda: all(world.get(node, "/v1/status").json()["feature_level"] >= SPREAD_LEVEL for node in world.nodes))
         assert [each["name"] for each in world.json("volume", "list")["filesystems"]] == ["data"]
         world.collect_until(files.is_spread)
