@@ -21,7 +21,7 @@ extension Processes {
             // Wrong input makes nothing.
             for (words, status) in [
                 (["nope", "x"], 1), (["data", "data"], 2), (["data", "x", "--to", "tape"], 2), (["data", "x", "--at", "99"], 1),
-                (["data", "x", "--at", "last"], 2), (["data", "x", "--home", "mars"], 1), (["data", "a/b"], 2),
+                (["data", "x", "--at", "last"], 1), (["data", "x", "--home", "mars"], 1), (["data", "a/b"], 2),
                 (["data", "x", "--to", "nfs", "--durability", "all"], 2),
             ] as [([String], Int32)] {
                 let result = cluster.run(["volume", "clone"] + words)

@@ -114,10 +114,11 @@ extension Processes {
             check(
                 [
                     Mistake("volume diff missing v0 v1", 1, "missing"), Mistake("volume diff data v0 v99", 1, "99"),
-                    Mistake("volume diff data v0 nonsense", 2, "nonsense"), Mistake("volume diff share v0 v1", 1, "share"),
+                    Mistake("volume diff data v0 nonsense", 1, "nonsense"), Mistake("volume diff share v0 v1", 1, "share"),
                     Mistake("volume rollback missing v0 -y", 1, "missing"), Mistake("volume rollback data v99 -y", 1, "99"),
-                    Mistake("volume rollback data v0", 2, "--yes"), Mistake("volume rollback data nonsense -y", 2, "nonsense"),
-                    Mistake("volume commit data --wait a,,b", 2, "--wait"), Mistake("volume ls data --at nonsense", 2, "nonsense"),
+                    Mistake("volume rollback data v0", 2, "--yes"), Mistake("volume rollback data nonsense -y", 1, "nonsense"),
+                    Mistake("volume commit data --wait a,,b", 2, "--wait"), Mistake("volume ls data --at nonsense", 1, "nonsense"),
+                    Mistake("volume ls data --at no@tag", 2, "no@tag"),
                     Mistake("volume ls data --at v99", 1, "volume ls volume/data: version v99 is not kept; `atoll volume history data`"),
                     Mistake("volume conflicts data --resolve 99", 1, "volume conflicts volume/data conflict 99: "),
                     Mistake("volume reload data --min-commit 99", 1, "volume/data"),
