@@ -68,11 +68,14 @@ def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mou
 
     with open(mount.point / "log", "wb", 0) as log, repeating(save):
         fcntl.flock(log, fcntl.LOCK_EX)
-        for _ in range(count(quick=2, long=30)):
+        for rotation in range(count(quick=2, long=30)):
             log.write(line := random.randbytes(100))
             expected["log"] += line
             mount.revoke(mount.rotate())
             os.fsync(log)
+            # Each rotation replays all that is staged.
+            if rotation % 5 == 4:
+                sync(mount.point)
         if filesystem.kind == "nfs":
             with open(filesystem.mount() / "log", "rb") as other, pytest.raises(BlockingIOError):
                 fcntl.flock(other, fcntl.LOCK_SH | fcntl.LOCK_NB)
