@@ -14,12 +14,10 @@ struct DeletionNotice: Equatable, Sendable {
 
     /// The scope of a bucket store's local lock.
     private static var thisMachine: String {
-        var name = [UInt8](repeating: 0, count: 256)
-        _ = name.withUnsafeMutableBytes { gethostname($0.baseAddress!.assumingMemoryBound(to: CChar.self), $0.count - 1) }
         let network = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/net")) ?? ""
         let boot = FileHandle(forReadingAtPath: "/proc/sys/kernel/random/boot_id").flatMap { try? $0.read(upToCount: 36) }
         let instance = boot.map { String(decoding: $0, as: UTF8.self) } ?? DirectoryStore.randomName()
-        return "\(String(decoding: name.prefix { $0 != 0 }, as: UTF8.self)) \(instance) \(network)"
+        return "\(LocalUser.host) \(instance) \(network)"
     }
 
     /// Nil if nothing was ever deleted, or the store has a lock.

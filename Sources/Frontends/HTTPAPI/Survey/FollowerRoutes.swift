@@ -55,7 +55,7 @@ struct FollowerRoutes: Sendable {
         for (field, text) in [("name", sent.name), ("region", sent.region.name)] where text.utf8.count > 512 {
             throw JSON.invalid(field, "must be at most 512 bytes")
         }
-        // Whoever reads the list cannot report in a follower's name.
+        // The list shows only a hash of the id, so its readers cannot impersonate a follower.
         let id = String(SHA256.hash(Array("\(volume) \(sent.id)".utf8)).hex.prefix(32))
         var report = FollowerReport(
             id: id, name: sent.name, region: sent.region, tag: sent.tag, version: sent.version, sequence: sent.sequence)
