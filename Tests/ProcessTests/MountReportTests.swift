@@ -1,3 +1,4 @@
+import FUSEMount
 import Foundation
 import Testing
 
@@ -35,6 +36,19 @@ extension Processes {
         private func decoded<Value: Decodable>(_ result: CommandResult, as type: Value.Type) throws -> Value {
             try #require(result.status == 0, "\(result)")
             return try JSONDecoder().decode(type, from: Data(result.output.utf8))
+        }
+
+        /// A change is answered on another thread than the one that sends reports, so a report could overtake its count.
+        @Test func aReportIncludesEveryCallThatHasReturned() throws {
+            let cluster = try LocalCluster(regions: ["a"])
+            defer { cluster.end() }
+            #expect(cluster.run(["nfs", "create", "share", "--primary", "a"]).status == 0)
+            let mount = try LiveMount(cluster, "nfs/share", at: "share")
+            defer { mount.end() }
+            for count in 1...UInt64(1_500) {
+                try #require(mkdir(mount.at("d\(count)"), 0o755) == 0)
+                try #require(mount.statistics?.of(.mkdir).requests == count)
+            }
         }
 
         @Test func tellsWhatWasAskedAndWhatItWaitedFor() throws {

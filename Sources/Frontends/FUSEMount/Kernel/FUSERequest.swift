@@ -27,43 +27,55 @@ struct FUSERequest: @unchecked Sendable {
 
     private var files: MountedFiles { session.files }
 
+    /// The handle to reply with. From here on, the mount's reports wait until this request is counted.
+    private var replying: fuse_req_t {
+        if number != 0 { session.tasks.willReply(number) }
+        return request
+    }
+
+    /// Closes what was opened for a reply that did not reach the kernel. That may take long, so reports do not wait for it.
+    private func releaseUnsent(_ handle: UInt64) async {
+        session.tasks.releaseReports(waitingFor: number)
+        await files.opens.release(handle)
+    }
+
     private func forget(_ number: UInt64) { files.inodes.with { $0.forget(number, 1) } }
 
-    func fail(_ error: Int32) { fuse_reply_err(request, error) }
-    func done() { fuse_reply_err(request, 0) }
+    func fail(_ error: Int32) { fuse_reply_err(replying, error) }
+    func done() { fuse_reply_err(replying, 0) }
 
     /// The object is the kernel's only if the answer reached it.
     func reply(_ entry: Entry) {
         var told = session.parameters(entry)
-        if fuse_reply_entry(request, &told) != 0 { forget(entry.number) }
+        if fuse_reply_entry(replying, &told) != 0 { forget(entry.number) }
     }
 
     /// There is no such name, and the kernel need not ask again for so long (seconds).
     func reply(missingFor seconds: Double) {
         var told = fuse_entry_param()
         told.entry_timeout = seconds
-        fuse_reply_entry(request, &told)
+        fuse_reply_entry(replying, &told)
     }
 
     func reply(created entry: Entry, handle: UInt64) async {
         var told = session.parameters(entry)
-        guard atoll_fuse_reply_create(request, &told, handle) != 0 else { return }
-        await files.opens.release(handle)
+        guard atoll_fuse_reply_create(replying, &told, handle) != 0 else { return }
+        await releaseUnsent(handle)
         forget(entry.number)
     }
 
     func reply(_ opened: OpenFiles.Opened) async {
-        guard atoll_fuse_reply_open(request, opened.handle, opened.keepsCache ? 1 : 0) != 0 else { return }
-        await files.opens.release(opened.handle)
+        guard atoll_fuse_reply_open(replying, opened.handle, opened.keepsCache ? 1 : 0) != 0 else { return }
+        await releaseUnsent(opened.handle)
     }
 
     func reply(directory handle: UInt64) {
-        if atoll_fuse_reply_open(request, handle, 0) != 0 { files.directories.release(handle) }
+        if atoll_fuse_reply_open(replying, handle, 0) != 0 { files.directories.release(handle) }
     }
 
     func reply(_ attributes: FileAttributes, for seconds: Double) {
         var status = attributes.shared(with: session.options.group).status
-        fuse_reply_attr(request, &status, seconds)
+        fuse_reply_attr(replying, &status, seconds)
     }
 
     /// Content that was read.
@@ -82,7 +94,7 @@ struct FUSERequest: @unchecked Sendable {
     /// Each piece stays where it is until all are sent.
     private func send(_ pieces: ArraySlice<ByteBuffer>, _ places: inout [iovec]) {
         guard let first = pieces.first else {
-            fuse_reply_iov(request, places, Int32(places.count))
+            fuse_reply_iov(replying, places, Int32(places.count))
             return
         }
         first.withUnsafeReadableBytes { bytes in
@@ -92,29 +104,29 @@ struct FUSERequest: @unchecked Sendable {
     }
 
     func reply(_ bytes: [UInt8]) {
-        bytes.withUnsafeBytes { _ = fuse_reply_buf(request, $0.baseAddress?.assumingMemoryBound(to: CChar.self), $0.count) }
+        bytes.withUnsafeBytes { _ = fuse_reply_buf(replying, $0.baseAddress?.assumingMemoryBound(to: CChar.self), $0.count) }
     }
 
     func reply(written count: UInt32) {
         RequestTrace.current?.moved(Int(count))
-        fuse_reply_write(request, Int(count))
+        fuse_reply_write(replying, Int(count))
     }
 
     func reply(copied count: UInt64) {
         RequestTrace.current?.moved(Int(count))
-        fuse_reply_write(request, Int(count))
+        fuse_reply_write(replying, Int(count))
     }
 
-    func reply(place: UInt64) { fuse_reply_lseek(request, Int(clamping: place)) }
+    func reply(place: UInt64) { fuse_reply_lseek(replying, Int(clamping: place)) }
 
     func reply(link target: [UInt8]) {
-        (target + [0]).withUnsafeBytes { _ = fuse_reply_readlink(request, $0.baseAddress?.assumingMemoryBound(to: CChar.self)) }
+        (target + [0]).withUnsafeBytes { _ = fuse_reply_readlink(replying, $0.baseAddress?.assumingMemoryBound(to: CChar.self)) }
     }
 
     /// As getxattr(2) and listxattr(2): the size alone where no room was given.
     func reply(attribute value: [UInt8], room: Int) {
         if room == 0 {
-            fuse_reply_xattr(request, value.count)
+            fuse_reply_xattr(replying, value.count)
         } else if value.count > room {
             fail(ERANGE)
         } else {
@@ -135,12 +147,12 @@ struct FUSERequest: @unchecked Sendable {
         told.f_ffree = 1 << 32
         told.f_favail = 1 << 32
         told.f_namemax = 255
-        fuse_reply_statfs(request, &told)
+        fuse_reply_statfs(replying, &told)
     }
 
     func reply(lock: flock) {
         var lock = lock
-        fuse_reply_lock(request, &lock)
+        fuse_reply_lock(replying, &lock)
     }
 
     /// As many entries as fit. Names of one cookie go together, so that going on behind it misses none.
@@ -173,7 +185,7 @@ struct FUSERequest: @unchecked Sendable {
             }
             used += size
         }
-        let sent = buffer.withUnsafeBufferPointer { fuse_reply_buf(request, $0.baseAddress, used) }
+        let sent = buffer.withUnsafeBufferPointer { fuse_reply_buf(replying, $0.baseAddress, used) }
         if sent != 0 { for number in given { forget(number) } }
     }
 

@@ -248,12 +248,14 @@ package final class FUSESession: @unchecked Sendable {
         return true
     }
 
-    /// What the mount tells of itself; at once, whatever else waits.
+    /// Sends a report. It includes every request that has its reply, and does not wait for the others.
     func answer(_ request: fuse_req_t, _ report: MountReport, _ number: UInt64, _ names: [[UInt8]], room: Int) {
         let process = fuse_req_ctx(request)?.pointee.pid ?? 0
         let asked = FUSERequest(request: request, session: self, number: 0)
-        guard let told = self.report(report, of: number, names, for: process) else { return asked.fail(ENODATA) }
-        asked.reply(attribute: told, room: room)
+        tasks.afterReplied { [self] in
+            guard let told = self.report(report, of: number, names, for: process) else { return asked.fail(ENODATA) }
+            asked.reply(attribute: told, room: room)
+        }
     }
 
     /// Whether this process's namespace has the users and groups that a system has. Where it has only its own, as for `atoll run` without

@@ -26,6 +26,10 @@ final class RequestTasks: Sendable {
         var ended: Set<UInt64> = []
         var next: UInt64 = 1
         var count = 0
+        /// Requests that have their replies and are not counted yet.
+        var replied: Set<UInt64> = []
+        /// At most one for each thread that is asking the mount for a report.
+        var reports: [(awaited: Set<UInt64>, send: @Sendable () -> Void)] = []
     }
     private let state = Mutex(State())
 
@@ -54,6 +58,28 @@ final class RequestTasks: Sendable {
             state.interrupted.remove(id)
             if state.tasks.removeValue(forKey: id) == nil { state.ended.insert(id) }
         }
+        releaseReports(waitingFor: id)
+    }
+
+    func willReply(_ id: UInt64) { state.withLock { _ = $0.replied.insert(id) } }
+
+    /// Runs `send` once every request that has its reply by now has ended, so a program's report includes the calls that it has made.
+    func afterReplied(_ send: @escaping @Sendable () -> Void) {
+        let isDue = state.withLock { state in
+            if !state.replied.isEmpty { state.reports.append((state.replied, send)) }
+            return state.replied.isEmpty
+        }
+        if isDue { send() }
+    }
+
+    func releaseReports(waitingFor id: UInt64) {
+        let due = state.withLock { state -> [@Sendable () -> Void] in
+            guard state.replied.remove(id) != nil, !state.reports.isEmpty else { return [] }
+            for index in state.reports.indices { state.reports[index].awaited.remove(id) }
+            defer { state.reports.removeAll { $0.awaited.isEmpty } }
+            return state.reports.filter { $0.awaited.isEmpty }.map(\.send)
+        }
+        for send in due { send() }
     }
 
     func interrupt(_ id: UInt64) {

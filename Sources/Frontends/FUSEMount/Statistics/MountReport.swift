@@ -54,7 +54,7 @@ package struct MountCost: Codable, Sendable {
     /// Operations that a node refused, such as lookups of missing names. Nodes report no cost for them.
     package var refusals: UInt64 = 0
     package var wideAreaBytes: UInt64 = 0
-    /// Requests that are not counted yet. The kernel may have their replies already.
+    /// Requests that are not counted yet.
     package var inFlight = 0
 }
 

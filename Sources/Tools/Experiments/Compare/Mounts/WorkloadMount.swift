@@ -95,7 +95,7 @@ private final class WorkloadMount: TimedSession {
             }
         var began = ContinuousClock.now
         do {
-            let before = try state.cost.take() ?? cost(waits: true)
+            let before = try state.cost.take() ?? MountTold.cost(at: mount.path)
             began = .now
             // Readahead and write-behind go on between two calls, so that time counts as well.
             if let last = state.transfer.take(), last.handle == transfer?.handle, last.end == transfer?.offset { began = last.at }
@@ -104,7 +104,7 @@ private final class WorkloadMount: TimedSession {
             state.transfer = transfer.map { ($0.handle, $0.offset + UInt64($0.length), ended) }
             if case .open(let path, _) = operation, case .opened(let handle, _) = value { state.paths[handle] = path }
             if case .read = operation, let last = state.transfer { state.cachedEnds[state.paths[last.handle]] = last.end }
-            let after = try cost(waits: transfer == nil)
+            let after = try MountTold.cost(at: mount.path)
             state.cost = after
             let trips = after.roundTrips - before.roundTrips + (isRemote ? after.refusals - before.refusals : 0)
             let cost = OperationCost(wideAreaRoundTrips: UInt32(clamping: trips), wideAreaBytes: after.wideAreaBytes - before.wideAreaBytes)
@@ -114,15 +114,5 @@ private final class WorkloadMount: TimedSession {
             let failure = error as? FileFailure ?? FileFailure(code, operation: operation.name, object: operation.object, cause: "\(error)")
             return (.failure(failure), .now - began)
         }
-    }
-
-    /// The mount counts a request just after it has replied. With `waits`, it gets about a millisecond for that.
-    private func cost(waits: Bool) throws -> MountCost {
-        var cost = try MountTold.cost(at: mount.path)
-        for _ in 0..<5 where waits && cost.inFlight > 0 {
-            usleep(100)
-            cost = try MountTold.cost(at: mount.path)
-        }
-        return cost
     }
 }
