@@ -6,7 +6,7 @@ import Primitives
 @testable import AtollClient
 @testable import FUSEMount
 
-/// One seeded run of several hosts, with deaths of their nodes and mounts. The seed fixes the operations and their order.
+/// One seeded run of several hosts, with token rotations and deaths of their nodes and mounts. The seed fixes the operations and their order.
 ///
 /// On the volume, one host rewrites files that a reloading mount and a follower hold open, and that mount appends to a log. On the network
 /// file system, two hosts append under a lock until the quota is reached, a request arrives after its repetition, and replies
@@ -28,6 +28,7 @@ final class HostsRun {
     private let cluster: InProcessCluster
     private let journal: TestJournal
     private var chance: SeededGenerator
+    private var forgetsOldTokens = false
     private let writer: TestMount
     /// The reloading mount and the follower.
     private var readers: [Reader]
@@ -52,12 +53,13 @@ final class HostsRun {
         ]
     }
 
-    static func run(seed: UInt64, steps: Int, nodes: Int, mutant: NodeMutant? = nil) async throws -> (
+    static func run(seed: UInt64, steps: Int, nodes: Int, mutant: NodeMutant? = nil, forgetsOldTokens: Bool = false) async throws -> (
         violation: String?, counts: [String: Int]
     ) {
         let cluster = try InProcessCluster(seed: seed, mutant: mutant, nearNodes: nodes)
         defer { cluster.stop() }
         let run = try await HostsRun(cluster, seed: seed)
+        run.forgetsOldTokens = forgetsOldTokens
         var (violation, step) = (String?.none, 0)
         do {
             try await run.readers[0].mount.put([], as: "log")
@@ -78,7 +80,7 @@ final class HostsRun {
     private func bytes(upTo limit: Int) -> [UInt8] { ClusterDriver.bytes(1 + chance.below(limit), seed: chance.next()) }
 
     private func step() async throws {
-        switch chance.below(22) {
+        switch chance.below(24) {
         case 0..<4: try await publish()
         case 4..<6: try await reload()
         case 6..<8: try await follow()
@@ -87,8 +89,20 @@ final class HostsRun {
         case 15: cluster.killRegion()
         case 16: try await rewriteAfterLateRequest()
         case 17..<19: try await loseReply()
+        case 19..<21:
+            for mount in readers.map(\.mount) + sharers where chance.below(2) == 0 { await rotateToken(of: mount) }
+            count("rotations")
         default: try await appendUnderLock()
         }
+    }
+
+    /// The failover that it begins may meet a second rotation, and the death of the mount's nodes.
+    private func rotateToken(of mount: TestMount) async {
+        for _ in 0...chance.below(2) {
+            await cluster.rotateToken(of: mount.endpoint, forgetsOld: forgetsOldTokens)
+            try? await Task.sleep(for: .milliseconds(chance.below(2) * chance.below(40)))
+        }
+        if chance.below(4) == 0 { cluster.killRegion() }
     }
 
     // MARK: The volume
@@ -152,6 +166,7 @@ final class HostsRun {
         let (mount, record) = (readers[0].mount, bytes(upTo: 6_000))
         let file = try await mount.open("log", flags: O_WRONLY | O_APPEND)
         try await mount.append(record, to: file)
+        if chance.below(3) == 0 { await rotateToken(of: mount) }
         try await mount.sync(file)
         log += record
         guard chance.below(2) == 0 else { return try await mount.close(file) }
@@ -178,7 +193,10 @@ final class HostsRun {
     private func loseReply() async throws {
         guard shared.count + 100 <= Self.quota else { return }
         let (kind, killsNodes) = (LostReply.allCases[chance.below(LostReply.allCases.count)], chance.below(2) == 0)
-        if let text = try await kind.check(sharers[0], sharers[1], in: cluster, killsNodes: killsNodes) { throw Violation(text: text) }
+        let text = try await kind.check(sharers[0], sharers[1], in: cluster, killsNodes: killsNodes) {
+            if chance.below(2) == 0 { await rotateToken(of: sharers[0]) }
+        }
+        if let text { throw Violation(text: text) }
         count("lost replies")
     }
 
@@ -206,10 +224,11 @@ final class HostsRun {
         try await mount.lock(file)
         try require(
             try await mount.read(file) == shared && mount.size(file) == shared.count, "a lock does not show the last holder's writes")
-        if index == 0, chance.below(2) == 0 {
+        let rotates = chance.below(2) == 0
+        if rotates || index == 0 {
             // A busy machine may let the lease pass before the mount runs again.
             let lease = cluster.now + .seconds(20)
-            cluster.killRegion()
+            if rotates { await rotateToken(of: mount) } else { cluster.killRegion() }
             let (recovery, isOver) = (Task { try await mount.stat("shared") }, Flight())
             Task {
                 _ = await recovery.result
@@ -223,7 +242,7 @@ final class HostsRun {
                 try await rival.close(other)
                 return try await mount.close(file)
             }
-            count("restarts under a lock")
+            count(rotates ? "rotations under a lock" : "restarts under a lock")
         }
         let record = bytes(upTo: 15_000)
         do throws(FileFailure) {

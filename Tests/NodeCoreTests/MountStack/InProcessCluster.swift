@@ -43,6 +43,7 @@ final class InProcessCluster: @unchecked Sendable {
     private var choose: (FileOperation, inout SeededGenerator) -> Fault? = { _, _ in nil }
     private var isStopped = false
     private var deathCount = 0
+    private var tokens: [ObjectIdentifier: TestToken] = [:]
     /// Nodes stay down while this is false.
     private var restartsNodes = true
 
@@ -234,7 +235,8 @@ final class InProcessCluster: @unchecked Sendable {
         (options.keepsNumbers, options.keepsSnapshot) = (true, filesystem.kind == .volume)
         if filesystem.kind == .nfs { (options.attributeCache, options.asksOnce) = (.zero, true) }
         let indices = node < nearNodes ? (0..<nearNodes).map { (node + $0) % nearNodes } : [node]
-        let nodes = Nodes(region: "test", candidates: indices.map { Node(cluster: self, index: $0) })
+        let token = TestToken()
+        let nodes = Nodes(region: "test", candidates: indices.map { Node(cluster: self, index: $0, token: token) })
         let first = nodes.candidates[0]
         let rebuilt = try await journal?.rebuildSession(on: first, of: filesystem, options: options)
         let session = if let rebuilt { rebuilt } else { try await first.open(filesystem, options: options, within: .seconds(30)) }
@@ -245,8 +247,18 @@ final class InProcessCluster: @unchecked Sendable {
         let endpoint = SessionEndpoint(
             nodes, filesystem, options, link: link, status: status, timeoutPolicy: .block, spool: journal?.spool, journalFile: journal,
             delegate: Delegate(write: log))
+        lock.withLock { tokens[ObjectIdentifier(endpoint)] = token }
         await endpoint.maintainCheckpoint()
         return endpoint
+    }
+
+    /// Gives a mount a new token. Returns false if the mount keeps the old one for now. `forgetsOld` plants a fault: the mount does not
+    /// name the token that it had.
+    @discardableResult
+    func rotateToken(of endpoint: SessionEndpoint, forgetsOld: Bool = false) async -> Bool {
+        let token = lock.withLock { tokens[ObjectIdentifier(endpoint)]! }
+        let former = forgetsOld ? TestToken().digest : token.digest
+        return (try? await endpoint.replaceToken(former, isRefused: false) { token.replace() }) != nil
     }
 
     private struct Delegate: SessionDelegate {
@@ -267,12 +279,14 @@ final class InProcessCluster: @unchecked Sendable {
     private struct Node: SessionNode {
         let cluster: InProcessCluster
         let index: Int
+        let token: TestToken
 
         var address: String { "node\(index + 1)" }
 
         func identity() async throws(FileFailure) -> NodeID { NodeID(UInt64(index) + 1) }
 
         func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
+            let options = try token.authorized(options)
             let (reply, _) = try await cluster.call(index, nil) { id, _, now in
                 .openSession(id, filesystem, options, deadline: now + within)
             }
@@ -280,7 +294,9 @@ final class InProcessCluster: @unchecked Sendable {
             return id
         }
 
-        func close(_ session: SessionID) async { cluster.paused { $0.post(.closeSession(session), to: index, after: .zero) } }
+        func close(_ session: SessionID) async {
+            if token.owns(session) { cluster.paused { $0.post(.closeSession(session), to: index, after: .zero) } }
+        }
 
         func stream(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration, slack: Duration)
             async throws(FileFailure) -> FileReply?
@@ -291,6 +307,7 @@ final class InProcessCluster: @unchecked Sendable {
         func perform(_ operation: FileOperation, session: SessionID, payload: ByteBuffer?, within: Duration) async throws(FileFailure)
             -> FileReply
         {
+            guard token.owns(session) else { throw TestToken.denied(session) }
             let (reply, bytes) = try await cluster.call(index, operation, payload: payload.map { Array(buffer: $0) }) { id, payload, now in
                 .operation(id, session, operation, payload: payload, deadline: now + within)
             }

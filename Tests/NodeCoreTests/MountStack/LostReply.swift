@@ -12,13 +12,16 @@ enum LostReply: String, CaseIterable {
     var arrives: Bool { self != .removalLost && self != .linkLost }
 
     /// Returns the violation, if there is one. It uses and removes the names `job` and `taken`, and up to 5 bytes.
-    func check(_ mount: TestMount, _ rival: TestMount, in cluster: InProcessCluster, killsNodes: Bool) async throws -> String? {
+    func check(
+        _ mount: TestMount, _ rival: TestMount, in cluster: InProcessCluster, killsNodes: Bool, beforeFailover: () async -> Void = {}
+    ) async throws -> String? {
         if self != .createdFileTaken { try await rival.put(Array("old".utf8), as: "job") }
         cluster.injectOnce(.silence(arrives: arrives), where: matches)
         let change = Task { try await perform(on: mount) }
         while !cluster.hasSilencedCall { try await Task.sleep(for: .milliseconds(1)) }
         try await intervene(on: rival)
         let expected = try await contents(on: rival)
+        await beforeFailover()
         if killsNodes { cluster.killRegion() } else { cluster.breakConnections() }
         var code: FileFailure.Code?
         do { try await change.value } catch let failure as FileFailure { code = failure.code }

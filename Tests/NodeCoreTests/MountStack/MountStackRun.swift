@@ -49,6 +49,7 @@ final class MountStackRun: Sendable {
     private struct Shared {
         var violations: [String] = []
         var steps = 0
+        var rotations = 0
         var isOver = false
         /// The other host's file as of the last reload.
         var rivalSeen: [UInt8] = []
@@ -71,8 +72,12 @@ final class MountStackRun: Sendable {
         (self.cluster, self.mount, self.rival, self.seed) = (cluster, mount, rival, seed)
     }
 
-    /// Returns the violations, the number of steps, and how many nodes died.
-    static func run(seed: UInt64, steps: Int, mutant: NodeMutant? = nil) async throws -> (violations: [String], steps: Int, deaths: Int) {
+    struct Outcome {
+        let violations: [String]
+        let steps, deaths, rotations: Int
+    }
+
+    static func run(seed: UInt64, steps: Int, mutant: NodeMutant? = nil) async throws -> Outcome {
         let cluster = try InProcessCluster(seed: seed, keptVersions: 2, mutant: mutant)
         defer { cluster.stop() }
         let rival = TestMount(try await cluster.endpoint(on: 3))
@@ -82,7 +87,7 @@ final class MountStackRun: Sendable {
         await run.catching("the run") { try await run.perform(steps: steps) }
         await run.mount.endpoint.end()
         await rival.endpoint.end()
-        return run.shared.withLock { ($0.violations, $0.steps, cluster.deaths) }
+        return run.shared.withLock { Outcome(violations: $0.violations, steps: $0.steps, deaths: cluster.deaths, rotations: $0.rotations) }
     }
 
     private func perform(steps: Int) async throws {
@@ -109,6 +114,7 @@ final class MountStackRun: Sendable {
             group.addTask { await self.repeating("names", 20) { try await self.changeNames(&$0) } }
             group.addTask { await self.repeating("snapshot", 21) { _ in try await self.checkSnapshot(constant) } }
             group.addTask { await self.catching("commits") { try await self.commitAndReload() } }
+            group.addTask { await self.catching("tokens") { try await self.rotateTokens() } }
             for _ in histories { await group.next() }
             shared.withLock { $0.isOver = true }
         }
@@ -219,6 +225,17 @@ final class MountStackRun: Sendable {
         guard case .attributes(let now) = try await mount.endpoint.perform(.stat(path: FilePath("constant")!, followLinks: false)).value,
             (now.inode, now.modified, now.changed) == (constant.inode, constant.modified, constant.changed)
         else { return violate("a file has another inode number or other times") }
+    }
+
+    /// A rotation takes no turn, so it also meets reloads.
+    private func rotateTokens() async throws {
+        var chance = SeededGenerator(seed: seed &* 100 &+ 31)
+        while goesOn {
+            if await cluster.rotateToken(of: mount.endpoint) { shared.withLock { $0.rotations += 1 } }
+            // Counted in steps, so that failovers leave time for them on any machine.
+            let next = shared.withLock { $0.steps } + 1 + chance.below(200)
+            while goesOn, shared.withLock({ $0.steps }) < next { try await Task.sleep(for: .milliseconds(2)) }
+        }
     }
 
     private func commitAndReload() async throws {

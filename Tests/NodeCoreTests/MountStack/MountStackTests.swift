@@ -9,19 +9,20 @@ import Testing
 
 @testable import FUSEMount
 
-/// Threads on one mount of a volume, with lost replies, node deaths, failed commits, pruning and reloads. See `MountStackRun`.
+/// Threads on one mount of a volume, with lost replies, node deaths, failed commits, pruning, reloads and token rotations.
+/// See `MountStackRun`.
 @Suite struct MountStackTests {
     private static let seeds = UInt64(Tier.count("ATOLL_STACK_SEEDS", quick: 3, long: 6))
 
     @Test func everyReadAndEveryVersionIsExact() async throws {
-        var (steps, deaths) = (0, 0)
+        var (steps, deaths, rotations) = (0, 0, 0)
         for seed in 1...Self.seeds {
             let run = try await MountStackRun.run(seed: seed, steps: 150)
             #expect(run.violations == [])
-            (steps, deaths) = (steps + run.steps, deaths + run.deaths)
+            (steps, deaths, rotations) = (steps + run.steps, deaths + run.deaths, rotations + run.rotations)
         }
-        #expect(deaths >= Self.seeds, "the faults must include failovers")
-        print("\(Self.seeds) seeds, \(steps) steps, \(deaths) node deaths")
+        #expect(deaths >= Self.seeds && rotations >= Self.seeds, "the faults must include failovers and token rotations")
+        print("\(Self.seeds) seeds, \(steps) steps, \(deaths) node deaths, \(rotations) token rotations")
     }
 
     @Test(arguments: [NodeMutant.syncForgotten, .restoredOnNewest, .attemptForgotten])
@@ -40,6 +41,7 @@ import Testing
         #expect(
             counts.keys.sorted() == [
                 "late requests", "lost replies", "mount deaths", "moves", "reads", "refused writes", "reloads", "restarts under a lock",
+                "rotations", "rotations under a lock",
             ])
     }
 
@@ -48,6 +50,13 @@ import Testing
         _ mutant: NodeMutant
     ) async throws {
         for seed in 1...UInt64(20) where try await HostsRun.run(seed: seed, steps: 60, nodes: 1, mutant: mutant).violation != nil { return }
+        Issue.record("20 seeds did not catch it")
+    }
+
+    @Test func theCheckerOfHostsCatchesARotationThatForgetsTheOldToken() async throws {
+        for seed in 1...UInt64(20) where try await HostsRun.run(seed: seed, steps: 60, nodes: 1, forgetsOldTokens: true).violation != nil {
+            return
+        }
         Issue.record("20 seeds did not catch it")
     }
 
