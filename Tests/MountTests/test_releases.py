@@ -85,6 +85,8 @@ def test_a_tag_has_a_history_and_rolls_back_to_a_version_that_retention_kept(clu
     assert_refused(cluster.cli("volume", "tag", volume.name, "prod", "--rollback", "--if-at", first, check=False), f"v{second}")
     with pytest.raises(ConflictError):
         volume.handle.rollback_tag("prod", if_version=first)
+    for method, path in [("POST", "prod/rollback"), ("PUT", "prod")]:
+        volume.api(method, f"{volume.url}/tags/{path}?if_version={first}", json={}, expect=400)
     volume.api("POST", f"{volume.url}/tags/prod/rollback", json={}, headers=bearer(volume.token(write=False)), expect=403)
     assert cluster.json("volume", "tag", volume.name, "prod", "--rollback") == {
         "name": "prod",

@@ -66,7 +66,4 @@ extension FileFailure {
         guard object == "catalog" else { return self }
         return FileFailure(code, operation: operation, object: name, cause: cause, hint: hint)
     }
-
-    /// The node does not know the token, whatever was asked; one that is known and may not do something names that.
-    package var isAboutToken: Bool { code == .permissionDenied && object == "API" }
 }

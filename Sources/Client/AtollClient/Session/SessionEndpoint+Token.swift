@@ -45,10 +45,3 @@ extension SessionEndpoint {
         }
     }
 }
-
-extension FileFailure {
-    /// The token is valid, but another one has opened the session.
-    package var isOfOtherToken: Bool { code == .permissionDenied && object.hasPrefix("session ") }
-
-    var isOfInvalidToken: Bool { code == .permissionDenied && object == "API" }
-}

@@ -43,7 +43,7 @@ extension APIRoutes {
                 about: "Returns a tag to the version before its last move.", query: [client], takes: .json, takesSchema: "TagRollback",
                 givesSchema: "Tag"
             ) { request in
-                let expected = try await request.json(knownFields: ["if_version"]).optionalUnsigned("if_version").map(VersionID.init)
+                let expected = try expectedVersion(request, try await request.json(knownFields: ["if_version"]))
                 let versions = try await versions(request, write: true)
                 return .json(try await versions.rollBack(try request.text("tag"), expected: expected, by: request.tagAuthor()))
             },
@@ -80,10 +80,16 @@ extension APIRoutes {
         }
     }
 
+    /// Unknown query parameters are ignored, which would make this move unconditional.
+    private func expectedVersion(_ request: APIRequest, _ body: JSON) throws -> VersionID? {
+        guard try request.argument("if_version") == nil else { throw JSON.invalid("if_version", "belongs in the body, not in the query") }
+        return try body.optionalUnsigned("if_version").map(VersionID.init)
+    }
+
     private func setTag(_ request: APIRequest) async throws -> Response {
         let (versions, name) = (try await versions(request, write: true), try request.text("tag"))
         let json = try await request.json(knownFields: ["version", "if_version"])
-        let expected = try json.optionalUnsigned("if_version").map(VersionID.init)
+        let expected = try expectedVersion(request, json)
         let named = try await resolve(try json.versionReference("version"), in: versions.volume, request)
         let version = if let named { named } else { try await versions.newest() }
         let previous = try await versions.change(TagChange(name, to: version, expected: expected), by: request.tagAuthor())

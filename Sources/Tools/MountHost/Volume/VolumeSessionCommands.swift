@@ -73,7 +73,9 @@ package enum VolumeSessionCommands {
     }
 
     private static func notMounted(_ path: String) -> CommandFailure {
-        CommandFailure("volume tag", path, "no volume is mounted there", hint: "see `findmnt -t fuse.atoll`")
+        CommandFailure(
+            "volume tag", path, "no volume is mounted there, or its mount is too old for this command",
+            hint: "see `findmnt -t fuse.atoll`")
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {

@@ -75,6 +75,7 @@ struct MountVerb: AsyncParsableCommand {
         if let attributeCache, !(0...3_600).contains(attributeCache) { throw ValidationError("--attribute-cache takes 0 to 3600 seconds") }
         guard foreground || !endWithInput else { throw ValidationError("--end-with-input requires --foreground") }
         if let clientName, !(1...400).contains(clientName.utf8.count) { throw ValidationError("--client-name takes 1 to 400 bytes") }
+        guard group != .max else { throw ValidationError("--group takes 0 to 4294967294") }
         let (kind, _) = try parts()
         guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
             throw ValidationError("--at, --commit-every and --local-locks are for volumes")
