@@ -19,6 +19,7 @@ T = TypeVar("T")
 
 # Threads for work that waits only for the cluster. asyncio's default executor is too small for network waits.
 LIMIT = 64
+_UNDO_TIMEOUT_S = 60
 
 _limited = _fork.PerProcess(lambda: ThreadPoolExecutor(LIMIT, thread_name_prefix="atoll"))
 _unlimited = _fork.PerProcess(lambda: ThreadPoolExecutor(sys.maxsize, thread_name_prefix="atoll-wait"))
@@ -75,6 +76,42 @@ async def in_thread(work: Callable[[], T], *, undo: Callable[[], object] | None 
         token.set()
         if undo is not None:
             future.add_done_callback(lambda done: done.cancelled() or done.exception() or undo())
+        raise
+
+
+def away_from_signals(work: Callable[[], T], undo: Callable[[], object]) -> T:
+    """Run `work` on another thread, where no signal handler can raise in the middle of it.
+
+    If the wait is interrupted, `work` is cancelled. If it succeeds all the same, `undo` runs before the exception is passed on.
+    """
+    token, is_decided, is_over = threading.Event(), threading.Event(), threading.Event()
+    future: Future[T] = Future()
+
+    def run() -> None:
+        try:
+            future.set_result(_run((token,), work))
+            # The caller sets this as soon as it has the result, or is interrupted.
+            is_decided.wait(_UNDO_TIMEOUT_S)
+            if token.is_set():
+                undo()
+        except BaseException as error:
+            future.set_exception(error)
+        finally:
+            is_over.set()
+
+    try:
+        try:
+            threading.Thread(target=run, name="atoll-undoable", daemon=False).start()
+        except RuntimeError:
+            # Python 3.12 starts no threads in an exit handler.
+            return work()
+        result = future.result()
+        is_decided.set()
+        return result
+    except BaseException:
+        token.set()
+        is_decided.set()
+        is_over.wait(_UNDO_TIMEOUT_S)
         raise
 
 

@@ -1,6 +1,7 @@
 """A dictionary that processes share through a network file system."""
 
 import base64
+import functools
 from collections.abc import Generator, Iterator, Mapping
 from typing import Any, ClassVar
 
@@ -9,6 +10,7 @@ from ._collections.handle import Collection, Manager
 from ._collections.keys import digest
 from ._collections.shard import Row, Shard
 from ._collections.store import Store, ValueRemovedError, parallel, shard_of
+from ._collections.undo import on_cancel, undoable
 from .client import Client
 
 _KEY_BYTES_MAX = 64 << 10
@@ -77,11 +79,21 @@ class Dict(Collection):
         self.hydrate()
         parallel(write, list(shards))
 
-    @blocking
+    @undoable
     def pop(self, key: Any, default: Any = _MISSING) -> Any:
         """Remove a key and return its value to exactly one caller. A value that cannot be unpickled here is not removed."""
         name, store = digest(key), self._store()
-        return _required(key, store.change(shard_of(name), lambda shard: self._value(store, shard.rows.pop(name, None), default)))
+
+        def take(shard: Shard) -> tuple[Row, bytes, object] | None:
+            if not (rows := shard.rows.pop(name, None)):
+                return None
+            content = store.load(rows[0].value)
+            return rows[0], content, self._loads(content)
+
+        if (taken := store.change(shard_of(name), take)) is None:
+            return _required(key, default)
+        on_cancel(functools.partial(self._restore, name, taken[0].key, taken[1]))
+        return taken[2]
 
     @blocking
     def clear(self) -> None:
@@ -121,6 +133,12 @@ class Dict(Collection):
 
     def _value(self, store: Store, rows: list[Row] | None, default: object) -> object:
         return self._loads(store.load(rows[0].value)) if rows else default
+
+    def _restore(self, name: str, key: str, content: bytes) -> None:
+        """A value that was stored meanwhile is newer, and stays."""
+        with self._store() as store:
+            row = Row(store.save(content), key)
+            store.change(shard_of(name), lambda shard: _insert(shard, name, row, True))
 
     def _rows(self) -> Iterator[tuple[Any, list[Row]]]:
         store = self._store()

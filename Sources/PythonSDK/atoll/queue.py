@@ -13,7 +13,7 @@ from ._collections.handle import Collection, Manager
 from ._collections.keys import digest
 from ._collections.shard import Row, Shard
 from ._collections.store import parallel, shard_of
-from ._collections.undo import on_cancel, undoable
+from ._collections.undo import on_cancel, undoable_on_user
 from .client import Client
 from .exception import InvalidError
 
@@ -88,12 +88,12 @@ class Queue(Collection):
             if not any(store.change(shard_of(name), append) for _ in _polls(deadline)):
                 raise Full(f"cannot add to {self!r}: a partition holds at most {_ITEMS_MAX:,} items")
 
-    @undoable
+    @undoable_on_user
     def get(self, block: bool = True, timeout: float | None = None, *, partition: str | None = None) -> Any:
         """As `get_many`, for one item. Without `block`, an empty partition returns None."""
         return next(iter(self.get_many(1, block, timeout, partition=partition)), None)
 
-    @undoable
+    @undoable_on_user
     def get_many(self, n_values: int, block: bool = True, timeout: float | None = None, *, partition: str | None = None) -> list[Any]:
         """Remove and return up to `n_values` of the oldest items. If one cannot be unpickled here, none is removed.
 
@@ -161,7 +161,8 @@ class Queue(Collection):
             shard.rows[name] = sorted(restored + shard.rows.get(name, []), key=lambda row: row.position)
 
         with self._store() as store:
-            restored = [row._replace(value=value) for row, value in zip(rows, parallel(store.save, contents), strict=True)]
+            # One at a time, because no thread can start if the interpreter is exiting.
+            restored = [row._replace(value=store.save(content)) for row, content in zip(rows, contents, strict=True)]
             store.change(shard_of(name), merge)
 
 

@@ -1,8 +1,10 @@
 """Dict and Queue with several processes, lost replies and failovers."""
 
+import asyncio
 import contextlib
 import itertools
 import os
+import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -70,6 +72,54 @@ def test_a_lost_refusal_is_not_a_success(losing, monkeypatch):
         queue.put_many([1, 2, 3])
         monkeypatch.setattr(Store, "_swap", overtaken)
         assert (losing(queue).get(), others, queue.len()) == (2, [1], 1)
+
+
+@pytest.fixture
+def interrupted(monkeypatch):
+    """Calls a method, and interrupts its caller just after its change has been made. `then` runs before that change returns."""
+    swap = Store._swap
+
+    def interrupted(way, method, *arguments, then=lambda: None):
+        def swap_and_interrupt(*swapped):
+            monkeypatch.setattr(Store, "_swap", swap)
+            result = swap(*swapped)
+            then()
+            interrupt()
+            return result
+
+        async def cancelled():
+            nonlocal interrupt
+            loop, task = asyncio.get_running_loop(), asyncio.current_task()
+
+            def interrupt():
+                loop.call_soon_threadsafe(task.cancel)
+
+            await method.aio(*arguments)
+
+        def interrupt():
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+
+        monkeypatch.setattr(Store, "_swap", swap_and_interrupt)
+        with pytest.raises(KeyboardInterrupt if way == "signal" else asyncio.CancelledError):
+            method(*arguments) if way == "signal" else asyncio.run(cancelled())
+
+    former = signal.signal(signal.SIGUSR1, signal.default_int_handler)
+    yield interrupted
+    signal.signal(signal.SIGUSR1, former)
+
+
+@pytest.mark.parametrize("way", ["signal", "task"])
+def test_an_interrupted_get_or_pop_loses_nothing(cluster, racing, interrupted, way):
+    with Queue.ephemeral() as queue, Dict.ephemeral() as shared:
+        queue.put_many([LARGE, 2, 3])
+        for method, *arguments in [(queue.get,), (queue.get_many, 2)]:
+            interrupted(way, method, *arguments)
+            wait_for(lambda: list(queue.iterate()) == [LARGE, 2, 3])
+        shared["a"] = LARGE
+        interrupted(way, shared.pop, "a")
+        wait_for(lambda: shared.get("a") == LARGE)
+        interrupted(way, shared.pop, "a", then=lambda: shared.put("a", "newer"))
+        assert shared["a"] == "newer"
 
 
 def test_a_forgotten_outcome_is_reported(losing, monkeypatch):
