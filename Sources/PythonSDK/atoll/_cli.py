@@ -22,8 +22,8 @@ from . import __version__, _output, _unsupported
 from ._declarations.classes import Method
 from ._runtime import importing
 from ._serving.scheduler import Scheduler
-from .app import App
-from .exception import Error, ImageBuildError
+from .app import App, Server
+from .exception import Error, ImageBuildError, UnsupportedError
 from .functions import Function
 
 _TYPES: dict[str, type] = {"str": str, "int": int, "float": float, "bool": bool, "Path": Path}
@@ -101,10 +101,17 @@ def _served_app(parser: argparse.ArgumentParser, module: ModuleType, file: str, 
         parser.error(f"{file} has several apps; choose one: {', '.join(f'{file}::{apps[app]}' for app in outermost)}")
     served = [each for each in outermost[0]._functions if each._marks.web or each._options.schedule]
     if not served:
+        _refuse_servers(outermost[0]._functions)
         parser.error(f"{file} has no web endpoint and no schedule; use `python -m atoll run {file}`")
     for function in served:
         function._check_supported()
     return outermost[0]
+
+
+def _refuse_servers(functions: Iterable[Function[..., Any]]) -> None:
+    for function in functions:
+        if isinstance(function, Server):
+            raise UnsupportedError(function._options.refusal)
 
 
 def _serve(app: App, first_port: int, timeout: float) -> None:
@@ -132,6 +139,10 @@ def _list_endpoints(app: App, report: Callable[[str], None]) -> None:
     for function in app._functions:
         if function._marks.web is not None:
             report(f"serving {function._marks.web.label or function.name} at {function._runner().web_url(function)}")
+        if function._request_refusal:
+            report(f"{function.name} refuses all requests: {function._request_refusal}")
+        if isinstance(function, Server):
+            report(str(function._options.refusal))
 
 
 def _run(app: App, entry: Callable[..., Any], program: str, options: list[str]) -> None:
@@ -145,7 +156,10 @@ def _run(app: App, entry: Callable[..., Any], program: str, options: list[str]) 
         entry = getattr(instance, entry._method)
     with app.run():
         _list_endpoints(app, _output.status)
-        if isinstance(entry, Function):
+        if isinstance(entry, Function) and entry._marks.is_generator:
+            for item in entry.remote_gen(**values):
+                print(item)
+        elif isinstance(entry, Function):
             if (result := entry.remote(**values)) is not None:
                 print(result)
         elif inspect.iscoroutine(result := entry(**values)):
@@ -158,9 +172,11 @@ def _choose(parser: argparse.ArgumentParser, module: ModuleType, file: str, name
     apps.sort(key=lambda app: len(app._included))
     entrypoints = {key: (app, raw) for app in apps for key, raw in app._entrypoints.items()}
     functions: dict[str, tuple[App, Callable[..., Any]]] = {
-        each.name: (app, each) for app in apps for each in app._functions if not each._marks.web
+        each.name: (app, each) for app in apps for each in app._functions if not each._marks.web and not isinstance(each, Server)
     }
     choices = {**functions, **entrypoints}
+    if not choices:
+        _refuse_servers(each for app in apps for each in app._functions)
     if not choices and any(app._functions for app in apps):
         parser.error(f"{file} has only web endpoints; use `python -m atoll serve {file}`")
     if not choices:

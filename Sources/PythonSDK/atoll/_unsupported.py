@@ -26,7 +26,6 @@ _ALTERNATIVES = {
     "proxy block_network outboundpolicy outboundroute": "workers use this machine's network, so configure its firewall or proxy",
     "restrict_modal_access allow_pickle": "workers are not isolated, so run untrusted code in a container with a scoped token",
     "requires_proxy_auth": "check a token in the endpoint, or put an authenticating proxy in front of it",
-    "generator remote_gen": "return a list, pass the items through a Queue, or call .local()",
     "cluster clustered": "workers run on one machine, so use map() or spawn()",
     "interact interactive": "debug the function with .local()",
     "autoscaler update_autoscaler keep_warm": "use with_options(max_containers=..., scaledown_window=...)",
@@ -101,9 +100,12 @@ class _Placeholder(type):
     def __call__(cls, *args: object, **kwargs: object) -> NoReturn:
         refuse(cls.__name__, cls._topic)
 
-    def __getattr__(cls, name: str) -> type:
+    def __getattr__(cls, name: str) -> object:
         if name.startswith("_"):
             raise AttributeError(name)
+        # These lookups are lazy in Modal, so programs make them while they are imported.
+        if name == "from_name" and cls._topic.lower() in ("proxy", "server"):
+            return lambda *args, **kwargs: cls
         refuse(cls.__name__, name if name in _ADVICE and cls._topic not in _ADVICE else cls._topic)
 
 

@@ -15,6 +15,7 @@ from ._binding import Binding, active_runs
 from ._declarations import marks
 from ._declarations.classes import Cls
 from ._image.image import Image
+from ._image.recipe import build_functions
 from ._process import is_local
 from ._runtime import parent_link
 from ._runtime.options import Mounts, Options
@@ -61,6 +62,10 @@ class _Decorator:
         function: Function[P, Any] = Function(raw, name, self._app._new_tag(raw, name), _with_marks(self._options, raw), self._app)
         self._app._register(function)
         return function
+
+
+class Server(Function[..., Any]):
+    """What the app keeps of an `@app.server()` class."""
 
 
 class App:
@@ -152,6 +157,29 @@ class App:
 
         return register
 
+    def server(
+        self,
+        _without_parentheses: None = None,
+        *,
+        image: Image | None = None,
+        volumes: Mounts[Volume | CloudBucketMount] | None = None,
+        **ignored: object,
+    ) -> Callable[[type], Any]:
+        """The server never starts, and using it raises `UnsupportedError`. The app creates its volumes and runs its build functions."""
+        if _without_parentheses is not None:
+            raise InvalidError("@app.server needs parentheses: write @app.server()")
+        declared = self._defaults.updated(image=image, volumes=volumes)
+
+        def register(raw: type) -> Any:
+            what = f"the @app.server() class {raw.__name__}"
+            options = replace(
+                declared, image=build_functions(declared.image), secrets=(), buckets={}, refusal=_unsupported.message(what, "server")
+            )
+            self._register(Server(raw, raw.__name__, self._new_tag(raw, raw.__name__), options, self))
+            return _unsupported.placeholder(what, "server")
+
+        return register
+
     def include(self, /, other_app: "App", inherit_tags: bool = True) -> "App":
         """Run the functions that another app has now as part of this one."""
         added = [function for function in other_app._functions if function not in self._functions]
@@ -191,7 +219,7 @@ class App:
         lookup = _unsupported.placeholder("App.lookup()", "lookup")
         __getattr__ = _unsupported.members(
             "deploy get_dashboard_url get_tags info logs registered_classes registered_entrypoints registered_functions "
-            "registered_web_endpoints sandboxes server set_tags spawn_sandbox stats stop"
+            "registered_web_endpoints sandboxes set_tags spawn_sandbox stats stop"
         )
 
     def _new_tag(self, raw: object, name: str) -> str:
@@ -255,7 +283,8 @@ class Stub(App):
 
 
 def _with_marks(options: Options, raw: object) -> Options:
-    return replace(options, max_inputs=marks.of(raw).max_inputs or options.max_inputs)
+    marked = marks.of(raw)
+    return replace(options, max_inputs=marked.max_inputs or options.max_inputs, refusal=marked.refusal or options.refusal)
 
 
 def _script_name() -> str:

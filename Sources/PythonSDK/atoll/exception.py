@@ -113,5 +113,9 @@ class ResourceHintWarning(UserWarning):
     """Warning category for ignored resource hints such as `gpu`."""
 
 
+class SecretWarning(UserWarning):
+    """Warning category for a variable that a named secret overrides without listing it in `required_keys`."""
+
+
 class ImageWarning(UserWarning):
     """Warning category for image steps that are skipped because they need a container."""

@@ -14,14 +14,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar
 
 from . import _fork, _threads, _unsupported
-from ._aio import Blocking, Stream, blocking, blocking_on_user, immediate
+from ._aio import Blocking, Immediate, Stream, blocking, blocking_on_user, immediate
 from ._binding import active_runs
 from ._declarations import marks
-from ._runtime import importing, mapping, parent_link
+from ._runtime import generators, importing, mapping, parent_link
 from ._runtime.definition import Definition
 from ._runtime.options import Mounts, Options, checked_inputs
 from ._runtime.pickling import dumps
-from ._runtime.protocol import Outcome
+from ._runtime.protocol import Call, Outcome
 from ._runtime.run import AppRun
 from .cloud_bucket_mount import CloudBucketMount
 from .exception import ExecutionError, InvalidError, UnsupportedError
@@ -160,9 +160,9 @@ class Function(Definition, Generic[P, R]):
 
     def __init__(self, raw: Callable[P, Any], name: str, tag: str, options: Options, app: _App | None) -> None:
         self._marks = marks.of(raw)
-        if inspect.isgeneratorfunction(raw) or inspect.isasyncgenfunction(raw):
+        if options.is_generator or inspect.isgeneratorfunction(raw) or inspect.isasyncgenfunction(raw):
             self._marks = replace(self._marks, is_generator=True)
-        self._is_async = inspect.iscoroutinefunction(raw)
+        self._is_async = inspect.iscoroutinefunction(raw) or inspect.isasyncgenfunction(raw)
         self.name = name
         self.__doc__ = raw.__doc__
         self._raw = raw
@@ -208,6 +208,16 @@ class Function(Definition, Generic[P, R]):
             return FunctionCall(self._submit(args, kwargs, id), id)
 
         return Blocking(start)
+
+    @property
+    def remote_gen(self) -> Immediate[P, Stream[Any]]:
+        """Iterate over a generator function's items. The call starts when they are first iterated, and is never retried."""
+
+        def start(*args: P.args, **kwargs: P.kwargs) -> Stream[Any]:
+            call, runner = self._checked_call(args, kwargs, is_generator=True), self._runner()
+            return Stream(generators.receive(lambda sink: runner.submit(self, call, None, sink)), waits_for_user=True)
+
+        return Immediate(start)
 
     def local(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         """Call the function in this process. Nothing is mounted for it."""
@@ -286,7 +296,7 @@ class Function(Definition, Generic[P, R]):
     ) -> "Function[P, R]":
         """The same function with other settings, and so with other workers.
 
-        `volumes`, `network_file_systems` and `secrets` each replace the earlier value. `env` is added to it.
+        Volumes, bucket mounts and network file systems each replace the earlier ones of their kind. `secrets` or `env` replaces both.
         """
         other.update(network_file_systems=network_file_systems, volumes=volumes, region=region, timeout=timeout, retries=retries)
         other.update(max_containers=max_containers, scaledown_window=scaledown_window, env=env, secrets=secrets)
@@ -299,7 +309,7 @@ class Function(Definition, Generic[P, R]):
     if not TYPE_CHECKING:
         lookup = from_id = _unsupported.placeholder("looking up a Function", "lookup")
         __getattr__ = _unsupported.members(
-            "autoscaler get_current_stats hydrate info keep_warm logs metrics object_id remote_gen stats update_autoscaler with_batching"
+            "autoscaler get_current_stats hydrate info keep_warm logs metrics object_id stats update_autoscaler with_batching"
         )
 
     def __call__(self, /, *args: object, **kwargs: object) -> None:
@@ -317,16 +327,26 @@ class Function(Definition, Generic[P, R]):
             return _import, (module.__name__, file, name), {"_options": self._options}
         return object.__new__, (Function,), {**self.__dict__, "_app": None}
 
+    def _sources(self) -> list[object]:
+        return [self._raw]
+
     def _variant(self, options: Options) -> "Function[P, R]":
         variant = object.__new__(type(self))
         vars(variant).update(vars(self), _options=options)
         return variant
 
     def _submit(self, args: Sequence[Any], kwargs: Mapping[str, Any], id: str | None = None) -> concurrent.futures.Future[Outcome]:
+        call = self._checked_call(args, kwargs, is_generator=False)
+        return self._runner().submit(self, call, id)
+
+    def _checked_call(self, args: Sequence[Any], kwargs: Mapping[str, Any], *, is_generator: bool) -> Call:
         if self._marks.web is not None:
             raise InvalidError(f"{self.name} is a web endpoint; send a request to its get_web_url(), or call .local()")
-        call = self._call(dumps((args, dict(kwargs)), f"the arguments of {self.name}"))
-        return self._runner().submit(self, call, id)
+        if self._marks.is_generator and not is_generator:
+            raise InvalidError(f"{self.name} is a generator; iterate over {self.name}.remote_gen()")
+        if is_generator and not self._marks.is_generator:
+            raise InvalidError(f"{self.name} is not a generator; call {self.name}.remote()")
+        return self._call(dumps((args, dict(kwargs)), f"the arguments of {self.name}"))
 
     def _runner(self) -> parent_link.ParentLink | AppRun:
         runner = parent_link.current or (self._app and self._app._run)

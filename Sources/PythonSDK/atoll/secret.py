@@ -1,7 +1,8 @@
 """Credentials for functions and bucket mounts."""
 
 import os
-from collections.abc import Collection, Iterable, Mapping, Sequence
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -9,6 +10,9 @@ from typing import TYPE_CHECKING
 from . import _unsupported
 from ._process import is_local
 from .exception import InvalidError, NotFoundError
+
+# Variables that describe a login session or an interpreter, and belong to no secret.
+_SESSION = re.compile(r"PATH|HOME|USER|LOGNAME|SHELL|PWD|TERM|TMPDIR|TZ|LANG|LANGUAGE|VIRTUAL_ENV|(LC_|LD_|XDG_|PYTHON)\w*")
 
 
 @dataclass(frozen=True, repr=False)
@@ -68,9 +72,24 @@ class Secret:
         return dict(self._items) if self._name is None else os.environ
 
 
-def _variables(secrets: Iterable[Secret]) -> dict[str, str]:
-    """What the secrets add to the caller's environment. A later one overrides an earlier one."""
-    return {key: value for each in secrets for key, value in each._values().items() if each._name is None or key in each._required_keys}
+def _variables(secrets: Iterable[Secret], image: Mapping[str, str] = {}, warn: Callable[[str], None] = lambda text: None) -> dict[str, str]:
+    """What the secrets add to the caller's environment. Each overrides the image's variables and the earlier secrets."""
+    variables: dict[str, str] = {}
+    for each in secrets:
+        values = each._values()
+        if each._name is not None and each._required_keys:
+            values = {key: values[key] for key in each._required_keys}
+        elif each._name is not None:
+            # Its keys are unknown. A worker inherits the caller's variables anyway, so only those that are set otherwise matter.
+            earlier = {**image, **variables}
+            values = {key: values[key] for key in earlier if values.get(key, earlier[key]) != earlier[key] and not _SESSION.fullmatch(key)}
+            if values:
+                warn(
+                    f"secret {each._name!r} takes {', '.join(sorted(values))} from your environment, overriding the image or an earlier "
+                    "secret; list the secret's variables in required_keys="
+                )
+        variables.update(values)
+    return variables
 
 
 def _checked_items(values: Mapping[str, str | None], what: str) -> tuple[tuple[str, str], ...]:
@@ -91,5 +110,6 @@ def _read_dotenv(start: Path, name: str) -> dict[str, str]:
     dotenv = _unsupported.optional("dotenv", "read a dotenv file", "python-dotenv")
     for directory in (start, *start.parents):
         if os.path.isfile(directory / name):
-            return dict(_checked_items(dotenv.dotenv_values(directory / name), str(directory / name)))
+            values = {key: value or "" for key, value in dotenv.dotenv_values(directory / name).items()}
+            return dict(_checked_items(values, str(directory / name)))
     raise NotFoundError(f"cannot read a secret: there is no {name} in or above {start}; create it, or pass its directory to from_dotenv()")

@@ -10,7 +10,7 @@ import pytest
 from launching import content, started, write
 
 import atoll
-from atoll.exception import ExecutionError, FunctionTimeoutError, NotFoundError, OutputExpiredError
+from atoll.exception import ExecutionError, FunctionTimeoutError, NotFoundError, OutputExpiredError, SecretWarning
 from clusters import wait_for
 
 pytestmark = [pytest.mark.one_node, pytest.mark.usefixtures("cluster")]
@@ -222,6 +222,21 @@ def test_secrets_reach_only_their_function(cluster, tmp_path, monkeypatch):
         app.function(secrets=[secret])(print)
         with pytest.raises(NotFoundError, match="NOT_SET"), app.run():
             pass
+
+
+def test_a_named_secret_overrides_the_image_and_earlier_secrets(monkeypatch):
+    for key in "ABC":
+        monkeypatch.setenv(key, "named")
+    app = atoll.App(image=atoll.Image.debian_slim().env({"A": "image", "HOME": "/image"}), secrets=[atoll.Secret.from_dict({"B": "app"})])
+
+    def show(secret):
+        return app.function(secrets=[secret], env={"C": "env"})(lambda: [os.environ[key] for key in ("A", "B", "C", "HOME")])
+
+    unlisted, listed = show(atoll.Secret.from_name("prod")), show(atoll.Secret.from_name("prod", required_keys=["B"]))
+    with app.run():
+        with pytest.warns(SecretWarning, match="'prod' takes A, B from your environment"):
+            assert unlisted.remote() == ["named", "named", "env", "/image"]
+        assert listed.remote() == ["image", "named", "env", "/image"]
 
 
 def test_spawned_calls(tmp_path, capsys, monkeypatch):

@@ -64,7 +64,7 @@ def test_a_kept_result_does_not_keep_its_call_and_so_its_arguments():
 
 
 def test_ignore_patterns(tmp_path):
-    (tmp_path / "ignore").write_text("# comment\n*.txt\n!keep.txt\n**/cache/\n/build/**\n")
+    (tmp_path / "ignore").write_text("# comment [\n*.txt\n!keep.txt\n**/cache/\n/build/**\n")
     matcher = atoll.FilePatternMatcher.from_file(tmp_path / "ignore")
     assert all(matcher(Path(path)) for path in ("a.txt", "cache/a", "a/b/cache/c/d", "build/a"))
     assert all((~matcher)(Path(path)) for path in ("keep.txt", "sub/a.txt", "cached", "build", "a/build/b"))
@@ -74,14 +74,20 @@ def test_ignore_patterns(tmp_path):
     ("declaration", "use", "alternative"),
     [
         ("from atoll import Sandbox; x: Sandbox | None", "Sandbox.create()", "subprocess"),
-        ("import atoll.experimental", "atoll.experimental.clustered(size=2)", "map"),
+        ("import atoll.experimental; f = app.function()(atoll.experimental.clustered(size=2)(lambda: 0))", "f.remote()", "map"),
+        (
+            "c = app.cls()(atoll.experimental.http_server(80)(type('C', (), {'f': atoll.method()(lambda: 0)})))",
+            "c.f.remote()",
+            "web_server",
+        ),
+        ("s = app.server(port=1, unauthenticated=True)(atoll.sessioned()(type('S', (), {})))", "s.get_url()", "web_server"),
+        ("f = app.function(proxy=atoll.Proxy.from_name('p'))(print)", "f.remote()", "firewall"),
         ("from atoll.config import config", "config.get('a')", "ATOLL_ variables"),
         ("from atoll.image import Image", "Image.debian_slim().copy_local_dir('a')", "add_local_dir"),
         ("from atoll.exception import SandboxTimeoutError", "app.deploy()", "atoll serve"),
         ("f = atoll.Function.from_name('a', 'f')", "f.remote()", "app.include"),
         ("c = atoll.Cls.from_name('a', 'C')", "c()", "app.include"),
         ("f = app.function(block_network=True)(print)", "f.remote()", "firewall"),
-        ("f = app.function()(lambda: (yield))", "f.remote_gen()", "return a list"),
         ("f = app.function(volumes={'/b': atoll.CloudBucketMount('b')})(print)", "f.with_concurrency(max_inputs=2).remote()", "read_only"),
         ("app.run(detach=False)", "app.run(detach=True)", "atoll serve"),
         ("", "atoll.Secret.objects.create('a', {})", "from_dict"),

@@ -1,16 +1,23 @@
 """Images: packages, files, build functions and the cache. The packages are local wheels."""
 
+import contextlib
 import dataclasses
 import enum
+import functools
+import linecache
 import os
+import runpy
 import signal
+import string
 import subprocess
 import sys
 import tempfile
+import threading
 from datetime import date
 from pathlib import Path
 from types import SimpleNamespace
 
+import pandas
 import pytest
 from launching import content, started, wheel, write
 
@@ -170,6 +177,20 @@ SETTINGS = {
     "date": lambda n: date(2020, 1, n),
     "helper": lambda n: lambda: n,
     "handle": lambda n: atoll.Dict.from_name(f"index-{n}"),
+    "private constant": lambda n: type("Config", (), {"_revision": n}),
+    "lru_cache": lambda n: functools.lru_cache(lambda: n),
+    "partial": lambda n: functools.partial(lambda prefix: n, ""),
+    "bound method": lambda n: type("Loader", (), {"name": lambda self: n})().name,
+    "cached_property": lambda n: type("Loader", (), {"name": functools.cached_property(lambda self: n)}),
+    "context manager": lambda n: contextlib.contextmanager(lambda: (yield n)),
+    "singledispatch": lambda n: (generic := functools.singledispatch(lambda value: 0), generic.register(int, lambda value: n))[0],
+    "own decorator": lambda n: functools.wraps(lambda: 0)(lambda: n),
+    "function": lambda n: atoll.App().function()(lambda: n),
+    "cls": lambda n: atoll.App().cls()(type("Loader", (), {"name": atoll.method()(lambda self: n)})),
+    "parameter": lambda n: atoll.App().cls()(type("Loader", (), {"n": atoll.parameter(), "f": atoll.method()(lambda self: 0)}))(n=n).f,
+    "shortened repr": lambda n: pandas.Series([0] * 999 + [n] + [0] * 999),
+    "default repr": lambda n: string.Template(f"v{n}"),
+    "unpicklable holder": lambda n: threading.Thread(target=lambda: n, name="loader"),
 }
 
 
@@ -179,6 +200,20 @@ def test_a_build_function_runs_again_when_its_settings_change(builds, kind):
         return BASE.run_function(lambda: print(setting))
 
     assert [builds(image(SETTINGS[kind](n))) for n in (1, 1, 2)] == [True, False, True]
+
+
+def test_a_build_function_runs_again_after_what_repeats_it_in_modal(builds, tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(tmp_path)
+
+    def image(comment, command, model):
+        (tmp_path / "job.py").write_text(f"def download():\n    import settings  # {comment}\n")
+        (tmp_path / "settings.py").write_text(f"MODEL = {model}")
+        linecache.clearcache()
+        download = runpy.run_path(str(tmp_path / "job.py"))["download"]
+        return BASE.run_commands(f"echo {command}").add_local_python_source("settings", copy=True).run_function(download)
+
+    with pytest.warns(ImageWarning):
+        assert [builds(image(*each)) for each in ("000", "000", "100", "110", "111")] == [True, False, True, True, True]
 
 
 def test_a_build_function_is_cached_although_the_pickle_of_its_arguments_varies(builds):

@@ -1,6 +1,7 @@
 """Web endpoints, and `python -m atoll serve`."""
 
 import asyncio
+import atexit
 import contextlib
 import os
 import re
@@ -198,7 +199,8 @@ def test_serve_runs_endpoints_and_schedules(cluster, http, tmp_path, name, endin
         ("serve", "", 2, "no web endpoint and no schedule"),
         ("serve", "other = modal.App()", 2, "has several apps"),
         ("serve", "app.function(schedule=modal.Cron('61 * * * *'))(lambda: 0)", 1, "bad minute"),
-        ("serve", "app.function()(modal.asgi_app(requires_proxy_auth=True)(lambda: 0))", 1, "check a token in the endpoint"),
+        ("serve --timeout 0", "app.function()(modal.asgi_app(requires_proxy_auth=True)(lambda: 0))", 0, "check a token in the endpoint"),
+        ("serve", "app.server()(type('Server', (), {}))", 1, "use @atoll.web_server"),
         ("serve --port 70000", "app.function()(modal.asgi_app()(lambda: 0))", 1, "choose another with --port"),
         ("serve --timeout 0", "app.function()(modal.asgi_app()(lambda: 0))", 0, "has ended"),
         ("run", "app.function()(modal.asgi_app()(lambda: 0))", 2, "python -m atoll serve"),
@@ -210,6 +212,67 @@ def test_serve_runs_endpoints_and_schedules(cluster, http, tmp_path, name, endin
 def test_command_line(cluster, tmp_path, command, source, status, message):
     result = cluster.python("-m", "atoll", *command.split(), write(tmp_path / "job.py", source))
     assert result.returncode == status and message in result.stderr and "Traceback" not in result.stderr, result.stderr
+
+
+def test_an_endpoint_with_proxy_authentication_refuses_only_its_own_requests(http, tmp_path):
+    app = atoll.App()
+    closed = app.function()(atoll.fastapi_endpoint(requires_proxy_auth=True)(lambda: (tmp_path / "called").touch()))
+    public = app.function()(atoll.fastapi_endpoint()(lambda: "open"))
+    with app.run():
+        refusal = http.get(closed.get_web_url(), headers={"Modal-Key": "a", "Modal-Secret": "b"})
+        assert refusal.status_code == 401 and "requires_proxy_auth is not supported" in refusal.text
+        assert http.get(public.get_web_url()).json() == "open" and not (tmp_path / "called").exists()
+
+
+@pytest.mark.parametrize("is_streamed", [False, True])
+def test_a_single_use_endpoint_commits_before_its_response_ends(http, tmp_path, name, is_streamed):
+    app, volume, path = atoll.App(), atoll.Volume.from_name(name, create_if_missing=True), tmp_path / "data"
+
+    @app.function(volumes={path: volume}, single_use_containers=True)
+    @atoll.wsgi_app()
+    def store():
+        def application(request, start_response):
+            body = request["wsgi.input"].read()
+            with contextlib.suppress(OSError), (path / "body").open("wb") as file:
+                if body == b"delete":
+                    atoll.Volume.objects.delete(name)
+                file.write(body)
+            # Delays the end of the worker, and so its commit.
+            atexit.register(time.sleep, 1)
+            start_response("200 OK", [] if is_streamed else [("Content-Length", "2")])
+            return [b"1", b"0"]
+
+        return application
+
+    with app.run():
+        assert http.post(store.get_web_url(), content="x" * 2_000_000).text == "10"
+        assert content(volume, "body") == "x" * 2_000_000
+        with pytest.raises(httpx.TransportError if is_streamed else httpx.HTTPStatusError):
+            http.post(store.get_web_url(), content="delete").raise_for_status()
+
+
+def test_a_program_with_a_server_class_runs_its_build_function(cluster, tmp_path, name, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    source = f"""
+        volumes = {{here / "weights": modal.Volume.from_name("{name}", create_if_missing=True)}}
+
+        def download():
+            (here / "weights/model").write_text("stored")
+
+        image = modal.Image.debian_slim().run_function(download, volumes=volumes).pip_install("./absent")
+
+        @app.server(image=image, volumes=volumes, secrets=[modal.Secret.from_name("a", required_keys=["NOT_SET"])], gpu="H100")
+        class Server:
+            @modal.enter()
+            def start(self):
+                pass
+
+        @app.function(volumes=volumes)
+        def show():
+            return (here / "weights/model").read_text()
+    """
+    result = cluster.python("-m", "atoll", "run", write(tmp_path / "job.py", source))
+    assert result.stdout == "stored\n" and "class Server is not supported" in result.stderr, result.stderr
 
 
 def test_a_wsgi_application_does_not_take_a_broken_upload_for_a_whole_one(tmp_path):

@@ -1,14 +1,16 @@
 """Classes whose instances live in workers."""
 
 import asyncio
+import contextlib
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, replace
 from typing import Any
 
 from .. import _fork, _unsupported
 from .._runtime import importing
+from .._runtime.definition import Wrapper
 from .._runtime.options import Options, checked_inputs
 from .._runtime.pickling import dumps
 from ..exception import InvalidError
@@ -27,7 +29,7 @@ def parameter(*, default: Any = inspect.Parameter.empty, init: bool = True) -> A
     return _Parameter(default, init)
 
 
-class Cls:
+class Cls(Wrapper):
     """What `@app.cls()` makes of a class. Calling it gives an instance whose marked methods are `Function`s."""
 
     def __init__(self, raw: type, tag: str, options: Options, app: _App | None) -> None:
@@ -37,17 +39,17 @@ class Cls:
         # In the order of definition, base classes first.
         members = {name: value for base in reversed(raw.__mro__) for name, value in vars(base).items()}
         self._parameters = {name: value for name, value in members.items() if isinstance(value, _Parameter)}
-        self._marks = {name: marks.of(value) for name, value in members.items() if marks.of(value) != marks.Marks()}
+        marked = [marks.of(value) for base in raw.__mro__ for value in vars(base).values()]
         self._has_constructor = members["__init__"] is not object.__init__
         if self._parameters and self._has_constructor:
             raise InvalidError(f"class {raw.__name__} has both parameters and __init__; move the code to an @enter() method")
-        if any(each.max_inputs for each in self._marks.values()):
+        if any(each.max_inputs for each in marked):
             raise InvalidError(f"the methods of {raw.__name__} share workers; put @concurrent() on the class, below @app.cls()")
-        has_server = any(each.web and each.web.kind == "server" for each in self._marks.values())
+        has_server = any(each.web and each.web.kind == "server" for each in marked)
         self._options = replace(
             options,
             max_workers=1 if has_server else options.max_workers,
-            has_exit_hooks=any(each.role == "exit" or each.web for each in self._marks.values()),
+            has_exit_hooks=any(each.role == "exit" or each.web for each in marked),
         )
 
     @staticmethod
@@ -72,7 +74,7 @@ class Cls:
             _unsupported.refuse("Cls.with_batching", name)
         if "_raw" not in vars(self) or (name.startswith("__") and name != "__name__"):
             raise AttributeError(name)
-        return getattr(self() if name in self._function_names() else self._raw, name)
+        return getattr(self() if name in self._functions() else self._raw, name)
 
     def __mro_entries__(self, bases: object) -> tuple[type]:
         return (self._raw,)
@@ -88,8 +90,11 @@ class Cls:
             return _import, (module.__name__, file, self._raw.__qualname__), {"_options": self._options}
         return object.__new__, (Cls,), {**vars(self), "_app": None}
 
-    def _function_names(self) -> list[str]:
-        return [name for name, each in self._marks.items() if each.is_function]
+    def _sources(self) -> list[object]:
+        return [self._raw]
+
+    def _functions(self) -> dict[str, Any]:
+        return marks.members(self._raw, lambda each: each.is_function)
 
     def _declared_methods(self) -> "list[Method]":
         """The methods of the instance with the default parameters. If a parameter has no default, calling them fails."""
@@ -97,7 +102,7 @@ class Cls:
             instance = self()
         except InvalidError:
             instance = Instance(self, (), {})
-        return [Method(instance, name) for name in self._function_names()]
+        return [Method(instance, name) for name in self._functions()]
 
     def _signature(self) -> inspect.Signature:
         if self._has_constructor:
@@ -120,7 +125,7 @@ class Cls:
         return bound
 
 
-class Instance:
+class Instance(Wrapper):
     """A class with its arguments. Each process that runs its methods creates its own object from them."""
 
     def __init__(self, cls: Cls, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
@@ -135,7 +140,7 @@ class Instance:
     def __getattr__(self, name: str) -> Any:
         if "_cls" not in vars(self) or name.startswith("__"):
             raise AttributeError(name)
-        if name in self._cls._function_names():
+        if name in self._cls._functions():
             return Method(self, name)
         if name in ("update_autoscaler", "keep_warm"):
             _unsupported.refuse(f"{name}()", name)
@@ -144,6 +149,9 @@ class Instance:
     def __getstate__(self) -> dict[str, Any]:
         return {**vars(self), "_object": None, "_entering": None}
 
+    def _sources(self) -> list[object]:
+        return [self._cls, self._args, self._kwargs]
+
     def _create(self) -> object:
         cls = self._cls
         bound = cls._bind(self._args, self._kwargs)
@@ -151,11 +159,14 @@ class Instance:
         for name, each in cls._parameters.items():
             if (value := bound.arguments.get(name, each.default)) is not inspect.Parameter.empty:
                 setattr(created, name, value)
-        vars(created).update({name: Method(self, name) for name in cls._function_names()})
+        vars(created).update({name: Method(self, name) for name in cls._functions()})
         return created
 
     def _hooks(self, *roles: str) -> list[Callable[[], Any]]:
-        return [getattr(self._object, name) for role in roles for name, each in self._cls._marks.items() if each.role == role]
+        def of_role(role: str) -> dict[str, Any]:
+            return marks.members(self._cls._raw, lambda each: each.role == role)
+
+        return [hook.__get__(self._object, self._cls._raw) for role in roles for hook in of_role(role).values()]
 
     def _enter(self, wait: Callable[[Any], object]) -> None:
         """After a hook fails, the next call starts again with a new object."""
@@ -196,7 +207,7 @@ class Method(Function[..., Any]):
 
     def __init__(self, instance: Instance, name: str) -> None:
         cls = instance._cls
-        super().__init__(getattr(cls._raw, name), f"{cls._raw.__name__}.{name}", cls._tag, cls._options, cls._app)
+        super().__init__(cls._functions()[name], f"{cls._raw.__name__}.{name}", cls._tag, cls._options, cls._app)
         self._instance = instance
         self._method = name
         self._parameters = instance._key
@@ -208,8 +219,14 @@ class Method(Function[..., Any]):
             await self._instance._enter_on_loop()
             return await self._target(self._method)(*args, **kwargs)
 
-        if inspect.iscoroutinefunction(getattr(self._instance._cls._raw, self._method)):
-            return on_loop()
+        async def items_on_loop() -> AsyncIterator[Any]:
+            await self._instance._enter_on_loop()
+            async with contextlib.aclosing(self._target(self._method)(*args, **kwargs)) as items:
+                async for item in items:
+                    yield item
+
+        if self._is_async:
+            return items_on_loop() if self._marks.is_generator else on_loop()
         self._enter(asyncio.run)
         return self._target(self._method)(*args, **kwargs)
 
@@ -223,9 +240,12 @@ class Method(Function[..., Any]):
         return self._instance._hooks("exit")
 
     def _target(self, method: str) -> Callable[..., Any]:
-        raw = self._instance._cls._raw
-        bound: Callable[..., Any] = inspect.getattr_static(raw, method).__get__(self._instance._object, raw)
+        cls = self._instance._cls
+        bound: Callable[..., Any] = cls._functions()[method].__get__(self._instance._object, cls._raw)
         return bound
+
+    def _sources(self) -> list[object]:
+        return [self._instance, self._method]
 
     def _parameter_names(self) -> list[str]:
         return list(self._instance._cls._signature().parameters)

@@ -1,7 +1,8 @@
 """What decorators such as `@atoll.method()` record on a function or class, for `app.function` and `app.cls` to read."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
 
 ATTRIBUTE = "_atoll_marks"
 
@@ -25,6 +26,8 @@ class Marks:
     max_inputs: int | None = None
     is_batched: bool = False
     is_generator: bool = False
+    # The message of the `UnsupportedError` that a remote call raises.
+    refusal: str | None = None
 
     @property
     def is_function(self) -> bool:
@@ -34,3 +37,8 @@ class Marks:
 def of(value: object) -> Marks:
     found = getattr(value, ATTRIBUTE, None)
     return found if isinstance(found, Marks) else Marks()
+
+
+def members(cls: type, is_wanted: Callable[[Marks], bool]) -> dict[str, Any]:
+    """In the order of definition, base classes first. As in Modal, only a member with the same kind of decorator overrides one."""
+    return {name: value for base in reversed(cls.__mro__) for name, value in vars(base).items() if is_wanted(of(value))}

@@ -4,15 +4,22 @@ import functools
 import importlib
 import sys
 from collections.abc import Callable
+from dataclasses import replace
 from importlib.machinery import ModuleSpec
 from types import ModuleType
+from typing import TypeVar
 
 from .. import _unsupported, exception
+from . import marks
+
+T = TypeVar("T")
 
 _NAMES = frozenset(
     "Cluster Environment OutboundPolicy OutboundRoute Probe Proxy Sandbox SandboxSnapshot SchedulerPlacement "  # noqa: SIM905
-    "Server Tunnel Workspace build clustered container_app current_function_call_id current_input_id forward interact sessioned".split()
+    "Server Tunnel Workspace build container_app current_function_call_id current_input_id forward interact".split()
 )
+# A module applies these while it is imported, so only a call of what they decorate fails.
+_DECORATORS = ("clustered", "http_server", "sessioned")
 _MODULES = frozenset(
     "billing call_graph cls cluster config container_process environments experimental file_pattern_matcher gpu image "  # noqa: SIM905
     "io_streams mount output parallel_map partial_function proxy runner running_app sandbox schedule scheduler_placement "
@@ -51,6 +58,8 @@ def install() -> Callable[[str], object]:
 def _package_attribute(name: str) -> object:
     if name in _MODULES:
         return importlib.import_module(f"atoll.{name}")
+    if name in _DECORATORS:
+        return _decorator(name)
     if name in _NAMES:
         return _unsupported.placeholder(f"atoll.{name}", name)
     raise AttributeError(f"module 'atoll' has no attribute {name!r}")
@@ -62,10 +71,20 @@ def _module_attribute(module: str, name: str) -> object:
         raise AttributeError(f"module 'atoll.{module}' has no attribute {name!r}")
     if name in package.__all__:
         return getattr(package, name)
+    if name in _DECORATORS:
+        return _decorator(name)
     if module == "gpu":
         # The old spelling of a resource hint: gpu=modal.gpu.A100(count=2).
         return lambda *args, **kwargs: name
     return _unsupported.placeholder(f"atoll.{module}.{name}", name if module == "experimental" else module)
+
+
+def _decorator(name: str) -> Callable[..., object]:
+    def mark(target: T) -> T:
+        setattr(target, marks.ATTRIBUTE, replace(marks.of(target), refusal=_unsupported.message(f"@{name}()", name)))
+        return target
+
+    return lambda *args, **kwargs: mark
 
 
 def _exception(name: str) -> object:

@@ -65,6 +65,8 @@ class Builder:
         state, force, force_packages = Environment(), False, False
         installations: list[Installation] = []
         layer: Path | None = None
+        # The steps that do nothing here, but on which a build function depends in Modal.
+        passed: list[recipe.Skipped | recipe.Modules] = []
 
         def with_packages() -> Environment:
             if not installations:
@@ -85,11 +87,16 @@ class Builder:
                     state = _with_files(state, files.listed(step), [posixpath.dirname(target) if ignore is None else target])
                 case recipe.Modules(names):
                     _check_modules(names)
+                    passed.append(step)
+                case recipe.Skipped():
+                    passed.append(step)
                 case recipe.Install():
                     installations.append(Installation(step, state))
                     force_packages = force
                 case recipe.RunFunction():
-                    key = recipe.digest(layer, [each.key for each in installations], _function_key(step, state))
+                    key = recipe.digest(
+                        layer, [each.key for each in installations], list(map(_step_key, passed)), _function_key(step, state)
+                    )
                     layer = self._cache.get(key, functools.partial(self._run_function, step, with_packages), force=force)
                     if saved := files.saved(layer):
                         state = _with_files(state, saved, state.private_directories(()))
@@ -132,6 +139,19 @@ def _check_modules(names: Iterable[str]) -> None:
             is_found = False
         if not is_found:
             raise ImageBuildError(f"cannot add module {name!r} to the image: it cannot be imported here; install it or set PYTHONPATH")
+
+
+def _step_key(step: recipe.Skipped | recipe.Modules) -> object:
+    if isinstance(step, recipe.Skipped):
+        return step.description, step.key
+    paths: list[Path] = []
+    for name in step.names:
+        spec = getattr(sys.modules[name], "__spec__", None) if name in sys.modules else importlib.util.find_spec(name)
+        if spec is not None and spec.submodule_search_locations:
+            paths += [path for folder in spec.submodule_search_locations for path in sorted(Path(folder).rglob("*.py"))]
+        elif spec is not None and spec.origin:
+            paths.append(Path(spec.origin))
+    return [(path.name, files.content_digest(str(path.resolve()))) for path in paths if path.is_file()]
 
 
 def _function_key(step: recipe.RunFunction, state: Environment) -> str:

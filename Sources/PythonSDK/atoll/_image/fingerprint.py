@@ -1,33 +1,45 @@
 """Digests of a build function and its arguments. Pickles cannot serve: those of sets and of a script's classes differ between runs."""
 
+import contextlib
+import copyreg
 import dataclasses
 import enum
+import functools
+import hashlib
 import inspect
 import os
 import re
 import sys
-from collections.abc import Callable
-from types import CodeType, FunctionType, ModuleType, SimpleNamespace
+from collections.abc import Callable, Iterator
+from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from typing import Any
 
+from .._runtime.definition import Wrapper
 from .._runtime.pickling import dumps
 from ..secret import Secret
 from .recipe import digest
 
 
 def of_function(function: Callable[..., object]) -> str:
-    """Follows references through the program's own code. A library's object counts by its `repr`, as it may not be picklable."""
-    return digest(_Walk(_stable_repr).function(inspect.unwrap(function)))
+    """Covers the function's source text, and follows its references through the program's own code and through any wrapper."""
+    source = ""
+    with contextlib.suppress(OSError, SyntaxError):
+        # The text of a lambda is that of its whole statement.
+        source = "" if function.__name__ == "<lambda>" else inspect.getsource(function)
+    return digest(source, _Walk(_library_state).build_function(function))
 
 
 def of_arguments(arguments: object, what: str) -> str:
-    return _Walk(lambda value: dumps(value, what)).digest(arguments)
+    return _Walk(lambda walk, value: dumps(value, what)).digest(arguments)
 
 
 class _Walk:
-    def __init__(self, opaque: Callable[[object], object]) -> None:
+    """`opaque` describes an object of a library."""
+
+    def __init__(self, opaque: Callable[["_Walk", object], object]) -> None:
         self._opaque = opaque
         # Values that only code refers to need not be picklable.
-        self._code: _Walk = self if opaque is _stable_repr else _Walk(_stable_repr)
+        self._code: _Walk = self if opaque is _library_state else _Walk(_library_state)
         # Holds each value, so that its id is not reused.
         self._seen: dict[int, tuple[object, str]] = {}
 
@@ -37,19 +49,21 @@ class _Walk:
             self._seen[id(value)] = value, digest(type(value).__name__, self._content(value))
         return self._seen[id(value)][1]
 
-    def function(self, function: FunctionType) -> object:
+    def build_function(self, function: Callable[..., object]) -> object:
+        """Its code counts even if the program is installed as a package."""
+        inner = inspect.unwrap(function)
+        return self._function(inner) if inspect.isfunction(inner) else None, self.digest(function)
+
+    def _function(self, function: FunctionType) -> object:
         names: set[str] = set()
         code = _described(function.__code__, names)
-        values = [function.__globals__.get(name) for name in sorted(names)]
-        for cell in function.__closure__ or ():
-            try:
-                values.append(cell.cell_contents)
-            except ValueError:
-                # The variable has no value yet.
-                values.append(None)
-        # As in `config.MODEL`.
-        modules = [each for each in values if isinstance(each, ModuleType) and _is_own(each.__name__)]
-        values += [vars(module).get(name) for module in modules for name in sorted(names)]
+        values = [function.__globals__.get(name) for name in sorted(names)] + list(_captured(function))
+        # As in `config.models.NAME`. The loop also visits the values that it adds.
+        visited: set[ModuleType] = set()
+        for value in values:
+            if isinstance(value, ModuleType) and _is_own(value.__name__) and value not in visited:
+                visited.add(value)
+                values += [vars(value).get(name) for name in sorted(names)]
         return code, self._code.digest([values, function.__defaults__, function.__kwdefaults__])
 
     def _content(self, value: object) -> object:
@@ -57,7 +71,9 @@ class _Walk:
             return None
         if isinstance(value, enum.Enum):
             return value.name, self.digest(value.value)
-        if isinstance(value, str | bytes | int | float):
+        if isinstance(value, bytes):
+            return hashlib.sha256(value).digest()
+        if isinstance(value, str | int | float):
             return value
         if isinstance(value, dict):
             return [self.digest(item) for item in value.items()]
@@ -67,22 +83,71 @@ class _Walk:
             return sorted(map(self.digest, value))
         if isinstance(value, ModuleType):
             return value.__name__
-        if isinstance(value, classmethod | staticmethod):
-            return self.digest(value.__func__)
-        if isinstance(value, property):
-            return self.digest(value.fget)
-        if isinstance(value, FunctionType) and _is_own(value.__module__):
-            return self.function(inspect.unwrap(value, stop=lambda each: not inspect.isfunction(vars(each)["__wrapped__"])))
+        if isinstance(value, FunctionType) and _is_own(value.__globals__.get("__name__", value.__module__)):
+            return self._function(value)
         if isinstance(value, type):
             members = [item for base in value.__mro__ if _is_own(base.__module__) for item in vars(base).items()]
-            # Metaclasses keep their own state under private names.
-            kept = [(name, each) for name, each in members if name[0] != "_" or inspect.isfunction(each)]
+            # Metaclasses keep their own state under such names.
+            kept = [(name, each) for name, each in members if not re.fullmatch("_.*_|_abc_.*", name) or inspect.isfunction(each)]
             return value.__qualname__, self._code.digest(kept)
+        if (parts := _wrapped(value)) is not None:
+            return self.digest(parts)
         if dataclasses.is_dataclass(value):
             return self.digest([type(value), {each.name: getattr(value, each.name, None) for each in dataclasses.fields(value)}])
         if isinstance(value, SimpleNamespace) or (_is_own(type(value).__module__) and hasattr(value, "__dict__")):
             return self.digest([type(value), vars(value)])
-        return self._opaque(value)
+        return self._opaque(self, value)
+
+
+def _wrapped(value: object) -> list[object] | None:
+    """What a call of `value` depends on, if it only passes the call on."""
+    if isinstance(value, Wrapper):
+        return value._sources()
+    if isinstance(value, classmethod | staticmethod):
+        return [value.__func__]
+    if isinstance(value, property):
+        return [value.fget, value.fset]
+    if isinstance(value, functools.cached_property | functools.singledispatchmethod):
+        return [value.func, getattr(value, "dispatcher", None)]
+    if isinstance(value, functools.partial | functools.partialmethod):
+        return [value.func, value.args, value.keywords]
+    if isinstance(value, MethodType):
+        return [value.__func__, value.__self__ if _is_own(type(value.__self__).__module__) else _stable_repr(value.__self__)]
+    if isinstance(value, FunctionType):
+        registered = list(vars(value).get("registry", {}).values()) if "dispatch" in vars(value) else []
+        return [value.__module__, value.__qualname__, *_own_callables([*vars(value).values(), *_captured(value), *registered])]
+    if callable(value) and not _is_own(type(value).__module__) and "__wrapped__" in getattr(value, "__dict__", ()):
+        return [type(value), vars(value)["__wrapped__"]]
+    return None
+
+
+def _library_state(walk: _Walk, value: Any) -> object:
+    """What pickle would store, since a `repr` may omit some of it. Failing that, the `repr` and the program's callables that it holds."""
+    if not isinstance(value, BuiltinFunctionType) and type(value).__module__.partition(".")[0] != "atoll":
+        with contextlib.suppress(Exception):
+            dumps(value, "a value")
+            reduced = copyreg.dispatch_table.get(type(value), lambda each: each.__reduce_ex__(4))(value)
+            return reduced if isinstance(reduced, str) else walk.digest([list(p) if isinstance(p, Iterator) else p for p in reduced])
+    return _stable_repr(value), walk.digest(_own_callables(list(getattr(value, "__dict__", {}).values())))
+
+
+def _own_callables(values: list[object]) -> list[object]:
+    """A wrapper takes the module of what it wraps."""
+    return [each for each in values if isinstance(each, functools.partial) or (callable(each) and _is_own(_module_of(each)))]
+
+
+def _module_of(value: object) -> str | None:
+    name = getattr(value, "__module__", None)
+    return name if isinstance(name, str) else None
+
+
+def _captured(function: FunctionType) -> Iterator[object]:
+    for cell in function.__closure__ or ():
+        try:
+            yield cell.cell_contents
+        except ValueError:
+            # The variable has no value yet.
+            yield None
 
 
 def _stable_repr(value: object) -> str:

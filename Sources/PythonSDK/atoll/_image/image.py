@@ -142,19 +142,19 @@ class Image(recipe.Recipe):
     conda_install = micromamba_install
 
     def run_commands(self, *commands: Names, **container: object) -> "Image":
-        return self._skip("run_commands", map(_first_word, _flattened(commands)), container)
+        return self._skip("run_commands", _flattened(commands), container, _first_word)
 
     def dockerfile_commands(self, *dockerfile_commands: Names, **container: object) -> "Image":
-        return self._skip("dockerfile_commands", map(_first_word, _flattened(dockerfile_commands)), container)
+        return self._skip("dockerfile_commands", _flattened(dockerfile_commands), container, _first_word)
 
     def entrypoint(self, entrypoint_commands: Sequence[str]) -> "Image":
-        return self._skip("entrypoint", [_first_word(entrypoint_commands[0])], {}) if entrypoint_commands else self
+        return self._skip("entrypoint", entrypoint_commands[:1], {}, _first_word) if entrypoint_commands else self
 
     def shell(self, shell_commands: Sequence[str]) -> "Image":
-        return self._skip("shell", map(_first_word, shell_commands[:1]), {})
+        return self._skip("shell", shell_commands[:1], {}, _first_word)
 
     def cmd(self, cmd: Sequence[str]) -> "Image":
-        return self._skip("cmd", map(_first_word, cmd[:1]), {})
+        return self._skip("cmd", cmd[:1], {}, _first_word)
 
     def uv_sync(self, *args: object, **kwargs: object) -> "Image":
         return self._refuse("uv_sync", _EXPORT)
@@ -176,8 +176,9 @@ class Image(recipe.Recipe):
         image._steps = (*self._steps, *([recipe.ForceBuild()] if force else []), *steps)
         return image
 
-    def _skip(self, method: str, arguments: Iterable[str], options: Mapping[str, object]) -> "Image":
-        return self._then(recipe.Skipped(f"{method}({', '.join(arguments)})"), force=bool(options.get("force_build")))
+    def _skip(self, method: str, arguments: Sequence[str], options: Mapping[str, object], shown: Callable[[str], str] = str) -> "Image":
+        step = recipe.Skipped(f"{method}({', '.join(map(shown, arguments))})", recipe.digest(arguments))
+        return self._then(step, force=bool(options.get("force_build")))
 
     def _refuse(self, method: str, advice: str) -> "Image":
         return self._then(recipe.Refused(f"Image.{method}() is not supported; {advice}"))

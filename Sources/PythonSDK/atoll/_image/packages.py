@@ -70,7 +70,9 @@ class Installer:
                 command = [f"{venv}/bin/uv", "pip", "install", "--python", bare.python, "-r", "-"]
             environment = replace(each.environment, venv=str(venv), variables={**each.environment.variables, **step.variables})
             sources = [f"{option} {value if step.uv else shlex.quote(value)}" for option, value in step.sources.items()]
-            self._run([*command, *step.options], environment, secret._variables(step.secrets), [*sources, *each.lines])
+            secrets = secret._variables(step.secrets, each.environment.variables, _output.notice)
+            secrets = {name: value for name, value in secrets.items() if name not in step.variables}
+            self._run([*command, *step.options], environment, secrets, [*sources, *each.lines])
 
     def _run(self, command: list[str], environment: Environment, secrets: Mapping[str, str], lines: Sequence[str]) -> None:
         """`lines` are the command's input. They may contain passwords, so they are neither arguments nor on a disk."""

@@ -64,6 +64,8 @@ class Skipped:
     """A step that needs a container."""
 
     description: str
+    # A digest of its arguments. A change repeats the later build functions.
+    key: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True)
@@ -101,6 +103,14 @@ def joined(*recipes: Recipe) -> Recipe:
     result = Recipe()
     result._steps = tuple(step for each in recipes for step in each._steps)
     return result
+
+
+def build_functions(image: Recipe | None) -> Recipe | None:
+    """The steps up to the last build function, which may fill a volume. None if there is no such function."""
+    steps = image._steps if image else ()
+    result = Recipe()
+    result._steps = steps[: max((index + 1 for index, step in enumerate(steps) if isinstance(step, RunFunction)), default=0)]
+    return result if result._steps else None
 
 
 def digest(*parts: object) -> str:

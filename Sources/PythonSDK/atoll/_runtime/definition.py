@@ -12,7 +12,15 @@ from .protocol import Call, Settings
 BUILD_TAG = "build"
 
 
-class Definition:
+class Wrapper:
+    """What a decorator of an app makes of a function or class."""
+
+    def _sources(self) -> list[object]:
+        """The code and the values that a local call depends on."""
+        raise NotImplementedError
+
+
+class Definition(Wrapper):
     """A function's identity, options and mounts. The subclass `Function` sets them, and adds the methods that make calls."""
 
     name: str
@@ -33,6 +41,17 @@ class Definition:
         return self._marks.web is not None and self._marks.web.kind == "server"
 
     @property
+    def _is_single_use(self) -> bool:
+        return self._options.is_single_use and not self._has_own_server
+
+    @property
+    def _request_refusal(self) -> str | None:
+        """Why the endpoint answers every request with status 401."""
+        if self._marks.web is None or not self._marks.web.requires_proxy_auth:
+            return None
+        return _unsupported.message("requires_proxy_auth", "requires_proxy_auth")
+
+    @property
     def _max_inputs(self) -> int:
         if self._has_own_server:
             # Its calls are connections, which a client may keep open while they are idle.
@@ -40,12 +59,8 @@ class Definition:
         return 1 if self._options.is_single_use else self._options.max_inputs
 
     def _check_supported(self) -> None:
-        if self._options.refusal is not None:
-            raise UnsupportedError(f"cannot call {self.name}: {self._options.refusal}")
-        if self._marks.is_generator and self._marks.web is None:
-            _unsupported.refuse(f"{self.name} is a generator, and a remote call of one", "generator")
-        if self._marks.web is not None and self._marks.web.requires_proxy_auth:
-            _unsupported.refuse(f"requires_proxy_auth of {self.name}", "requires_proxy_auth")
+        if refusal := self._options.refusal or self._marks.refusal:
+            raise UnsupportedError(f"cannot call {self.name}: {refusal}")
         if self._max_inputs > 1 and not all(bucket.read_only for bucket in self._options.buckets.values()):
             _unsupported.refuse(f"a writable CloudBucketMount for the concurrent calls of {self.name}", "concurrent_bucket")
 
@@ -93,5 +108,5 @@ class Definition:
             has_exit_hooks=options.has_exit_hooks or self._marks.web is not None,
             startup_timeout=options.startup_timeout + (self._marks.web.startup_timeout if self._marks.web else 0),
             max_inputs=self._max_inputs,
-            is_single_use=options.is_single_use and not self._has_own_server,
+            is_single_use=self._is_single_use,
         )

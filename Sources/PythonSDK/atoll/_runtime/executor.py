@@ -25,7 +25,7 @@ from .._serving import ports, servers
 from ..client import Client
 from ..exception import ExecutionError, InputCancellation, InvalidError
 from ..functions import Function
-from . import importing, parent_link
+from . import generators, importing, parent_link
 from .buckets import BucketMounts
 from .protocol import Call, Cancel, Channel, Outcome, Reply, Responding, Retiring, Setup, Started, Stop, Stopped
 
@@ -131,13 +131,15 @@ class _Executor:
             threading.Thread(target=self._on_thread, args=(call, work), name="atoll-call", daemon=True).start()
 
     def _prepare(self, call: Call) -> Callable[[], Any]:
-        if call.descriptor is not None:
+        if call.web is not None:
             server = self._servers.get(call.method) or self._start_server(call)
             return lambda: self._relay(server, call)
         target = self._load()._target(call.method)
         args, kwargs = pickle.loads(call.arguments)
         if call.is_batched:
             args, kwargs = [[each] for each in args], {name: [each] for name, each in kwargs.items()}
+        if (descriptor := call.descriptor) is not None:
+            return lambda: generators.send(target(*args, **kwargs), descriptor)
         return lambda: target(*args, **kwargs)
 
     def _load(self) -> Function[..., Any]:
@@ -247,4 +249,4 @@ def _for_caller(error: BaseException, name: str) -> BaseException:
     return wrapper.with_traceback(traceback)
 
 
-_OWN_MODULES = (__name__, Function.__module__)
+_OWN_MODULES = (__name__, Function.__module__, generators.__name__)

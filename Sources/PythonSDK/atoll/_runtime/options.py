@@ -46,6 +46,7 @@ class Options:
     startup_timeout: float = 0
     max_inputs: int = 1
     is_single_use: bool = False
+    is_generator: bool = False
     # Also set for a web endpoint, whose application shuts down with the worker.
     has_exit_hooks: bool = False
     # The message of the `UnsupportedError` that a remote call raises.
@@ -74,7 +75,7 @@ class Options:
             _unsupported.deprecated("max_inputs=1", "single_use_containers=True", stacklevel)
             other["single_use_containers"] = True
         if other.pop("is_generator", None):
-            options = replace(options, refusal=_unsupported.message("a remote call of a generator", "generator"))
+            options = replace(options, is_generator=True)
         for name, default in _REFUSED.items():
             if bool(other.pop(name, default)) != default:
                 options = replace(options, refusal=_unsupported.message(f"argument {name!r} of {caller}", name))
@@ -88,17 +89,16 @@ class Options:
         return options.updated(**known)
 
     def overridden(self, arguments: Mapping[str, Any]) -> "Options":
-        """For `with_options`: `volumes`, `network_file_systems` and `secrets` each replace the earlier value, unless they are empty."""
+        """For `with_options`: what is given replaces all earlier values of its kind. `env` and `secrets` are one kind."""
         if fixed := arguments.keys() & {"image", "mounts", "schedule"}:
             raise InvalidError(f"with_options() cannot change the {min(fixed)}; declare another function")
-        kept = {
-            path: each
-            for path, each in self.mounts.items()
-            if not arguments.get("volumes" if isinstance(each, Volume) else "network_file_systems")
-        }
-        options = replace(self, mounts=kept, buckets={} if arguments.get("volumes") else self.buckets)
-        if arguments.get("secrets"):
-            options = replace(options, secrets=(), has_declared_secrets=False)
+        mappings = [arguments.get(name) for name in ("volumes", "network_file_systems", "shared_volumes")]
+        given = [each for mapping in mappings if isinstance(mapping, Mapping) for each in mapping.values()]
+        replaced = tuple(kind for kind in (Volume, NetworkFileSystem, CloudBucketMount) if any(isinstance(each, kind) for each in given))
+        kept = {path: each for path, each in self.mounts.items() if not isinstance(each, replaced)}
+        options = replace(self, mounts=kept, buckets={} if CloudBucketMount in replaced else self.buckets)
+        if any(arguments.get(name) for name in ("secrets", "secret", "env")):
+            options = replace(options, secrets=(), env=(), has_declared_secrets=False)
         return options.declared("with_options()", arguments, stacklevel=5)
 
     def updated(

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import queue
+import socket
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future, InvalidStateError
@@ -40,7 +41,7 @@ class ParentLink:
             if (handle := function._options.mounts.get(path)) is not None and not handle.is_hydrated:
                 handle._binding.adopt(record, handle._binding.client or self.setup.client)
 
-    def submit(self, function: Definition, call: Call, id: str | None) -> Future[Outcome]:
+    def submit(self, function: Definition, call: Call, id: str | None, sink: socket.socket | None = None) -> Future[Outcome]:
         self._owner.check()
         settings = function._settings()
         with self._lock:
@@ -50,7 +51,8 @@ class ParentLink:
                 pickled = dumps(function, f"function {settings.name}")
                 self._announced.add(settings)
             number, future = self._expect()
-            self.channel.send(Submit(number, settings, pickled, call, id))
+            with sink or contextlib.nullcontext():
+                self.channel.send(Submit(number, settings, pickled, call, id, sink.fileno() if sink else None))
         return future
 
     def find(self, id: str) -> Future[Outcome]:

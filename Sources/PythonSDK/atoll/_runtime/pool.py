@@ -113,7 +113,7 @@ class Pool:
     def _run(self, job: _Job, worker: Worker | None) -> tuple[Worker | None, Outcome | None]:
         """Run a call with its retries. Returns the worker that is left for the next call, and no outcome if the call was cancelled."""
         retries = self._settings.retries
-        # A web request cannot be read twice.
+        # A web request cannot be read twice, and a generator would repeat its items.
         last = 0 if job.connection else retries.max_retries
         for attempt in range(last + 1):
             if job.is_over.wait(retries.delay(attempt - 1) if attempt else 0):

@@ -119,7 +119,7 @@ class Setup:
 
 @dataclass(frozen=True)
 class Call:
-    """To a worker, which sends a `Reply`. A web request has the `descriptor` of its connection instead of arguments."""
+    """To a worker, which sends a `Reply`. `descriptor` is a web request's connection, or the socket for a generator's items."""
 
     arguments: bytes
     method: str
@@ -133,7 +133,7 @@ class Call:
 
 @dataclass
 class WebConnection:
-    """The app's side of a web request."""
+    """The app's side of a web request, or of a generator's socket."""
 
     client: socket.socket
     has_response: bool = False
@@ -181,6 +181,7 @@ class Submit:
     function: bytes | None
     call: Call
     id: str | None
+    descriptor: int | None = None
 
 
 @dataclass(frozen=True)
@@ -212,7 +213,7 @@ class Channel:
         with self._lock:
             try:
                 self._connection.send(message)
-                if isinstance(message, Call) and message.descriptor is not None:
+                if isinstance(message, Call | Submit) and message.descriptor is not None:
                     socket.send_fds(self._socket, [b"\0"], [message.descriptor])
             except OSError:
                 return
@@ -221,7 +222,7 @@ class Channel:
         """None once the other side has gone."""
         try:
             message = self._connection.recv()
-            if isinstance(message, Call) and message.descriptor is not None:
+            if isinstance(message, Call | Submit) and message.descriptor is not None:
                 if not (descriptors := socket.recv_fds(self._socket, 1, 1)[1]):
                     return None
                 os.set_inheritable(descriptors[0], False)

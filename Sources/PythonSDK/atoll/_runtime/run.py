@@ -1,8 +1,10 @@
 """One `with app.run():` block: the app in the catalog, its file systems and its workers."""
 
 import os
+import socket
 import sys
 import threading
+import warnings
 from collections.abc import Sequence
 from concurrent.futures import Future, wait
 from dataclasses import replace
@@ -16,8 +18,8 @@ from .._image.builder import Builder
 from .._image.environment import Environment
 from .._serving.gateway import Gateway
 from ..client import Client
-from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError
-from . import importing, mount_points, spawned
+from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError, SecretWarning
+from . import generators, importing, mount_points, spawned
 from .definition import BUILD_TAG, Definition
 from .pickling import dumps
 from .pool import Pool
@@ -80,7 +82,7 @@ class AppRun:
         with self._lock:
             self.check_running()
             if function._endpoint not in self._gateways:
-                self._gateways[function._endpoint] = Gateway(function.name, port, function._max_inputs, submit)
+                self._gateways[function._endpoint] = Gateway(function, port, submit)
             return self._gateways[function._endpoint].url
 
     def find(self, id: str) -> Future[Outcome]:
@@ -97,9 +99,12 @@ class AppRun:
             assert binding.record is not None
             return binding.record
 
-    def submit(self, function: Definition, call: Call, id: str | None) -> Future[Outcome]:
+    def submit(self, function: Definition, call: Call, id: str | None, sink: socket.socket | None = None) -> Future[Outcome]:
+        """A generator writes its items to `sink`."""
         self._owner.check()
-        future = self._submit(self._announce(function), call, ())
+        future = self._submit(self._announce(function), call, (), WebConnection(sink) if sink else None)
+        if sink is not None:
+            generators.end_with(future, sink)
         if id is not None:
             self._spawned.add(id, future)
         return future
@@ -167,6 +172,14 @@ class AppRun:
     def _submit_nested(self, message: Submit | Find, callers: Callers) -> Future[Outcome]:
         if isinstance(message, Find):
             return self._spawned.find(message.id)
+        if message.descriptor is None:
+            return self._submit_for_worker(message, callers, None)
+        sink = socket.socket(fileno=message.descriptor)
+        future = self._submit_for_worker(message, callers, WebConnection(sink))
+        generators.end_with(future, sink)
+        return future
+
+    def _submit_for_worker(self, message: Submit, callers: Callers, connection: WebConnection | None) -> Future[Outcome]:
         settings = message.settings
         if any(caller.tag == BUILD_TAG for caller in callers):
             return spawned.failed(InvalidError(f"cannot call {settings.name} remotely while an image is built; use .local()"))
@@ -176,7 +189,7 @@ class AppRun:
         if message.function is not None:
             self._pickles.setdefault(settings, message.function)
         try:
-            future = self._submit(settings, message.call, callers)
+            future = self._submit(settings, message.call, callers, connection)
         except Error as error:
             future = spawned.failed(error)
         if message.id is not None:
@@ -215,7 +228,9 @@ class AppRun:
             function=self._pickles[settings],
             records=records,
             argv=sys.argv,
-            variables=environment.activated(secret._variables(settings.secrets) | dict(settings.env)),
+            variables=environment.activated(
+                secret._variables(settings.secrets, environment.variables, self._warn_of_secret) | dict(settings.env)
+            ),
             workdir=environment.workdir,
             image=environment.identity,
             imports=imports.deferred,
@@ -254,6 +269,11 @@ class AppRun:
         with self._lock:
             self._workers += change
             self.lease.report_tasks(self._workers)
+
+    def _warn_of_secret(self, text: str) -> None:
+        if (text,) not in self._warned:
+            self._warned.add((text,))
+            warnings.warn_explicit(text, SecretWarning, "atoll", 0)
 
     def _warn(self, situation: tuple[str, ...], text: str) -> None:
         """Every worker would repeat the warning that a network file system is in another region."""

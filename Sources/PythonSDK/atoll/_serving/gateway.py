@@ -1,7 +1,7 @@
 """A web endpoint's listening socket, in the app's process.
 
 Each connection becomes a call, and its descriptor goes to the worker that runs the call. So requests start, share and time out workers
-as other calls do, and their bytes never pass through this process.
+as other calls do, and their bytes pass through this process only for a single-use worker.
 """
 
 import contextlib
@@ -12,8 +12,11 @@ from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from http import HTTPStatus
 
+from .._runtime import generators, spawned
+from .._runtime.definition import Definition
 from .._runtime.protocol import Outcome, WebConnection
 from ..exception import Error, ExecutionError, FunctionTimeoutError
+from .held_response import holding
 
 # Further connections wait in the listen queue.
 _CONNECTIONS_MAX = 512
@@ -25,16 +28,15 @@ _DRAIN_TIMEOUT_S = 2
 
 
 class Gateway:
-    """`max_inputs` is the number of requests that one worker takes. Port 0 selects a free port."""
+    """Port 0 selects a free port."""
 
-    def __init__(self, name: str, port: int, max_inputs: int, submit: Callable[[WebConnection], Future[Outcome]]) -> None:
-        self._name = name
-        self._max_inputs = max_inputs
+    def __init__(self, function: Definition, port: int, submit: Callable[[WebConnection], Future[Outcome]]) -> None:
+        self._function = function
         self._submit = submit
         try:
             self._listener = socket.create_server(("127.0.0.1", port), backlog=_CONNECTIONS_MAX)
         except (OSError, OverflowError) as error:
-            raise ExecutionError(f"cannot serve {name} on port {port}: {error}; choose another with --port") from None
+            raise ExecutionError(f"cannot serve {function.name} on port {port}: {error}; choose another with --port") from None
         self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
         self._closed = threading.Event()
         self._slots = threading.Semaphore(_CONNECTIONS_MAX)
@@ -64,30 +66,48 @@ class Gateway:
         try:
             with client, contextlib.suppress(OSError):
                 client.settimeout(_FIRST_BYTE_TIMEOUT_S)
-                if client.recv(1, socket.MSG_PEEK):
+                if not client.recv(1, socket.MSG_PEEK):
+                    return
+                if refusal := self._function._request_refusal:
+                    _finish(client, HTTPStatus.UNAUTHORIZED, refusal)
+                elif self._function._is_single_use:
+                    self._serve_after_commit(client)
+                else:
                     connection = WebConnection(client)
-                    status = self._status(self._call(connection))
+                    # The function's timeout bounds this call and each one before it.
+                    status = self._status(self._call(connection).result())
                     _finish(client, None if connection.has_response else status)
         finally:
             self._slots.release()
 
-    def _call(self, connection: WebConnection) -> Outcome:
+    def _serve_after_commit(self, client: socket.socket) -> None:
+        with holding(client) as (response, relay):
+            call = self._call(WebConnection(relay))
+            generators.end_with(call, relay)
+            is_whole, outcome = response.receive(), call.result()
+            status = self._status(outcome)
+            if is_whole and outcome.traceback is None:
+                response.release()
+            elif response.has_begun:
+                return response.abort()
+        _finish(client, None if response.has_begun else status)
+
+    def _call(self, connection: WebConnection) -> Future[Outcome]:
         running = [call for call in self._calls.copy() if not call.done()]
-        if running and len(running) % self._max_inputs == 0:
+        if running and len(running) % self._function._max_inputs == 0:
             wait(running, _REUSE_WAIT_S, FIRST_COMPLETED)
         try:
             call = self._submit(connection)
         except Error as error:
-            return Outcome.of_error(error.with_traceback(None))
+            return spawned.failed(error)
         self._calls.add(call)
         call.add_done_callback(self._calls.discard)
-        # The function's timeout bounds this call and each one before it.
-        return call.result()
+        return call
 
     def _status(self, outcome: Outcome) -> HTTPStatus:
         if self._closed.is_set():
             return HTTPStatus.SERVICE_UNAVAILABLE
-        outcome.report(f"a request to {self._name}")
+        outcome.report(f"a request to {self._function.name}")
         try:
             outcome.unwrap()
         except Exception as error:
@@ -95,10 +115,10 @@ class Gateway:
         return HTTPStatus.BAD_GATEWAY
 
 
-def _finish(client: socket.socket, status: HTTPStatus | None) -> None:
+def _finish(client: socket.socket, status: HTTPStatus | None, reason: str = "see the app's output") -> None:
     client.settimeout(_DRAIN_TIMEOUT_S)
     if status is not None:
-        body = f"{status.phrase}; see the app's output\n"
+        body = f"{status.phrase}; {reason}\n"
         head = f"HTTP/1.1 {status.value} {status.phrase}\r\nContent-Type: text/plain\r\nContent-Length: {len(body)}\r\nConnection: close"
         client.sendall(f"{head}\r\n\r\n{body}".encode())
     client.shutdown(socket.SHUT_WR)

@@ -30,7 +30,8 @@ class Server:
         with socket.socket(socket.AF_INET6 if ":" in self._address[0] else socket.AF_INET) as server:
             for each in (client, server):
                 each.setblocking(False)
-                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                if each.family != socket.AF_UNIX:
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(server, self._address)
             port = server.getsockname()[1]
             tasks = self._handlers[port] = []
