@@ -4,23 +4,37 @@ internal import Foundation
 struct AWSProfile {
     /// The values by section and lowercase key. A nested setting has the key `parent.child`.
     private var sections: [String: [String: String]] = [:]
-    private var section: String
+    private(set) var section: String
+    private(set) var path = ""
 
     /// The profile that the user has selected.
-    static var selectedName: String { variable("AWS_PROFILE") ?? "default" }
+    static var selectedName: String { chosenName ?? "default" }
+    static var isNamed: Bool { chosenName != nil }
+    private static var chosenName: String? { variable("AWS_PROFILE") ?? variable("AWS_DEFAULT_PROFILE") }
 
     /// The selected profile of the user's configuration file. It is empty if there is no such file.
     static func configured() throws(BucketFailure) -> AWSProfile {
         guard let path = userFile("config", or: "AWS_CONFIG_FILE") else { return AWSProfile(text: "", section: "") }
         var profile = try AWSProfile(path: path, section: "profile \(selectedName)", kind: "configuration")
-        if selectedName == "default", profile.sections[profile.section] == nil { profile.section = "default" }
+        if selectedName == "default", !profile.exists { profile.section = "default" }
         return profile
     }
 
+    /// The same of the user's credentials file.
+    static func shared() throws(BucketFailure) -> AWSProfile {
+        guard let path = userFile("credentials", or: "AWS_SHARED_CREDENTIALS_FILE") else { return AWSProfile(text: "", section: "") }
+        return try AWSProfile(path: path, section: selectedName, kind: "credentials")
+    }
+
     /// The file that the variable names, or else the one in `~/.aws`. Nil if this user cannot find it.
-    static func userFile(_ name: String, or override: String) -> String? {
-        guard let path = variable(override) ?? variable("HOME").map({ "\($0)/.aws/\(name)" }), access(path, F_OK) == 0 else { return nil }
-        return path
+    private static func userFile(_ name: String, or override: String) -> String? {
+        let path = expanded(variable(override) ?? "~/.aws/\(name)")
+        return access(path, F_OK) == 0 ? path : nil
+    }
+
+    static func expanded(_ path: String) -> String {
+        guard path.hasPrefix("~/"), let home = variable("HOME") else { return path }
+        return home + path.dropFirst()
     }
 
     init(path: String, section: String, kind: String) throws(BucketFailure) {
@@ -28,6 +42,7 @@ struct AWSProfile {
             throw BucketFailure("cannot read the \(kind) file \(path): \(String(cString: strerror(errno)))")
         }
         self.init(text: String(decoding: (try? file.read(upToCount: 1 << 20)) ?? Data(), as: UTF8.self), section: section)
+        self.path = path
     }
 
     private init(text: String, section: String) {
@@ -39,12 +54,14 @@ struct AWSProfile {
             let (line, indent) = (raw.trimmingCharacters(in: blank), raw.prefix(while: \.isWhitespace).count)
             if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") { continue }
             if line.hasPrefix("[") {
-                (current, parent) = (
-                    line.dropFirst().prefix { $0 != "]" }.split(whereSeparator: \.isWhitespace).joined(separator: " "), nil
-                )
+                let words = line.dropFirst().prefix { $0 != "]" }.filter { !"\"'".contains($0) }.split(whereSeparator: \.isWhitespace)
+                (current, parent) = (words.joined(separator: " "), nil)
+                sections[current] = sections[current] ?? [:]
                 continue
             }
-            let fields = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { $0.trimmingCharacters(in: blank) }
+            let fields = line.split(maxSplits: 1, omittingEmptySubsequences: false) { "=:".contains($0) }.map {
+                $0.trimmingCharacters(in: blank)
+            }
             guard fields.count == 2 else { continue }
             let key = fields[0].lowercased()
             if let parent, indent > parent.indent {
@@ -57,7 +74,10 @@ struct AWSProfile {
         }
     }
 
-    subscript(key: String) -> String? { sections[section]?[key] }
+    var exists: Bool { sections[section] != nil }
+
+    /// As in Python's INI files, every section inherits from `[DEFAULT]`.
+    subscript(key: String) -> String? { sections[section].flatMap { $0[key] ?? sections["DEFAULT"]?[key] } }
 
     var s3Endpoint: String? { self["services"].flatMap { sections["services \($0)"]?["s3.endpoint_url"] } ?? self["endpoint_url"] }
 }

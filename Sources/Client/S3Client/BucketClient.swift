@@ -32,11 +32,23 @@ package struct BucketClient: Sendable {
     /// Checks that there are credentials, but sends nothing.
     package init(_ address: BucketAddress, credentialsFile: String? = nil, retry: Retry) throws(BucketFailure) {
         self.address = address
-        connection = try BucketConnection(address, credentialsFile: credentialsFile, retry: retry)
+        connection = try BucketConnection(address, keys: KeyProvider(file: credentialsFile, address), retry: retry)
     }
 
+    /// For a bucket that may be public. Requests are not signed if `isAnonymous`, or if the user has no AWS identity.
+    package init(reading address: BucketAddress, isAnonymous: Bool, retry: Retry) throws(BucketFailure) {
+        var keys: KeyProvider?
+        do throws(BucketFailure) { keys = isAnonymous ? nil : try KeyProvider(file: nil, address) } catch {
+            guard error.code == BucketIdentity.missingCode else { throw error }
+        }
+        self.address = address
+        connection = try BucketConnection(address, keys: keys, retry: retry)
+    }
+
+    package var isAnonymous: Bool { connection.keys == nil }
+
     /// Whether the keys are those of a role. They expire, so they must not be copied to a file.
-    package var usesRole: Bool { connection.keys.usesRole }
+    package var usesRole: Bool { connection.keys?.usesRole == true }
 
     /// The server verifies the SHA-256 of the bytes.
     package func put(_ bytes: [UInt8], to key: String) throws(BucketFailure) {
@@ -65,6 +77,20 @@ package struct BucketClient: Sendable {
         }
     }
 
+    /// What a listing would say of one object, for a caller who may not list. Nil if there is no such object.
+    package func object(_ key: String) throws(BucketFailure) -> Object? {
+        let headers: HTTPHeaders
+        do throws(BucketFailure) { headers = try connection.response(to: Call(method: .HEAD, key: key)).headers } catch {
+            guard error.status == 404 else { throw error }
+            return nil
+        }
+        guard let size = headers.first(name: "content-length").flatMap({ UInt64($0) }) else {
+            throw BucketFailure("\(address.origin) did not return the object's size")
+        }
+        let modified = headers.first(name: "last-modified").flatMap { WallTime(httpDate: $0) }
+        return Object(key: key, size: size, etag: headers.first(name: "etag"), modified: modified)
+    }
+
     private func exists(_ key: String) throws(BucketFailure) -> Bool { try sendUnlessMissing(Call(method: .HEAD, key: key)) != nil }
 
     /// Returns false if there is no such source.
@@ -80,7 +106,7 @@ package struct BucketClient: Sendable {
         var objects: [(key: String, size: UInt64)] = []
         var token: String?
         repeat {
-            let page = try page(prefix: prefix, after: token, escapesKeys: escapesKeys)
+            let page = try page(prefix: prefix, after: token, escapesKeys: escapesKeys, limit: limit)
             objects += page.objects.map { ($0.key, $0.size) }
             token = page.next
         } while token != nil && objects.count < limit
@@ -88,12 +114,13 @@ package struct BucketClient: Sendable {
     }
 
     /// One page of a listing. `escapesKeys` is needed for keys with characters that XML cannot carry.
-    package func page(prefix: String, after token: String?, escapesKeys: Bool = false) throws(BucketFailure) -> (
+    package func page(prefix: String, after token: String?, escapesKeys: Bool = false, limit: Int = .max) throws(BucketFailure) -> (
         objects: [Object], next: String?
     ) {
         let invalid = BucketFailure("\(address.origin) returned an invalid listing; check that it is an S3 endpoint")
         var call = Call(method: .GET, key: nil, query: [("list-type", "2"), ("prefix", address.prefix + prefix)])
         if let token { call.query.append(("continuation-token", token)) }
+        if limit < 1_000 { call.query.append(("max-keys", "\(limit)")) }
         if escapesKeys { call.query.append(("encoding-type", "url")) }
         guard let page = XML(parsing: Array(buffer: try connection.send(call))), page.name == "ListBucketResult" else { throw invalid }
         var objects: [Object] = []

@@ -27,14 +27,14 @@ final class BucketConnection: Sendable {
 
     /// It changes when the server names another region for the bucket.
     private let current: Mutex<BucketAddress>
-    let keys: KeyProvider
+    /// Nil if requests are not signed.
+    let keys: KeyProvider?
     private let retry: BucketClient.Retry
     /// Reads of objects have a short idle timeout, so that a node turns to another replica within a request's deadline.
     private let reads: HTTPClient
     private let others: HTTPClient
 
-    init(_ address: BucketAddress, credentialsFile: String?, retry: BucketClient.Retry) throws(BucketFailure) {
-        let keys = try KeyProvider(file: credentialsFile, address)
+    init(_ address: BucketAddress, keys: KeyProvider?, retry: BucketClient.Retry) throws(BucketFailure) {
         var tls = TLSConfiguration.makeClientConfiguration()
         if let file = address.caFile {
             guard let roots = try? NIOSSLCertificate.fromPEMFile(file) else { throw BucketFailure("cannot read certificates from \(file)") }
@@ -63,7 +63,9 @@ final class BucketConnection: Sendable {
     }
 
     /// Returns the body of a successful response.
-    func send(_ call: Call) throws(BucketFailure) -> ByteBuffer {
+    func send(_ call: Call) throws(BucketFailure) -> ByteBuffer { try response(to: call).body }
+
+    func response(to call: Call) throws(BucketFailure) -> BucketExchange.Response {
         var call = call
         let payload = SHA256.hash(call.body).hex
         // A bucket with Object Lock refuses uploads without it.
@@ -81,7 +83,7 @@ final class BucketConnection: Sendable {
         }
     }
 
-    private func sendOnce(_ call: Call, payload: String) throws(BucketFailure) -> ByteBuffer {
+    private func sendOnce(_ call: Call, payload: String) throws(BucketFailure) -> BucketExchange.Response {
         let address = current.withLock { $0 }
         let headers = try signedHeaders(call, payload: payload, address)
         let url = address.origin + address.path(call.key) + (call.query.isEmpty ? "" : "?" + SignatureV4.canonicalQuery(call.query))
@@ -100,15 +102,17 @@ final class BucketConnection: Sendable {
             throw BucketFailure("\(address.origin) does not support ranged reads")
         }
         // A copy can fail after its status has been sent.
-        if isSuccess, call.headers["x-amz-copy-source"] == nil { return body }
+        if isSuccess, call.headers["x-amz-copy-source"] == nil { return response }
         let document = XML(parsing: Array(body.readableBytesView.drop { $0 <= 32 }))
-        if isSuccess, document?.name == "CopyObjectResult" { return body }
+        if isSuccess, document?.name == "CopyObjectResult" { return response }
         let code = document?["Code"] ?? ""
         let message = document?["Message"].map { ": \($0.prefix(300))" } ?? ""
         var failure = BucketFailure("\(address.origin) returned \(status.code) \(code.isEmpty ? status.reasonPhrase : code)\(message)")
         (failure.status, failure.code) = (status.code, code)
         failure.isTransient = isSuccess || [408, 429, 500, 502, 503, 504].contains(status.code) || Self.transientCodes.contains(code)
-        if [301, 307, 400].contains(status.code), let moved = response.region.flatMap({ address.moved(to: $0) }) {
+        if [301, 307, 400].contains(status.code),
+            let moved = response.headers.first(name: "x-amz-bucket-region").flatMap({ address.moved(to: $0) })
+        {
             current.withLock { $0 = moved }
             failure.isTransient = true
         }
@@ -133,7 +137,7 @@ final class BucketConnection: Sendable {
 
     private func signedHeaders(_ call: Call, payload: String, _ address: BucketAddress) throws(BucketFailure) -> HTTPHeaders {
         let now = WallTime(nanoseconds: Int64(time(nil)) * 1_000_000_000)
-        let credentials = try keys.keys(at: now)
+        guard let credentials = try keys?.keys(at: now) else { return HTTPHeaders(call.headers.map { ($0, $1) }) }
         var fields = call.headers
         fields["host"] = address.host
         fields["x-amz-date"] = now.amzDate

@@ -4,25 +4,12 @@ package struct BucketCredentials: Sendable, Equatable {
     let secretKey: String
     let sessionToken: String?
 
-    /// The code of the failure when no keys are stored and no profile is named.
-    static let missingCode = "NoCredentials"
-
-    /// From the `default` profile of `file`. Without a file: from the environment, or else from the user's AWS files.
+    /// From the `default` profile of `file`. Without a file: the user's identity, which must not be a role.
     package static func load(file: String?) throws(BucketFailure) -> BucketCredentials {
-        if let file { return try read(file, profile: "default") }
-        if let access = variable("AWS_ACCESS_KEY_ID"), let secret = variable("AWS_SECRET_ACCESS_KEY") {
-            return BucketCredentials(accessKey: access, secretKey: secret, sessionToken: variable("AWS_SESSION_TOKEN"))
+        guard case .stored(let keys) = try BucketIdentity.resolve(file: file, region: "") else {
+            throw BucketFailure("the AWS settings now select a role instead of stored keys; start the program again")
         }
-        var failure = BucketFailure("no credentials for the bucket; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-        if let shared = AWSProfile.userFile("credentials", or: "AWS_SHARED_CREDENTIALS_FILE") {
-            if let found = try keys(of: AWSProfile(path: shared, section: AWSProfile.selectedName, kind: "credentials"), in: shared) {
-                return found
-            }
-            failure = incomplete(shared, AWSProfile.selectedName)
-        }
-        if variable("AWS_PROFILE") == nil { failure.code = missingCode }
-        guard let configured = try keys(of: AWSProfile.configured(), in: "~/.aws/config") else { throw failure }
-        return configured
+        return keys
     }
 
     /// The content of a credentials file.
@@ -31,22 +18,28 @@ package struct BucketCredentials: Sendable, Equatable {
             + (sessionToken.map { "aws_session_token = \($0)\n" } ?? "")
     }
 
-    private static func read(_ path: String, profile: String) throws(BucketFailure) -> BucketCredentials {
-        guard let found = try keys(of: AWSProfile(path: path, section: profile, kind: "credentials"), in: path) else {
-            throw incomplete(path, profile)
+    static func fromEnvironment() throws(BucketFailure) -> BucketCredentials? {
+        guard let access = variable("AWS_ACCESS_KEY_ID") else { return nil }
+        guard let secret = variable("AWS_SECRET_ACCESS_KEY") else {
+            throw BucketFailure("AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY; set both, or neither")
         }
-        return found
+        let token = variable("AWS_SECURITY_TOKEN") ?? variable("AWS_SESSION_TOKEN")
+        return BucketCredentials(accessKey: access, secretKey: secret, sessionToken: token)
     }
 
-    private static func incomplete(_ path: String, _ profile: String) -> BucketFailure {
+    static func incomplete(_ path: String, profile: String) -> BucketFailure {
         BucketFailure("the credentials file \(path) needs aws_access_key_id and aws_secret_access_key under [\(profile)]")
     }
+}
 
-    private static func keys(of profile: AWSProfile, in path: String) throws(BucketFailure) -> BucketCredentials? {
-        guard let access = profile["aws_access_key_id"], let secret = profile["aws_secret_access_key"] else { return nil }
+extension BucketCredentials {
+    /// Nil if the profile has no access key.
+    init?(_ profile: AWSProfile) throws(BucketFailure) {
+        guard let access = profile["aws_access_key_id"] else { return nil }
+        guard let secret = profile["aws_secret_access_key"] else { throw Self.incomplete(profile.path, profile: profile.section) }
         guard !access.contains(where: "\"' ".contains) else {
-            throw BucketFailure("the credentials file \(path) has an invalid aws_access_key_id; remove any quotes or comment")
+            throw BucketFailure("the credentials file \(profile.path) has an invalid aws_access_key_id; remove any quotes or comment")
         }
-        return BucketCredentials(accessKey: access, secretKey: secret, sessionToken: profile["aws_session_token"])
+        self.init(accessKey: access, secretKey: secret, sessionToken: profile["aws_security_token"] ?? profile["aws_session_token"])
     }
 }

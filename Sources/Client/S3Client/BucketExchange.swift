@@ -9,8 +9,7 @@ final class BucketExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     struct Response: Sendable {
         var status = HTTPResponseStatus.badGateway
         var body = ByteBuffer()
-        /// The bucket's region, if the server names it.
-        var region: String?
+        var headers = HTTPHeaders()
     }
 
     /// An upload fails if the socket accepts no further piece for this long.
@@ -59,7 +58,7 @@ final class BucketExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     }
 
     func didReceiveHead(task: HTTPClient.Task<Response>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
-        (response.status, response.region) = (head.status, head.headers.first(name: "x-amz-bucket-region"))
+        (response.status, response.headers) = (head.status, head.headers)
         if hasBody, let length = head.headers.first(name: "content-length").flatMap({ Int($0) }), length <= limit {
             response.body.reserveCapacity(length)
         }

@@ -14,11 +14,8 @@ final class KeyProvider: Sendable {
 
     /// Checks that there is a source of keys, but sends nothing.
     init(file: String?, _ address: BucketAddress) throws(BucketFailure) {
-        var role: RoleSource?
-        do throws(BucketFailure) { _ = try BucketCredentials.load(file: file) } catch {
-            role = error.code == BucketCredentials.missingCode ? RoleSource.selected(region: address.region) : nil
-            guard role != nil else { throw error }
-        }
+        let role: RoleSource? =
+            if case .role(let role) = try BucketIdentity.resolve(file: file, region: address.region) { role } else { nil }
         (self.file, self.role, caFile) = (file, role, address.caFile)
     }
 

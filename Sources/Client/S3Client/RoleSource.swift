@@ -10,23 +10,46 @@ internal import S3Protocol
 /// A service that issues the temporary keys of an AWS role. Calls block.
 enum RoleSource: Sendable {
     /// STS, with a token that Kubernetes or a CI system keeps in a file.
-    case webIdentity(endpoint: String, role: String, tokenFile: String)
+    case webIdentity(endpoint: String, role: String, tokenFile: String, session: String)
     /// ECS, or the EKS Pod Identity agent.
     case container(url: String)
     /// EC2's instance metadata service, version 2.
     case instance(endpoint: String)
 
-    /// The source that the environment selects. The metadata service is used only on a machine that identifies itself as EC2.
-    static func selected(region: String) -> RoleSource? {
-        if let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE"), let role = variable("AWS_ROLE_ARN") {
-            let endpoint = variable("AWS_ENDPOINT_URL_STS") ?? variable("AWS_ENDPOINT_URL") ?? "https://sts.\(region).amazonaws.com"
-            return .webIdentity(endpoint: endpoint, role: role, tokenFile: file)
+    /// Errors of STS that pass, although their status is 400.
+    private static let transientCodes = ["Throttling", "ThrottlingException", "RequestLimitExceeded", "IDPCommunicationError"]
+    /// The addresses of the agents of ECS and EKS.
+    private static let agents = ["169.254.170.2", "169.254.170.23", "fd00:ec2::23"]
+
+    /// `setting` reads the user's profile, which the environment overrides.
+    static func webIdentity(region: String, setting: (String) -> String?) throws(BucketFailure) -> RoleSource? {
+        guard let file = variable("AWS_WEB_IDENTITY_TOKEN_FILE") ?? setting("web_identity_token_file") else { return nil }
+        guard let role = variable("AWS_ROLE_ARN") ?? setting("role_arn") else {
+            throw BucketFailure("a web identity token needs a role; set AWS_ROLE_ARN, or role_arn in the profile")
         }
-        if let path = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") { return .container(url: "http://169.254.170.2" + path) }
-        if let url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") { return .container(url: url) }
+        let endpoint = variable("AWS_ENDPOINT_URL_STS") ?? variable("AWS_ENDPOINT_URL") ?? setting("endpoint_url")
+        return .webIdentity(
+            endpoint: endpoint ?? "https://sts.\(region).amazonaws.com", role: role, tokenFile: file,
+            session: variable("AWS_ROLE_SESSION_NAME") ?? setting("role_session_name") ?? "atoll")
+    }
+
+    /// The role of the container or the instance. The metadata service is used only on a machine that identifies itself as EC2.
+    static func ofMachine(setting: (String) -> String?) throws(BucketFailure) -> RoleSource? {
+        let relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map { "http://\(agents[0])" + $0 }
+        if let url = relative ?? variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") {
+            guard mayReceiveToken(url) else {
+                let name = "AWS_CONTAINER_CREDENTIALS_\(relative == nil ? "FULL" : "RELATIVE")_URI"
+                throw BucketFailure("\(name) must use HTTPS, or name a loopback address or the agent of ECS or EKS")
+            }
+            return .container(url: url)
+        }
         guard variable("AWS_EC2_METADATA_DISABLED")?.lowercased() != "true" else { return nil }
-        if let endpoint = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT") {
+        if let endpoint = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT") ?? setting("ec2_metadata_service_endpoint") {
             return .instance(endpoint: endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint)
+        }
+        let mode = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE") ?? setting("ec2_metadata_service_endpoint_mode")
+        guard mode?.lowercased() != "ipv6" else {
+            throw BucketFailure("ec2_metadata_service_endpoint_mode IPv6 is not supported; set AWS_EC2_METADATA_SERVICE_ENDPOINT")
         }
         let isEC2 =
             (try? text(of: "/sys/class/dmi/id/sys_vendor")) == "Amazon EC2"
@@ -34,12 +57,22 @@ enum RoleSource: Sendable {
         return isEC2 ? .instance(endpoint: "http://169.254.169.254") : nil
     }
 
+    /// The container's token and the role's keys must not cross a network in clear text.
+    private static func mayReceiveToken(_ url: String) -> Bool {
+        guard let parsed = URLComponents(string: url), let host = parsed.host?.lowercased().filter({ !"[]".contains($0) }) else {
+            return false
+        }
+        let isLoopback =
+            ["localhost", "::1"].contains(host) || host.hasPrefix("127.") && (try? SocketAddress(ipAddress: host, port: 0)) != nil
+        return parsed.scheme?.lowercased() == "https" || isLoopback || agents.contains(host)
+    }
+
     func fetch(caFile: String?) throws(BucketFailure) -> (keys: BucketCredentials, expires: WallTime) {
         switch self {
-        case .webIdentity(let endpoint, let role, let tokenFile):
+        case .webIdentity(let endpoint, let role, let tokenFile, let session):
             let form = [
                 ("Action", "AssumeRoleWithWebIdentity"), ("Version", "2011-06-15"), ("RoleArn", role),
-                ("RoleSessionName", variable("AWS_ROLE_SESSION_NAME") ?? "atoll"), ("WebIdentityToken", try Self.text(of: tokenFile)),
+                ("RoleSessionName", session), ("WebIdentityToken", try Self.text(of: tokenFile)),
             ]
             let body = form.map { "\($0)=\(PercentCoding.encode($1))" }.joined(separator: "&")
             let reply = try send(.POST, endpoint, ["content-type": "application/x-www-form-urlencoded"], body: body, caFile: caFile)
@@ -91,13 +124,14 @@ enum RoleSource: Sendable {
         let bytes = Array(buffer: response.body)
         guard response.status != .ok else { return bytes }
         let code = XML(parsing: bytes)?.all("Error").first?["Code"] ?? response.status.reasonPhrase
-        throw failure("it returned \(response.status.code) \(code.prefix(100))", isTransient: response.status.code >= 429)
+        let isTransient = response.status.code >= 429 || Self.transientCodes.contains(code)
+        throw failure("it returned \(response.status.code) \(code.prefix(100))", isTransient: isTransient)
     }
 
     private func failure(_ cause: String, isTransient: Bool = false) -> BucketFailure {
         let service =
             switch self {
-            case .webIdentity(let endpoint, _, _): "STS at \(endpoint)"
+            case .webIdentity(let endpoint, _, _, _): "STS at \(endpoint)"
             case .container: "the container's credentials service"
             case .instance: "the instance metadata service"
             }
