@@ -98,6 +98,35 @@ def test_warming_a_mount_fills_its_disk_cache(cluster, on_demand, faults, tmp_pa
     assert files_in(point) == files
 
 
+@pytest.mark.parametrize("target", ["region", "mount"])
+def test_warming_follows_links(cluster, on_demand, faults, tmp_path, target):
+    files = {name: os.urandom(2 * MIB) for name in ("blobs/a", "shared/b", "blobs/c", "cold")}
+    on_demand.put(files)
+    point = on_demand.mount(region=HOME)
+    script = """mkdir -p snapshots/r1 broken empty; ln -s snapshots/r1 latest; ln -s nowhere broken/a; ln -s /etc/passwd broken/b
+        ln -s ../blobs/c shared/c; ln -s ../snapshots/r1 shared/back; cd snapshots/r1
+        ln -s ../../blobs/a model; ln -s ../../shared more; ln -s . self; ln -s loop loop"""
+    subprocess.run(["sh", "-ec", script], cwd=point, check=True)
+    sync(point)
+    wait_for_metadata(on_demand)
+    point = on_demand.mount("--cache-dir", tmp_path / "cache", "--cache-size", "64MiB", "--on-unreachable", "fail")
+
+    def run(path):
+        arguments = [point, path] if target == "mount" else [on_demand.name, path, "--region", LOCAL]
+        return cluster.cli("volume", "warm", *arguments, "--json", check=False)
+
+    result = run("/latest")
+    assert [json.loads(result.stdout)[name] for name in ("files", "bytes", "broken_links")] == [3, 6 * MIB, 1], result
+    assert "1 link leads to nothing" in result.stderr
+    assert_refused(run("/broken"), "nothing was warmed")
+    assert "nothing was warmed" in run("/empty").stderr
+    faults.isolate(LOCAL)
+    for name in ("blobs/a", "shared/b", "blobs/c"):
+        assert (point / name).read_bytes() == files[name]
+    faults.clear()
+    assert wait_for(lambda: run("/").stdout and json.loads(run("/").stdout))["bytes"] == 8 * MIB
+
+
 def test_warming_a_mount_warns_if_its_cache_has_no_space(cluster, on_demand, tmp_path):
     if os.geteuid() != 0:
         pytest.skip("mounting a tmpfs needs root")

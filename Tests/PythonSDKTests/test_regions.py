@@ -119,5 +119,8 @@ def test_import_copies_only_changes(cluster, volume, name, monkeypatch):
     assert (contents(volume), volume.history()[0].message) == ({"in/a": b"1", "in/d/b": b"22"}, "-first")
     put(bucket, {"set/c": b"4444"})
     assert volume.import_bucket(f"s3://{name}/set", "in", secret=secret) == atoll.ImportResult(2, 1, 2, 4)
+    assert volume.import_bucket(f"s3://{name}/other", secret=secret, skip_archived=True) == atoll.ImportResult(3, 1, 0, 1)
+    with pytest.raises(ExecutionError, match="not signed"):
+        volume.import_bucket(f"s3://{name}/set", secret=secret, anonymous=True)
     with pytest.raises(ExecutionError, match="no objects"):
         volume.import_bucket(f"s3://{name}/missing", secret=secret)

@@ -1,5 +1,6 @@
 """`atoll volume import`."""
 
+import json
 import os
 import signal
 import subprocess
@@ -159,3 +160,55 @@ def test_a_wrong_source_or_key_changes_nothing(job):
     message = job.fail(AWS_SECRET_ACCESS_KEY="mistyped-secret")
     assert "SignatureDoesNotMatch" in message and "mistyped-secret" not in message
     assert job.api.version(job.url) == 0
+
+
+def publish(job, *actions):
+    resources = [f"arn:aws:s3:::{job.bucket}{'' if action == 'ListBucket' else '/*'}" for action in actions]
+    statement = {"Effect": "Allow", "Principal": "*", "Action": [f"s3:{action}" for action in actions], "Resource": resources}
+    job.server.client.put_bucket_policy(Bucket=job.bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+
+
+def test_a_public_bucket_needs_no_keys(job):
+    no_keys, wrong_keys = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}, {"AWS_ACCESS_KEY_ID": "unknown"}
+    job.put({"a": b"1", "b c+": b"22"})
+    assert "not signed" in job.fail(**no_keys)
+    assert "--no-sign-request" in job.fail(**wrong_keys)
+
+    def run(source, keys, *options):
+        return job.deployment.json("volume", "import", job.name, source, *options, variables=job.server.variables | keys)["files"]
+
+    publish(job, "GetObject")
+    assert run(f"{job.source}/b c+", no_keys) == 1 and job.tree() == {"b c+": b"22"}
+    publish(job, "GetObject", "ListBucket")
+    assert run(job.source, wrong_keys, "--no-sign-request") == 1 and job.tree() == job.objects
+
+
+def test_a_single_object_is_imported_into_the_directory(job):
+    job.put({"model": os.urandom(5 * MIB), "model.json": b"{}"})
+    assert "no objects" in job.fail(f"{job.source}/model/") and "no objects" in job.fail(f"{job.source}//model")
+    job.source += "/model"
+    assert job.run("/in")["files"] == 1 and job.tree() == {"in/model": job.objects["model"]}
+    assert job.run("/in")["unchanged"] == 1
+
+
+def test_archived_objects_are_named_and_can_be_skipped(job, proxy):
+    job.put({"cold-large": os.urandom(5 * MIB), "cold-small": b"1", "warm": b"22"})
+    proxy.answer = lambda request: "/cold-" in request.path and (403, [], b"<Error><Code>InvalidObjectState</Code></Error>")
+    message, names = job.fail(**proxy.variables), [f"{job.source}/cold-large", f"{job.source}/cold-small"]
+    assert all(f"{name} is archived" in message for name in names) and "--skip-archived" in message
+    report = job.deployment.json("volume", "import", job.name, job.source, "--skip-archived", variables=proxy.variables)
+    assert (report["files"], report["copied_bytes"], report["archived"], sorted(report["archived_objects"])) == (1, 0, 2, names)
+    assert job.tree() == {"warm": b"22"}
+    assert job.run()["files"] == 2 and job.tree() == job.objects
+
+
+def test_an_object_that_changes_between_the_passes_is_copied_again(job, proxy):
+    job.put({"a": b"old", "b": b"same"})
+
+    def replace_before_the_last_listing(request):
+        if "list-type" in request.path and any(each.path.endswith("/data/a") for each in proxy.requests):
+            job.put({"a": b"new", "c": b"added"})
+
+    proxy.answer = replace_before_the_last_listing
+    job.deployment.json("volume", "import", job.name, job.source, variables=proxy.variables)
+    assert job.tree() == {"a": b"new", "b": b"same", "c": b"added"}

@@ -234,7 +234,7 @@ enum OpenAPISchemas {
             "regions": {"type": "array", "items": {"type": "object"}, "readOnly": true}, "force": {"type": "boolean", "writeOnly": true}}},
         "VolumeCache": {"type": "object", "properties": {"bytes": {"type": "integer"}, "capacity": {"type": "integer"}}},
         "Warmed": {"type": "object", "properties": {"version": {"type": "integer"}, "files": {"type": "integer"}, "bytes": {"type": "integer"},
-            "cache_bytes": {"type": ["integer", "null"]}, "next_cursor": {"type": ["string", "null"]}}},
+            "broken_links": {"type": "integer"}, "cache_bytes": {"type": ["integer", "null"]}, "next_cursor": {"type": ["string", "null"]}}},
         "RegionLag": {"type": "object", "properties": {"region": {"type": "string"}, "version": {"type": "integer"},
             "lag_s": {"type": "number"}, "lag_commits": {"type": "integer"}, "lag_bytes": {"type": "integer"},
             "in_touch": {"type": "boolean", "description": "false: the values date from the last contact with the region"}}},

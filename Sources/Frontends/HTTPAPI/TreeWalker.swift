@@ -51,7 +51,7 @@ extension TreeCursor {
     }
 }
 
-/// A depth-first walk that returns each directory before its content and never follows symbolic links.
+/// A depth-first walk that returns each directory before its content and follows a symbolic link only when asked to.
 struct TreeWalker {
     private struct Frame {
         let directory: FilePath
@@ -103,6 +103,9 @@ struct TreeWalker {
         }
         return nil
     }
+
+    /// Walks the directory behind the link that `next` has just returned.
+    mutating func enter(_ link: FilePath) { frames.append(Frame(directory: link, next: 0)) }
 
     private mutating func fill(_ index: Int, after cookie: UInt64) async throws(FileFailure) {
         frames[index].next = nil

@@ -1,6 +1,7 @@
 """Runs `atoll volume import`. It has no HTTP route, because nodes take no bucket credentials from clients."""
 
 import json
+from collections.abc import Mapping
 
 from . import _program
 from ._api import catalog
@@ -13,7 +14,9 @@ from .secret import Secret
 _STOP_TIMEOUT_S = 40
 
 
-def run(client: Client, record: catalog.Record, url: str, path: str, message: str, secret: Secret | None) -> ImportResult:
+def run(
+    client: Client, record: catalog.Record, url: str, path: str, message: str, secret: Secret | None, flags: Mapping[str, bool]
+) -> ImportResult:
     subject = f"import {url} into {record.label}"
     region = client._transport.nodes.home if record.restricted_to else client._region
     variables = client._child_variables(region)
@@ -21,12 +24,14 @@ def run(client: Client, record: catalog.Record, url: str, path: str, message: st
         values = {name: value for name, value in secret._values().items() if name.startswith("AWS_")}
         if "AWS_ACCESS_KEY_ID" in values:
             # The caller's token belongs to another key.
-            variables.pop("AWS_SESSION_TOKEN", None)
+            for name in ("AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"):
+                variables.pop(name, None)
         variables.update(values)
     options = [f"--{name}={value}" for name, value in (("region", region), ("message", message)) if value]
-    arguments = ["volume", "import", record.id, url, path, "--json", *options]
+    arguments = ["volume", "import", record.id, url, path, "--json", *options, *(flag for flag, is_set in flags.items() if is_set)]
     result = _program.run_interruptibly(subject, arguments, env=variables, stop_timeout=_STOP_TIMEOUT_S)
     if result.returncode != 0:
         raise ExecutionError(f"cannot {subject}: {_program.complaint(result.stderr)}")
     report = json.loads(result.stdout)
-    return ImportResult(report["version"], report["files"], report["unchanged"], report["copied_bytes"])
+    archived = report.get("archived", 0), tuple(report.get("archived_objects", ()))
+    return ImportResult(report["version"], report["files"], report["unchanged"], report["copied_bytes"], *archived)

@@ -144,6 +144,7 @@ class WarmResult:
     files: int
     bytes: int
     cache_bytes: int | None
+    broken_links: int = 0
 
 
 @dataclass(frozen=True)
@@ -154,3 +155,6 @@ class ImportResult:
     files: int
     unchanged: int
     copied_bytes: int
+    archived: int = 0
+    # The URLs of the first 1,000.
+    archived_objects: tuple[str, ...] = ()

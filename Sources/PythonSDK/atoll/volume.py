@@ -354,8 +354,17 @@ class Volume(Handle):
         return placement.warm(files.transport.within(region), files.record, remote, files.version, progress_cb)
 
     @blocking
-    def import_bucket(self, url: str, path: _names.PathLike = "/", *, message: str = "", secret: Secret | None = None) -> ImportResult:
-        """Copy the objects below s3://BUCKET/PREFIX into a directory, as one version. Call it again to resume, or to copy changes.
+    def import_bucket(
+        self,
+        url: str,
+        path: _names.PathLike = "/",
+        *,
+        message: str = "",
+        secret: Secret | None = None,
+        anonymous: bool = False,
+        skip_archived: bool = False,
+    ) -> ImportResult:
+        """Copy a bucket, a prefix or one object into a directory, as one version. Call it again to resume, or to copy changes.
 
         It runs the `atoll` program with this process's AWS variables and profile. The `AWS_` variables of `secret` override them.
         """
@@ -365,7 +374,8 @@ class Volume(Handle):
         files = self._writable_files()
         # A deleted volume or a refused client raises its own exception here. The program would report only text.
         files.stat("/")
-        return _bucket_import.run(self._binding.connect(), files.record, url, remote, message, secret)
+        flags = {"--no-sign-request": anonymous, "--skip-archived": skip_archived}
+        return _bucket_import.run(self._binding.connect(), files.record, url, remote, message, secret, flags)
 
     @blocking
     def diff(self, old: _names.VersionLike, new: _names.VersionLike) -> list[Change]:

@@ -94,14 +94,22 @@ extension FilesystemVerb {
                 }
                 progress.add(Int(step.bytes))
                 (step.files, step.bytes) = (step.files + total.files, step.bytes + total.bytes)
+                step.brokenLinks += total.brokenLinks
                 total = step
             } while total.nextCursor != nil
             return total
         }
-        Self.show(total, json: json)
+        try Self.show(total, of: text, json: json)
     }
 
-    package static func show(_ warmed: WarmReport, json: Bool) {
+    package static func show(_ warmed: WarmReport, of path: String, json: Bool) throws {
+        let links = warmed.brokenLinks == 1 ? "1 link leads" : "\(warmed.brokenLinks) links lead"
+        guard warmed.files > 0 || warmed.brokenLinks == 0 else {
+            throw CommandFailure(
+                "volume warm", path, "nothing was warmed: \(links) to nothing in the volume", hint: "give links relative targets")
+        }
+        if warmed.brokenLinks > 0 { Terminal.error("warning: \(links) to nothing in the volume") }
+        if warmed.files == 0 { Terminal.error("warning: nothing was warmed, because \(Terminal.escaped(path)) has no files") }
         // The nodes' shares are not equal, so one fills before the total is reached.
         if let capacity = warmed.cacheBytes, warmed.bytes > capacity - capacity / 8 {
             Terminal.error(

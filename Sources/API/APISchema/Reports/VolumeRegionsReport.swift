@@ -65,6 +65,8 @@ package struct WarmReport: Sendable, JSONEncodable {
     package var version: UInt64 = 0
     package var files: UInt64 = 0
     package var bytes: UInt64 = 0
+    /// Symbolic links that lead to nothing in the volume.
+    package var brokenLinks: UInt64 = 0
     /// In an on-demand region: about how many compressed bytes its caches hold.
     package var cacheBytes: UInt64?
     package var nextCursor: String?
@@ -76,6 +78,7 @@ package struct WarmReport: Sendable, JSONEncodable {
             $0.field("version", version)
             $0.field("files", files)
             $0.field("bytes", bytes)
+            $0.field("broken_links", brokenLinks)
             $0.field("cache_bytes", cacheBytes)
             $0.field("next_cursor", nextCursor)
         }
@@ -83,6 +86,7 @@ package struct WarmReport: Sendable, JSONEncodable {
 
     package init(json: JSON) throws(FileFailure) {
         (version, files, bytes) = (try json.unsigned("version"), try json.unsigned("files"), try json.unsigned("bytes"))
+        brokenLinks = try json.optionalUnsigned("broken_links") ?? 0
         (cacheBytes, nextCursor) = (try json.optionalUnsigned("cache_bytes"), json["next_cursor"]?.text)
     }
 }

@@ -73,7 +73,7 @@ async function changeRegions() {
 
 async function warm(path, signal) {
   const show = (text, tone = "") => update(byId("warm-status"), el("p", { class: `notice ${tone}` }, text));
-  let [files, bytes, step] = [0, 0, null];
+  let [files, bytes, links, step] = [0, 0, 0, null];
   const done = () => `${formatCount(files, "file")}, ${formatBytes(bytes)}`;
   try {
     do {
@@ -81,11 +81,14 @@ async function warm(path, signal) {
       step = await api("POST", route(`warm${toUrl(path)}`), { query: { cursor: step?.next_cursor }, signal, timeoutMs: WARM_STEP_TIMEOUT_MS });
       files += step.files;
       bytes += step.bytes;
+      links += step.broken_links ?? 0;
     } while (step.next_cursor);
   } catch (error) {
     return signal.aborted ? show(`Stopped after ${done()}.`) : update(byId("warm-status"), errorNotice("Cannot warm the cache", error));
   }
   const result = `Warmed v${step.version}: ${done()}.`;
+  if (links > 0) return show(`${result} ${formatCount(links, "link")} to nothing in the volume skipped.`, "warn");
+  if (files === 0) return show("Nothing was warmed: there are no files at this path.", "warn");
   // The nodes' shares are not equal, so one fills before the total is reached.
   if (step.cache_bytes == null || bytes <= (step.cache_bytes * 7) / 8) show(result, "good");
   else show(`${result} The cache holds about ${formatBytes(step.cache_bytes)}, so some of it may have been evicted.`, "warn");

@@ -57,13 +57,14 @@ extension APIRoutes {
         return try await withThrowingTaskGroup(of: Void.self) { group in
             var (report, position, offset, started) = (WarmReport(), cursor, offset, 0)
             (report.version, position.version) = (status.version.rawValue, status.version.rawValue)
-            var walker = TreeWalker(session, root: root, depth: .max, after: cursor)
-            var entry = top.type == .directory ? try await walker.next()?.attributes : top
-            while let file = entry, .now < end {
-                guard file.type == .file, let start = try await data(in: file, from: offset, session) else {
-                    if file.type == .file { report.files += 1 }
+            var walker = LinkedTreeWalker(session, root: root, after: cursor)
+            var entry = top.type == .directory ? try await walker.next() : top.type == .file ? .file(top) : nil
+            while let current = entry, .now < end {
+                guard case .file(let file) = current, let start = try await data(in: file, from: offset, session) else {
+                    if case .file = current { report.files += 1 }
+                    if case .brokenLink = current { report.brokenLinks += 1 }
                     (position, offset) = (walker.cursor(version: report.version), 0)
-                    entry = top.type == .directory ? try await walker.next()?.attributes : nil
+                    entry = top.type == .directory ? try await walker.next() : nil
                     continue
                 }
                 if started >= width { try await group.next() }

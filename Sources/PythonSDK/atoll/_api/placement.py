@@ -3,6 +3,7 @@
 from urllib.parse import quote
 
 from .._output import Progress, ProgressCallback, notice
+from ..exception import PathNotFoundError
 from ..records import RegionInfo, VolumeRegions, WarmResult
 from . import catalog
 from .transport import JSON, Request, Transport
@@ -23,19 +24,24 @@ def change(transport: Transport, record: catalog.Record, fields: JSON) -> Volume
 def warm(transport: Transport, record: catalog.Record, path: str, version: int | None, callback: ProgressCallback | None) -> WarmResult:
     """`transport` must stay in one region. The cursor keeps all steps on one version, whichever node serves them."""
     url, subject = f"/filesystems/{record.id}/warm{quote(path, errors='surrogateescape')}", f"warm {path!r} in {record.label}"
-    files, size, cursor = 0, 0, None
+    files, size, links, cursor = 0, 0, 0, None
     with Progress(path, None, callback) as progress, progress.file(path, None) as reach:
         while True:
             step = transport.call(Request("POST", url, subject, path, {"version": version, "cursor": cursor}, timeout=_WARM_STEP_TIMEOUT_S))
-            files, size = files + step["files"], size + step["bytes"]
+            files, size, links = files + step["files"], size + step["bytes"], links + step.get("broken_links", 0)
             reach(size)
             if not (cursor := step["next_cursor"]):
                 break
+    broken = f"{'1 link leads' if links == 1 else f'{links:,} links lead'} to nothing in the volume"
+    if links and not files:
+        raise PathNotFoundError(f"cannot {subject}: {broken}; give links relative targets")
+    if links or not files:
+        notice(f"{subject}: {broken if links else 'it has no files'}")
     capacity = step["cache_bytes"]
     # The nodes' shares are not equal, so one fills before the total is reached.
     if capacity is not None and size > capacity - capacity // 8:
         notice(f"warmed {size:,} bytes of {record.label}, but the cache holds about {capacity:,}; enlarge it, or warm less")
-    return WarmResult(step["version"], files, size, capacity)
+    return WarmResult(step["version"], files, size, capacity, links)
 
 
 def _decode(value: JSON) -> VolumeRegions:

@@ -3,7 +3,6 @@ import APISchema
 import Console
 package import FileAPI
 package import LocalCluster
-import NIOCore
 package import Primitives
 import S3Client
 
@@ -12,11 +11,29 @@ import S3Client
 /// The first pass copies changed objects to a hidden directory, and commits it now and then, so that an interrupted import can resume. The
 /// second pass renames them to their paths, in one commit.
 package struct ImportJob: Sendable {
+    package struct Options: Sendable {
+        package var message: String?
+        package var isAnonymous: Bool
+        package var skipsArchived: Bool
+        package var json: Bool
+
+        package init(message: String?, isAnonymous: Bool, skipsArchived: Bool, json: Bool) {
+            (self.message, self.isAnonymous, self.skipsArchived, self.json) = (message, isAnonymous, skipsArchived, json)
+        }
+    }
+
     private typealias Item = ImportSource.Item
 
+    private struct Totals {
+        var files: UInt64 = 0
+        var unchanged: UInt64 = 0
+        var archived: UInt64 = 0
+        /// The URLs of the first archived objects.
+        var archivedObjects: [String] = []
+    }
+
     private static let operation = "volume import"
-    /// Holds `Item.fingerprint`. It is set last, and so also marks a complete copy.
-    private static let attribute = Array("user.atoll.import".utf8)
+    private static let namedLimit = 1_000
     /// It quadruples after each checkpoint, because below feature level 14 each displaces a version from the history.
     private static let checkpointInterval = Duration.seconds(60)
     /// Objects are copied in groups of about this size, and checkpoints fall between groups.
@@ -24,69 +41,84 @@ package struct ImportJob: Sendable {
 
     private let source: ImportSource
     private let session: TreeSession
-    private let staging: FilePath
+    private let staged: StagedObjects
     private let damaged: DamagedFiles
+    private let options: Options
     private let progress: ProgressLine
 
-    package static func run(
-        _ url: String, into volume: FilesystemID, at path: FilePath, _ connection: Connection, message: String?, json: Bool
-    )
+    package static func run(_ url: String, into volume: FilesystemID, at path: FilePath, _ connection: Connection, _ options: Options)
         async throws
     {
         try await resumable(operation) {
-            let source = try await ImportSource(url, into: path)
+            let source = try await ImportSource(url, into: path, isAnonymous: options.isAnonymous)
             let damaged = try await DamagedFiles(in: volume, connection.client)
-            var options = connection.client.options
-            options.streamsOperations = true
-            let client = connection.client.sibling(connection.client.address, options: options)
+            var streaming = connection.client.options
+            streaming.streamsOperations = true
+            let client = connection.client.sibling(connection.client.address, options: streaming)
             defer { Task { await client.shutdown() } }
             try await TreeSession.with(client, volume, readOnly: false, asCaller: true) { session in
                 let name = "import-" + SHA256.hash(Array(source.url.utf8) + [0] + path.bytes).hex.prefix(32)
+                let progress = ProgressLine("import \(source.url)", total: nil)
+                let staged = StagedObjects(in: FilePath.s3Staging.appending(Array(name.utf8)), source, session, progress: progress)
                 let job = ImportJob(
-                    source: source, session: session, staging: FilePath.s3Staging.appending(Array(name.utf8)), damaged: damaged,
-                    progress: ProgressLine("import \(source.url)", total: nil))
-                try await job.run(message: message ?? "import of \(source.url.prefix(1_000))", json: json)
+                    source: source, session: session, staged: staged, damaged: damaged, options: options, progress: progress)
+                try await job.run(into: path)
             }
         }
     }
 
-    private func run(message: String, json: Bool) async throws {
+    private func run(into destination: FilePath) async throws {
         defer { progress.end() }
         let hadUploads = try await session.find(.s3Staging) != nil
-        var (files, unchanged) = (UInt64(0), UInt64(0))
-        if damaged.hasAny(in: staging), try await session.find(staging) != nil {
-            try await session.perform(.remove(path: staging, recursive: true))
+        let isResumed = try await session.find(staged.directory) != nil
+        if isResumed, damaged.hasAny(in: staged.directory) { try await session.perform(.remove(path: staged.directory, recursive: true)) }
+        let hasCheckpoints = try await copyAll(isFirst: isEmpty(destination), isResumed: isResumed)
+        var totals = Totals()
+        try await source.forEachPage { try await publish($0, &totals) }
+        if try await session.find(staged.directory) != nil {
+            try await session.perform(.remove(path: hadUploads || hasCheckpoints ? staged.directory : .s3Staging, recursive: true))
         }
-        let hasCheckpoints = try await copyAll()
-        try await source.forEachPage { items in
-            for case let isNew? in try await items.concurrentMap(width: 16, { try await publish($0) }) {
-                if isNew { files += 1 } else { unchanged += 1 }
-            }
-        }
-        if try await session.find(staging) != nil {
-            try await session.perform(.remove(path: hadUploads || hasCheckpoints ? staging : .s3Staging, recursive: true))
-        }
-        let receipt = try await commit(CommitOptions(ifUnchanged: true, message: message))
+        let receipt = try await commit(
+            CommitOptions(ifUnchanged: true, message: options.message ?? "import of \(source.url.prefix(1_000))"))
         progress.end()
-        guard json else {
-            guard receipt.changes > 0 else { return Terminal.line("Nothing to import: \(unchanged) unchanged.") }
-            return Terminal.line(
-                "Imported \(files) \(files == 1 ? "file" : "files") as \(receipt.version); \(Show.bytes(progress.done)) copied, \(unchanged) unchanged."
-            )
+        show(totals, receipt)
+    }
+
+    private func show(_ totals: Totals, _ receipt: CommitReceipt) {
+        guard options.json else {
+            let rest = "\(totals.unchanged) unchanged" + (totals.archived > 0 ? ", \(totals.archived) archived and skipped." : ".")
+            guard receipt.changes > 0 else { return Terminal.line("Nothing to import: \(rest)") }
+            let files = "\(totals.files) \(totals.files == 1 ? "file" : "files")"
+            return Terminal.line("Imported \(files) as \(receipt.version); \(Show.bytes(progress.done)) copied, \(rest)")
         }
         Show.json { writer in
             writer.object {
                 $0.field("version", receipt.version.rawValue)
-                $0.field("files", files)
-                $0.field("unchanged", unchanged)
+                $0.field("files", totals.files)
+                $0.field("unchanged", totals.unchanged)
                 $0.field("copied_bytes", progress.done)
+                guard options.skipsArchived else { return }
+                $0.field("archived", totals.archived)
+                $0.field("archived_objects", strings: totals.archivedObjects)
             }
         }
     }
 
-    /// Returns whether it has committed.
-    private func copyAll() async throws -> Bool {
+    private func isEmpty(_ directory: FilePath) async throws -> Bool {
+        do {
+            guard case .entries(let entries, _) = try await session.perform(.list(path: directory, cookie: 0, limit: 1)) else {
+                return false
+            }
+            return entries.isEmpty
+        } catch let failure as FileFailure where [.notFound, .notDirectory].contains(failure.code) {
+            return true
+        }
+    }
+
+    /// Returns whether it has committed. `isFirst` means that no object has been imported, which saves a lookup for each.
+    private func copyAll(isFirst: Bool, isResumed: Bool) async throws -> Bool {
         var (last, interval, hasCommitted) = (ContinuousClock.now, Self.checkpointInterval, false)
+        var archived: (first: Item, count: Int)?
         do {
             try await source.forEachPage { items in
                 var rest = items.filter { !$0.isDirectory }[...]
@@ -100,15 +132,26 @@ package struct ImportJob: Sendable {
                         group.append(item)
                         bytes += min(item.object.size, Self.groupBytes)
                     }
-                    try await group.concurrentMap { if try await !isImported($0) { try await stage($0) } }
+                    for item in try await staged.stage(isFirst ? group : changed(among: group), mayExist: isResumed) {
+                        Terminal.error("warning: \(Terminal.escaped(source.location(of: item.object))) is archived")
+                        archived = (archived?.first ?? item, (archived?.count ?? 0) + 1)
+                    }
                 }
             }
+            if let archived { try requireSkipping(archived.first, others: archived.count - 1) }
         } catch {
             // In a task of its own, because this one may be cancelled.
             if progress.done > 0 { await Task { try? await Bounded.run(.seconds(30)) { try await checkpoint() } }.value }
             throw error
         }
         return hasCommitted
+    }
+
+    private func requireSkipping(_ archived: Item, others: Int) throws {
+        guard !options.skipsArchived else { return }
+        throw source.failure(
+            archived.object, others == 0 ? "it is archived" : "it is archived, as \(others == 1 ? "is 1 other" : "are \(others) others")",
+            hint: "nothing was published; restore it in the bucket and run the same command again, or pass --skip-archived")
     }
 
     private func checkpoint() async throws {
@@ -123,49 +166,41 @@ package struct ImportJob: Sendable {
         return receipt
     }
 
-    private func isImported(_ item: Item) async throws -> Bool {
-        damaged.contains(item.path) ? false : try await isCurrent(item, at: item.path)
+    /// The objects of which the volume has no current copy at their path.
+    private func changed(among items: [Item]) async throws -> [Item] {
+        let isImported = try await items.concurrentMap(width: 16) {
+            damaged.contains($0.path) ? false : try await staged.isCopy(of: $0, at: $0.path)
+        }
+        return zip(items, isImported).filter { !$1 }.map(\.0)
     }
 
-    /// Whether the file is a copy of this version of the object, and has not been modified since.
-    private func isCurrent(_ item: Item, at path: FilePath) async throws -> Bool {
-        do {
-            let found = try await session.stat(path)
-            guard found.type == .file, found.size == item.object.size, found.modified == item.modified else { return false }
-            return try await session.perform(.getXattr(path: path, name: Self.attribute)) == .bytes(item.fingerprint)
-        } catch let failure as FileFailure where [.notFound, .noData, .notDirectory].contains(failure.code) {
-            return false
-        }
+    /// An object that has changed since the first pass is copied now.
+    private func publish(_ items: [Item], _ totals: inout Totals) async throws {
+        let files = items.filter { !$0.isDirectory }
+        let (known, others) = (files.filter(staged.isKnown), files.filter { !staged.isKnown($0) })
+        let late = try await changed(among: others)
+        let archived = try await staged.stage(late, mayExist: true)
+        if let first = archived.first { try requireSkipping(first, others: archived.count - 1) }
+        let skipped = Set(archived.map(\.path))
+        let ready = known + late.filter { !skipped.contains($0.path) }
+        try await rename(ready + items.filter(\.isDirectory))
+        totals.files += UInt64(ready.count)
+        totals.unchanged += UInt64(others.count - late.count)
+        totals.archived += UInt64(archived.count)
+        totals.archivedObjects += archived.prefix(Self.namedLimit - totals.archivedObjects.count).map { source.location(of: $0.object) }
     }
 
-    /// Returns the path of the hidden copy, which an earlier run may have made.
-    @discardableResult
-    private func stage(_ item: Item) async throws -> FilePath {
-        let path = staging.appending(Array(SHA256.hash(Array(item.object.key.utf8)).hex.utf8))
-        guard try await !isCurrent(item, at: path) else { return path }
-        let handle: HandleID = try await session.query(.open(path: path, mode: .replace(mode: 0o644, refuseExisting: false))) {
-            if case .opened(let handle, _) = $0 { handle } else { nil }
-        }
-        try await source.read(item) { offset, bytes in
-            try await session.perform(.write(handle: handle, offset: offset), payload: bytes)
-            progress.add(bytes.readableBytes)
-        }
-        try await session.perform(.close(handle: handle, abandon: false))
-        try await session.perform(.setAttributes(path: path, changes: AttributeChanges(modified: item.modified)))
-        try await session.perform(.setXattr(path: path, name: Self.attribute, value: item.fingerprint))
-        return path
-    }
-
-    /// Returns whether a file was replaced; nil for a directory. An object that has changed since the first pass is copied now.
-    private func publish(_ item: Item) async throws -> Bool? {
-        if !item.isDirectory, try await isImported(item) { return false }
-        do {
+    private func rename(_ items: [Item]) async throws {
+        var (writer, made) = (BatchWriter(), Set([FilePath.root]))
+        for item in items {
             let directory = item.isDirectory ? item.path : item.path.parent
-            if !directory.isRoot { try await session.perform(.makeDirectory(path: directory, mode: 0o755, parents: true)) }
-            guard !item.isDirectory else { return nil }
-            try await session.perform(.rename(from: try await stage(item), to: item.path, noReplace: false))
-            return true
-        } catch let failure as FileFailure where [.exists, .notDirectory, .isDirectory, .notEmpty].contains(failure.code) {
+            if made.insert(directory).inserted { writer.add(.makeDirectory(path: directory, mode: 0o755, parents: true), at: item.path) }
+            if !item.isDirectory { writer.add(.rename(from: staged.path(of: item), to: item.path, noReplace: false), at: item.path) }
+        }
+        do throws(BatchWriter.Failure) { try await writer.send(by: session.client, session: session.id) } catch {
+            guard [.exists, .notDirectory, .isDirectory, .notEmpty].contains(error.cause.code),
+                let item = items.first(where: { $0.path == error.path })
+            else { throw error.cause }
             throw source.failure(
                 item.object, "a file and a directory would have the same path", hint: "nothing was published; rename one of them")
         }

@@ -22,9 +22,20 @@ package enum MountWarming {
         defer { progress.end() }
         var (report, pending) = (WarmReport(), [point.path + relative.description])
         var buffer = [UInt8](repeating: 0, count: 4 << 20)
+        var (root, seen) = (stat(), Set<ino_t>())
+        guard stat(point.path, &root) == 0 else { throw LocalFiles.failure("read", point.path) }
         while let next = pending.popLast() {
             var found = stat()
             guard lstat(next, &found) == 0 else { throw LocalFiles.failure("read", next) }
+            if found.st_mode & S_IFMT == S_IFLNK {
+                guard let target = try target(of: next), stat(target, &found) == 0, found.st_dev == root.st_dev else {
+                    report.brokenLinks += 1
+                    continue
+                }
+                pending.append(target)
+                continue
+            }
+            guard found.st_dev == root.st_dev, seen.insert(found.st_ino).inserted else { continue }
             if found.st_mode & S_IFMT == S_IFDIR { pending += try LocalFiles.names(next, operation).map { next + "/" + $0 } }
             guard found.st_mode & S_IFMT == S_IFREG else { continue }
             try readWhole(next, into: &buffer, progress)
@@ -36,6 +47,16 @@ package enum MountWarming {
         }
         (report.version, report.bytes, report.cacheBytes) = (status.version.rawValue, progress.done, capacity)
         return report
+    }
+
+    /// The path without links. Nil if the link leads to nothing.
+    private static func target(of link: String) throws -> String? {
+        guard let resolved = realpath(link, nil) else {
+            guard [ENOENT, ENOTDIR, ELOOP, ENAMETOOLONG].contains(errno) else { throw LocalFiles.failure("read", link) }
+            return nil
+        }
+        defer { free(resolved) }
+        return String(cString: resolved)
     }
 
     private static func readWhole(_ path: String, into buffer: inout [UInt8], _ progress: ProgressLine) throws {

@@ -62,7 +62,9 @@ struct VolumeWarm: AsyncParsableCommand {
     func validate() throws { if at != nil, name.contains("/") { throw ValidationError("--at needs a volume's name, not a mount point") } }
 
     func run() async throws {
-        guard !name.contains("/") else { return FilesystemVerb.show(try await MountWarming.run(name, below: path), json: output.json) }
+        guard !name.contains("/") else {
+            return try FilesystemVerb.show(await MountWarming.run(name, below: path), of: path, json: output.json)
+        }
         let verb = target.subcommand(.volume, "warm")
         try await verb.warm(name, path, version: try at.map { try VersionText.reference($0, verb.operation) }, json: output.json)
     }
@@ -73,24 +75,28 @@ struct VolumeImport: AsyncParsableCommand {
         commandName: "import", abstract: "Copy the objects of an S3 bucket into a volume, as one version.",
         discussion: """
             Run it again to resume, or to copy what has changed. It removes no files. It reads the usual AWS variables and profiles.
+            Without AWS keys it sends unsigned requests, which a public bucket accepts.
 
             Example:
               atoll volume import datasets s3://public-data/imagenet /imagenet
             """)
     @Argument(help: "Volume name.") var name: String
-    @Argument(help: "s3://BUCKET or s3://BUCKET/PREFIX.") var source: String
+    @Argument(help: "s3://BUCKET, s3://BUCKET/PREFIX or s3://BUCKET/KEY.") var source: String
     @Argument(help: "Directory in the volume.") var path = "/"
     @Option(name: [.customShort("m"), .long], help: "Message for the history.") var message: String?
+    @Flag(help: "Read a public bucket without your AWS keys.") var noSignRequest = false
+    @Flag(help: "Omit archived objects instead of failing.") var skipArchived = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let verb = target.subcommand(.volume, "import")
         guard let directory = FilePath(path) else { throw CommandFailure.usage(verb.operation, path, "a path cannot contain \"..\"") }
+        let options = ImportJob.Options(message: message, isAnonymous: noSignRequest, skipsArchived: skipArchived, json: output.json)
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)
             try await FailureNames(volume, verb.operation).run {
-                try await ImportJob.run(source, into: volume.id, at: directory, connection, message: message, json: output.json)
+                try await ImportJob.run(source, into: volume.id, at: directory, connection, options)
             }
         }
     }
