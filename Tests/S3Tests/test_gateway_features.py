@@ -132,6 +132,24 @@ def test_settings_that_are_not_set(bucket):
         assert acl["Grants"] == [{"Grantee": {**acl["Owner"], "Type": "CanonicalUser"}, "Permission": "FULL_CONTROL"}]
 
 
+def test_only_the_acl_that_is_already_set_can_be_set(bucket):
+    tag = bucket.put("k", b"x")["ETag"]
+    present = {name: bucket.get_object_acl(Key="k")[name] for name in ("Owner", "Grants")}
+    everyone = {"Grantee": {"Type": "Group", "URI": "http://acs.amazonaws.com/groups/global/AllUsers"}, "Permission": "READ"}
+    for put in (bucket.put_bucket_acl, lambda **acl: bucket.put_object_acl(Key="k", **acl)):
+        for acl in [{"ACL": "private"}, {"AccessControlPolicy": present}, {"GrantFullControl": 'id="atoll"'}]:
+            put(**acl)
+        others = [{"AccessControlPolicy": present | {"Grants": grants}} for grants in ([], [*present["Grants"], everyone])]
+        for acl in [{"ACL": "public-read"}, {"GrantRead": "id=other"}, *others]:
+            with fails("NotImplemented"):
+                put(**acl)
+        with fails("MalformedXML"):
+            put()
+    with fails("NoSuchKey"):
+        bucket.put_object_acl(Key="missing", ACL="private")
+    assert bucket.get("k", IfMatch=tag) == b"x"
+
+
 def test_parameters_are_obeyed_or_refused(bucket):
     bucket.put("k", b"old", ExpectedBucketOwner="atoll")
     source = {"x-amz-copy-source": f"{bucket.name}/k", "x-amz-metadata-directive": "REPLACE"}

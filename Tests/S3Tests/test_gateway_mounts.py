@@ -118,6 +118,46 @@ def test_listings_reads_and_deletions_agree_about_links(bucket, mount):
     assert bucket.listing() == ["m/blobs/h", "m/snapshots/r1/"]
 
 
+@pytest.mark.parametrize("is_batch", [False, True])
+def test_deleting_every_listed_key_lets_the_bucket_be_deleted(bucket, mount, is_batch):
+    # One request may name a link's keys before those of its target. Single deletions of these are refused.
+    link = "0-latest" if is_batch else "latest"
+    mount.run(f"mkdir -p runs/7; cd runs; echo w > 7/weights; ln -s 7 {link}; ln -s .. 7/up; ln -s missing dangling; mkfifo pipe")
+    keys = bucket.listing()
+    assert len(keys) == 2
+    if is_batch:
+        assert "Errors" not in bucket.delete_objects(Delete={"Objects": [{"Key": key} for key in keys]})
+    for key in [] if is_batch else keys:
+        bucket.delete_object(Key=key)
+    with fails("BucketNotEmpty"):
+        bucket.delete_bucket()
+    mount.run("rm runs/pipe")
+    bucket.delete_bucket()
+
+
+def test_deleting_the_key_of_a_link_removes_it_after_its_target(bucket, mount):
+    mount.run("mkdir 7; ln -s 7 latest")
+    assert bucket.listing() == ["7/", "latest/"]
+    for key in bucket.listing():
+        bucket.delete_object(Key=key)
+    assert mount.run("ls") == ""
+
+
+@pytest.mark.parametrize("size", [3, 100_000, pytest.param(200 * MIB, marks=pytest.mark.long)])
+def test_an_object_keeps_its_description_while_its_bytes_are_unchanged(bucket, mount, size):
+    def description(key):
+        head = bucket.head_object(Key=key)
+        return head["ContentType"] == "text/csv", head["Metadata"], bucket.get_object_tagging(Key=key)["TagSet"]
+
+    bucket.put("k", os.urandom(size - 1) + b"a", ContentType="text/csv", Metadata={"origin": "lab"}, Tagging="a=b")
+    mount.run("touch -d 2020-01-01 k; chmod 600 k; mv k moved")
+    bucket.copy_object(Key="copy", CopySource=f"{bucket.name}/moved")
+    assert description("moved") == description("copy") == (True, {"origin": "lab"}, [{"Key": "a", "Value": "b"}])
+    bucket.put_object_tagging(Key="moved", Tagging={"TagSet": []})
+    mount.run(f"touch moved; printf b | dd of=copy bs=1 seek={size - 1} conv=notrunc status=none")
+    assert (description("moved"), description("copy")) == ((True, {"origin": "lab"}, []), (False, {}, []))
+
+
 def test_deleting_keys_removes_only_directories_that_s3_made(bucket, mount):
     bucket.put("adopted/k")
     mount.run("mkdir -m 750 inbox; mkdir plain; touch plain/k; chmod 700 adopted")

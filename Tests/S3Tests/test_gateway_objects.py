@@ -162,7 +162,7 @@ def test_keys_that_cannot_be_paths(bucket):
 
 @pytest.mark.long(kind="volume")
 def test_other_features_are_not_implemented(bucket):
-    for path in ["?policy", "?lifecycle", "?versioning", "?cors", "k?acl", "?tagging"]:
+    for path in ["?policy", "?lifecycle", "?versioning", "?cors", "?tagging"]:
         assert_error(bucket.raw("PUT", path, {}), 501, "NotImplemented")
     for option in [{"ACL": "public-read"}, {"ServerSideEncryption": "AES256"}, {"StorageClass": "GLACIER"}]:
         with fails("NotImplemented"):

@@ -93,6 +93,7 @@ struct S3Responder: Sendable {
             case .putObjectTagging: try await ObjectTagging(call: call).put()
             case .deleteObjectTagging: try await ObjectTagging(call: call).delete()
             case .getObjectACL: try await ObjectReads(call: call).acl()
+            case .putACL: try await ACLWrites(call: call).put()
             case .getObjectLock: throw S3Error(.invalidRequest, "Bucket is missing Object Lock Configuration")
             case .putObject: try await ObjectWrites(call: call).put()
             case .deleteObject: try await ObjectDeletes(call: call).deleteOne()

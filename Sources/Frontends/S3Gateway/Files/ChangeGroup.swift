@@ -115,7 +115,7 @@ struct ChangeGroup: Sendable {
             let dated = try await tree.session.perform(
                 .setAttributes(path: temporary, changes: AttributeChanges(modified: record.modified)))
             guard case .attributes(let file) = dated.value else { throw S3Error(.internalError, "The node returned no attributes.") }
-            record.fingerprint = try await tree.fingerprint(of: file)
+            try await tree.identify(file, in: &record)
             try await tree.store(record, at: file.path)
             filled.outcome = .success(record)
         } catch {

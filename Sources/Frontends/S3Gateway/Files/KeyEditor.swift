@@ -15,6 +15,7 @@ final class ThinnedDirectories: Sendable {
 struct KeyEditor {
     private static let attempts = 32
     private static let collision = S3Error(.invalidArgument, "The key is not a valid path: one name cannot be both a file and a directory.")
+    static let behindLink = S3Error(.accessDenied, "The key passes through a symbolic link to a directory. Delete the target's own key.")
     /// Marks a directory that was created only to hold keys.
     private static let prefixAttribute = Array("user.atoll.s3.prefix".utf8)
 
@@ -52,12 +53,10 @@ struct KeyEditor {
             try conditions.checkWrite(over: present?.record)
             if present == nil {
                 // A link dangles if its target's key was deleted first. If it stayed, a later PUT of that key would revive it.
-                guard entry.type == .symlink, !key.isDirectory, !directory.isBehindLink, try await tree.stat(path) == nil else { return }
+                guard entry.type == .symlink, !directory.isBehindLink, try await tree.stat(path) == nil else { return }
             }
-            let holdsKeys = key.isDirectory ? try await !tree.isEmpty(present?.file.path ?? path) : false
-            guard !directory.isBehindLink, !holdsKeys || entry.type == .directory else {
-                throw S3Error(.accessDenied, "The key passes through a symbolic link to a directory. Delete the target's own key.")
-            }
+            let holdsKeys = key.isDirectory && present != nil ? try await !tree.isEmpty(present?.file.path ?? path) : false
+            guard !directory.isBehindLink, !holdsKeys || entry.type == .directory else { throw Self.behindLink }
             if holdsKeys {
                 try await tree.ifPresent(.removeXattr(path: entry.path, name: ObjectRecord.attribute))
             } else {

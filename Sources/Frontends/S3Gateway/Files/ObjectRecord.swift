@@ -8,6 +8,7 @@ import S3Protocol
 ///
 /// A file's record is valid only while the file has the recorded size and modification time, so a write through a mount invalidates it.
 /// A program can restore both, so the ETag and the checksum also depend on a fingerprint of the content.
+/// The headers and tags outlast a change of the time alone (`Tree.object`).
 struct ObjectRecord: Sendable {
     static let attribute = Array("user.atoll.s3".utf8)
     static let standardHeaders = [
@@ -30,6 +31,8 @@ struct ObjectRecord: Sendable {
     var isComposite = false
     /// `Tree.fingerprint` of the content that the ETag and the checksum describe.
     var fingerprint: String?
+    /// A digest of the extents that `fingerprint` does not cover; nil if there are none.
+    var laterExtents: String?
     /// The id of the multipart upload that made the object.
     var upload: String?
     /// In the record of an unfinished multipart upload: the object's key.
@@ -39,7 +42,7 @@ struct ObjectRecord: Sendable {
     init(etag: String = "d41d8cd98f00b204e9800998ecf8427e", size: UInt64 = 0) { (self.etag, self.size) = (etag, size) }
 
     /// The record of a file or directory with this value of the attribute.
-    init(_ file: FileAttributes, stored: [UInt8]?) {
+    init(_ file: FileAttributes, stored: [UInt8]?, atAnyTime: Bool = false) {
         self.init()
         modified = file.modified
         if file.type == .file {
@@ -49,12 +52,13 @@ struct ObjectRecord: Sendable {
         }
         guard let stored, let json = try? JSONParser.parse(stored), let tag = json["etag"]?.text, let time = json["mtime_ns"]?.int64,
             tag.allSatisfy({ $0.isHexDigit || $0 == "-" }),
-            file.type == .directory || (time == modified.nanoseconds && json["size"]?.uint64 == size)
+            file.type == .directory || ((atAnyTime || time == modified.nanoseconds) && json["size"]?.uint64 == size)
         else { return }
         (etag, modified) = (tag, WallTime(nanoseconds: time))
         algorithm = json["algorithm"]?.text.flatMap { Checksum.Algorithm(rawValue: $0) }
         (checksum, isComposite) = (json["checksum"]?.text, (try? json.bool("composite")) ?? false)
         (upload, key, fingerprint) = (json["upload"]?.text, json["key"]?.text, json["fingerprint"]?.text)
+        laterExtents = json["later_extents"]?.text
         tags = (try? TagSet(stored: json.strings("tags"))) ?? TagSet()
         parts = json["parts"]?.text.flatMap { PartLayout(stored: $0, total: file.size) }
         // Any writer of the file can set the attribute, so it must not choose arbitrary headers.
@@ -75,7 +79,7 @@ struct ObjectRecord: Sendable {
                 if isComposite { $0.field("composite", true) }
                 for case (let name, let value?) in [
                     ("algorithm", algorithm?.rawValue), ("checksum", checksum), ("upload", upload), ("key", key),
-                    ("fingerprint", fingerprint), ("parts", parts?.stored),
+                    ("fingerprint", fingerprint), ("later_extents", laterExtents), ("parts", parts?.stored),
                 ] {
                     $0.field(name, value)
                 }

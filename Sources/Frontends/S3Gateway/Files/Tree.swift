@@ -86,9 +86,20 @@ struct Tree: Sendable {
             if stored == nil, bucket.kind == .nfs, try await stat(path)?.inode != file.inode { continue }
             var record = ObjectRecord(file, stored: stored)
             if !isDirectory, record.fingerprint != nil, !isListing || file.changed.seconds - file.modified.seconds > 2 {
-                guard let found = try await fingerprint(of: file) else { continue }
+                guard let found = try await fingerprint(of: file)?.text else { continue }
                 if found != record.fingerprint {
                     (record.etag, record.algorithm, record.checksum) = (ObjectRecord(file, stored: nil).etag, nil, nil)
+                }
+            }
+            // The time has changed, as by `touch`. If the bytes have not, what describes them still holds.
+            if !isDirectory, !isListing, record.fingerprint == nil, case let earlier = ObjectRecord(file, stored: stored, atAnyTime: true),
+                earlier.fingerprint != nil, !earlier.headers.isEmpty || !earlier.tags.stored.isEmpty
+            {
+                var present = record
+                try await identify(file, in: &present)
+                guard present.fingerprint != nil else { continue }
+                if (present.fingerprint, present.laterExtents) == (earlier.fingerprint, earlier.laterExtents) {
+                    (record.headers, record.tags) = (earlier.headers, earlier.tags)
                 }
             }
             return S3Object(file: file, record: record)
@@ -111,13 +122,14 @@ struct Tree: Sendable {
         return entries.isEmpty
     }
 
-    /// Whether nothing is left but directories that are not markers, as after deleting every key that a listing returned.
-    func hasOnlyPlainDirectories() async throws -> Bool {
+    /// Whether nothing is left but links, and directories that are not markers, as after deleting every key that a listing returned.
+    /// Without files, no link leads to one.
+    func holdsNoData() async throws -> Bool {
         guard let root = try await stat(.root) else { return false }
         var (pending, seen) = ([root], [FileAttributes]())
         while let directory = pending.popLast() {
             seen.append(directory)
-            for entry in try await entries(of: directory.path) {
+            for entry in try await entries(of: directory.path) where entry.attributes.type != .symlink {
                 guard entry.attributes.type == .directory, try await storedRecord(of: entry.attributes) == nil else { return false }
                 pending.append(entry.attributes)
             }
@@ -151,7 +163,7 @@ struct Tree: Sendable {
     // MARK: Content
 
     /// Identifies about the first 64 MiB of a file by its chunks, or by its bytes if they are inline. Nil if the file is gone.
-    func fingerprint(of file: FileAttributes) async throws -> String? {
+    private func fingerprint(of file: FileAttributes) async throws -> (text: String, end: UInt64)? {
         guard case .extents(let found)? = try await ifPresent(.extents(path: file.path, offset: 0, limit: 256)) else { return nil }
         var bytes = found.extents.flatMap(\.xdrBytes)
         if bytes.isEmpty, found.size > 0 {
@@ -159,7 +171,20 @@ struct Tree: Sendable {
             bytes = Array(buffer: try await session.read(handle, offset: 0, length: 4_096).data)
             try await session.perform(.close(handle: handle, abandon: false))
         }
-        return String(SHA256.hash(bytes).hex.prefix(16))
+        return (String(SHA256.hash(bytes).hex.prefix(16)), found.end)
+    }
+
+    /// Sets the record's two digests of the content. Both are nil if the file is gone.
+    func identify(_ file: FileAttributes, in record: inout ObjectRecord) async throws {
+        (record.fingerprint, record.laterExtents) = (nil, nil)
+        guard let first = try await fingerprint(of: file) else { return }
+        var (offset, later) = (first.end, Digest?.none)
+        while offset < file.size {
+            let page = try await ifPresent(.extents(path: file.path, offset: offset, limit: FileExtents.limit))
+            guard case .extents(let found)? = page, found.end > offset else { return }
+            (offset, later) = (found.end, SHA256.hash(Array((later?.hex ?? "").utf8) + found.extents.flatMap(\.xdrBytes)))
+        }
+        (record.fingerprint, record.laterExtents) = (first.text, later.map { String($0.hex.prefix(16)) })
     }
 
     /// Creates a file, with its parents, from what `produce` emits. Nothing is created if that throws.

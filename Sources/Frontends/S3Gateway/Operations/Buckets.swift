@@ -139,9 +139,9 @@ struct Buckets: Sendable {
         let isEmpty = try await Tree(bucket.id, service, readOnly: true).closing { tree in
             // A node that cannot reach the volume's leader would see an old version.
             if bucket.kind == .volume { try await tree.ifPresent(.reload(.latest, discard: true)) }
-            return try await tree.hasOnlyPlainDirectories()
+            return try await tree.holdsNoData()
         }
-        guard isEmpty else { throw S3Error(.bucketNotEmpty, "The bucket has objects, or links or special files that S3 does not list.") }
+        guard isEmpty else { throw S3Error(.bucketNotEmpty, "The bucket has objects, or special files or names that S3 does not list.") }
         try await change(.deleteFilesystem(.id(bucket.id), allowMissing: true))
         return Reply(status: 204)
     }

@@ -19,8 +19,17 @@ struct ObjectDeletes {
         guard objects.allSatisfy({ $0["VersionId"] ?? "null" == "null" && $0["Size"] == nil && $0["LastModifiedTime"] == nil }) else {
             throw S3Error(.notImplemented, "Atoll deletes objects only by Key and ETag.")
         }
-        let outcomes = await call.writer.apply(
-            objects.map { Self.change($0["Key"] ?? "", if: Conditions(match: $0["ETag"])) }, to: call.bucket)
+        let changes = objects.map { Self.change($0["Key"] ?? "", if: Conditions(match: $0["ETag"])) }
+        var outcomes = await call.writer.apply(changes, to: call.bucket)
+        // A key behind a link is gone if the same request has deleted its target's own key.
+        let refused = outcomes.indices.filter {
+            if case .failure(let error) = outcomes[$0] { error.message == KeyEditor.behindLink.message } else { false }
+        }
+        if !refused.isEmpty, refused.count < changes.count {
+            for (index, outcome) in zip(refused, await call.writer.apply(refused.map { changes[$0] }, to: call.bucket)) {
+                outcomes[index] = outcome
+            }
+        }
         let isQuiet = document["Quiet"] == "true"
         let results: [XML?] = zip(objects, outcomes).map { object, outcome in
             let key = XML("Key", text: object["Key"] ?? "")

@@ -25,7 +25,7 @@ struct ObjectTagging: Sendable {
             var record = object.record
             record.tags = tags
             if call.request.key.utf8.last != .slash {
-                record.fingerprint = try await tree.fingerprint(of: object.file)
+                try await tree.identify(object.file, in: &record)
                 try await tree.verify(object.file)
             }
             try await tree.store(record, at: object.file.path)

@@ -6,7 +6,7 @@ import S3Protocol
 enum S3Operation {
     case listBuckets, createBucket, headBucket, deleteBucket, getBucketSetting(BucketSetting)
     case listObjects, getObject, putObject, deleteObject, deleteObjects
-    case getObjectTagging, putObjectTagging, deleteObjectTagging, getObjectACL, getObjectLock
+    case getObjectTagging, putObjectTagging, deleteObjectTagging, getObjectACL, putACL, getObjectLock
     case createUpload, uploadPart, completeUpload, abortUpload, listParts, listUploads
 
     /// Query parameters that do not select an operation.
@@ -31,6 +31,7 @@ enum S3Operation {
     private static func checkHeaders(of request: S3Request) throws {
         let headers = request.amzHeaders
         for (name, value) in headers where unsupportedHeaders.contains(where: name.hasPrefix) {
+            if name == "x-amz-grant-full-control", value.filter({ $0 != "\"" }) == "id=\(Buckets.ownerID)" { continue }
             guard defaults.contains(value.lowercased()) else { throw S3Error(.notImplemented, "Atoll does not support \(name).") }
         }
         for (name, value) in headers where name.hasSuffix("-expected-bucket-owner") && !name.hasPrefix("x-amz-meta-") {
@@ -71,6 +72,7 @@ enum S3Operation {
         case (.put, false, "tagging"): self = .putObjectTagging
         case (.delete, false, "tagging"): self = .deleteObjectTagging
         case (.get, false, "acl"): self = .getObjectACL
+        case (.put, _, "acl"): self = .putACL
         case (.get, false, "retention"), (.get, false, "legal-hold"): self = .getObjectLock
         case (.put, false, ""): self = .putObject
         case (.delete, false, ""): self = .deleteObject
