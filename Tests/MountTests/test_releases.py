@@ -6,8 +6,10 @@ import signal
 import pytest
 
 import atoll
+import storage
 from atoll.exception import ConflictError, NotFoundError, TimeoutError, VolumeConflictError
-from clusters import wait_for
+from clusters import running_cluster, wait_for
+from http_api import apis
 from mounts import LOCAL, MANUAL, THIRD, assert_refused, bearer, files_in, run
 
 
@@ -168,3 +170,39 @@ def test_a_region_that_is_cut_off_fails_the_wait(cluster, volume, faults):
     assert volume.handle.followers().unknown_regions == (LOCAL,)
     assert volume.handle.tag("prod", second, wait="followers") == second
     assert files_in(point) == {"model": b"2"}
+
+
+@pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=pytest.mark.long)])
+def test_the_followers_of_a_lost_node_are_still_waited_for(cluster, tmp_path, fault):
+    with running_cluster(tmp_path / "cluster", regions=[LOCAL], nodes_per_region=3) as own:
+        lost, other = own.nodes[2], own.nodes[0]
+        volume = atoll.Volume.from_name("models", create_if_missing=True, client=atoll.Client(other["endpoints"]["http"], own.token))
+        first, second = (storage.put(volume, {"model": content}, wait="all").version for content in (b"1", b"2"))
+        volume.tag("prod", first)
+        report = {"id": "web", "name": "web", "region": LOCAL, "tag": "prod", "version": first, "sequence": 1}
+        with apis(own) as nodes:
+            nodes[lost["id"]]("POST", f"/filesystems/{volume.object_id}/followers", json=report, expect=204)
+            assert len(volume.followers().followers) == 1
+            own.cli("fault", fault, lost["name"])
+            try:
+                wait_for(lambda: "dead" in [member["status"] for member in nodes[other["id"]]("GET", "/members").json()["members"]])
+                with pytest.raises(TimeoutError, match=f"{LOCAL} are unknown"):
+                    volume.tag("prod", second, wait="followers", timeout=1)
+                if fault == "pause":
+                    assert volume.tag("prod", second, wait="followers", timeout=120) == second
+            finally:
+                own.cli("fault", "resume", lost["name"], check=False)
+
+
+@pytest.mark.long
+def test_a_follower_also_reports_to_the_other_nodes_of_its_region(cluster, tmp_path):
+    with running_cluster(tmp_path / "cluster", regions=[LOCAL], nodes_per_region=3) as own, apis(own) as nodes:
+        volume = atoll.Volume.from_name("models", create_if_missing=True, client=own.client()).hydrate()
+        (tmp_path / "mount").mkdir()
+        own.cli("mount", "volume/models", tmp_path / "mount", "--follow")
+        try:
+            url = f"/filesystems/{volume.object_id}/followers"
+            wait_for(lambda: all(api("GET", url, local="true").json()["followers"] for api in nodes.values()))
+        finally:
+            own.cli("unmount", tmp_path / "mount")
+        assert volume.followers().followers == ()

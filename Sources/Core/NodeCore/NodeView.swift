@@ -10,6 +10,8 @@ package struct NodeView: Sendable {
     package struct Member: Sendable {
         package let record: MemberRecord
         package let roundTrip: Duration?
+        /// Nil while it is alive.
+        package let downFor: Duration?
     }
     package struct Group: Sendable {
         package let id: GroupID
@@ -67,7 +69,9 @@ extension NodeState {
     /// Digests are expensive: they hash the whole catalog, and everything that has changed in each file system.
     package func makeView(withDigests: Bool) -> NodeView {
         NodeView(
-            members: swim.members.map { NodeView.Member(record: $0, roundTrip: swim.roundTrip(to: $0.id)?.median) },
+            members: swim.members.map {
+                NodeView.Member(record: $0, roundTrip: swim.roundTrip(to: $0.id)?.median, downFor: swim.downSince($0.id).map { now - $0 })
+            },
             groups: groups.map { id, group in
                 NodeView.Group(
                     id: id, filesystem: group.filesystem, role: group.role.word, term: group.term, leader: group.leader,

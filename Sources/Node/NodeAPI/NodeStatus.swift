@@ -15,6 +15,8 @@ package struct NodeStatus: Sendable {
         package var incarnation: UInt64
         /// Measured by this node's probes; nil until measured.
         package var roundTrip: Duration?
+        /// How long ago this node stopped taking it for alive; nil while it is.
+        package var downFor: Duration?
         package var endpoints: [(name: String, address: String)]
         /// Of its disk, and what of them content may still take; nil where it has not told.
         package var diskBytes: UInt64?

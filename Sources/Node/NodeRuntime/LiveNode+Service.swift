@@ -247,11 +247,13 @@ extension LiveNode: NodeService {
 
     private static func member(_ member: NodeView.Member) -> NodeStatus.Member {
         let facts = member.record.facts
-        return NodeStatus.Member(
+        var status = NodeStatus.Member(
             id: member.record.id, region: member.record.region, status: member.record.status.description,
             incarnation: member.record.incarnation, roundTrip: member.roundTrip,
             endpoints: member.record.endpoints.map { ($0.name, $0.endpoint.description) },
             diskBytes: facts.capacityBytes > 0 ? facts.capacityBytes : nil, freeBytes: facts.capacityBytes > 0 ? facts.freeBytes : nil)
+        status.downFor = member.downFor
+        return status
     }
 
     private static func group(_ group: NodeView.Group, withDigest: Bool) -> GroupReport {

@@ -17,6 +17,9 @@ extension SWIMState {
     /// Members alive or suspect, this node included.
     package var presentMembers: Int { presentCount }
 
+    /// When this node stopped taking a member for alive. Nil while it is alive.
+    package func downSince(_ id: NodeID) -> Instant? { index(of: id).flatMap { peers.statuses[$0] == .alive ? nil : peers[$0].downSince } }
+
     /// What was measured to a member.
     package func roundTrip(to id: NodeID) -> RoundTripSummary? {
         index(of: id).flatMap { peers[$0].roundTrips.summary }

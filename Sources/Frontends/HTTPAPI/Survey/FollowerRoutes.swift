@@ -99,7 +99,8 @@ struct FollowerRoutes: Sendable {
         return FollowerList(followers: table.reports(of: volume.id), unknownRegions: isComplete ? [] : [region.name])
     }
 
-    /// The followers of a dead node move to its neighbours. A region without a live node may be cut off, and still serve its followers.
+    /// A region is unknown until the reports that a dead node had would have expired. One without a live node stays unknown, because
+    /// it may be cut off and still serve its followers.
     private func collect(_ volume: FilesystemRecord, _ peers: Peers) async -> FollowerList {
         let status = await routes.service.status()
         let nodes = await routes.service.catalog().nodes.values.filter { $0.state != .removed && volume.policy.scope.mayHold($0.region) }
@@ -116,8 +117,10 @@ struct FollowerRoutes: Sendable {
             return lists
         }
         let silent = Set(nodes.map(\.region)).subtracting(members.map(\.region) + [status.region]).map(\.name)
+        let absent = Set(nodes.map(\.id)).subtracting(members.map(\.id))
+        let lost = status.members.filter { absent.contains($0.id) && $0.downFor ?? .zero < FollowerTable.lifetime }.map(\.region.name)
         let newest = Dictionary(lists.flatMap(\.followers).map { ($0.id, $0) }) { $0.sequence < $1.sequence ? $1 : $0 }
         let followers = newest.values.filter { !$0.hasEnded }.sorted { ($0.region.name, $0.name, $0.id) < ($1.region.name, $1.name, $1.id) }
-        return FollowerList(followers: followers, unknownRegions: Set(silent + lists.flatMap(\.unknownRegions)).sorted())
+        return FollowerList(followers: followers, unknownRegions: Set(silent + lost + lists.flatMap(\.unknownRegions)).sorted())
     }
 }

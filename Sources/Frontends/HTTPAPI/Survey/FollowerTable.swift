@@ -6,7 +6,7 @@ internal import Synchronization
 final class FollowerTable: Sendable {
     private static let capacity = 65_536
     /// A follower that is silent for this long counts as gone.
-    private static let lifetime = Duration.seconds(60)
+    static let lifetime = Duration.seconds(60)
 
     private struct Entry {
         let volume: FilesystemID

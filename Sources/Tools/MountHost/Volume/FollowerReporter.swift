@@ -26,7 +26,12 @@ final class FollowerReporter: Sendable {
 
     /// Runs until it is cancelled. It is independent of the moves, so a follower that is stuck stays listed.
     func run() async {
+        var round = 0
         while !Task.isCancelled {
+            // The mount's node may be cut off from the cluster, and keep serving it. The others take turns to get a copy.
+            let others = nodes.candidates.map(\.address).filter { $0 != endpoint.link.node.address }.sorted()
+            if !others.isEmpty { Task { [other = others[round % others.count]] in await send(hasEnded: false, to: other) } }
+            round += 1
             let isSent = await send(hasEnded: false)
             try? await Task.sleep(for: isSent ? Self.interval : .seconds(1))
         }
@@ -41,7 +46,7 @@ final class FollowerReporter: Sendable {
     func end() async { await send(hasEnded: true) }
 
     @discardableResult
-    private func send(hasEnded: Bool) async -> Bool {
+    private func send(hasEnded: Bool, to address: String? = nil) async -> Bool {
         let (version, revision, sequence) = state.withLock { state in
             state.sequence += 1
             return state
@@ -50,6 +55,6 @@ final class FollowerReporter: Sendable {
             id: id, name: name, region: RegionID(nodes.region), tag: tag, version: version,
             sequence: hasEnded ? UInt64(Int64.max) : sequence)
         (report.revision, report.hasEnded) = (revision, hasEnded)
-        return (try? await nodes.node(endpoint.link.node.address).probe.report(report, of: volume)) != nil
+        return (try? await nodes.node(address ?? endpoint.link.node.address).probe.report(report, of: volume)) != nil
     }
 }
