@@ -85,6 +85,13 @@ def test_a_refused_mount_option_is_not_shown(kubelet, volume):
     assert "hunter2" not in raised.value.details() + kubelet.logs()
 
 
+def test_a_mode_that_is_set_through_an_acl_reads_back(kubelet, filesystem):
+    """`cp -p` sets it that way."""
+    pod = kubelet.publish(filesystem.name, kind=filesystem.kind, group=GROUP)
+    script = "echo secret >key; setfacl --set u::rw,g::-,o::- key; stat -c %a key"
+    assert pod.shell(script, user=USER, group=GROUP).stdout == "600\n"
+
+
 @pytest.mark.parametrize("group", [GROUP, USER])
 def test_a_mode_that_a_program_sets_reads_back_in_later_pods(kubelet, filesystem, group):
     first = kubelet.publish(filesystem.name, kind=filesystem.kind, group=group)

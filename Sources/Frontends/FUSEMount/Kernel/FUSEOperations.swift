@@ -211,6 +211,7 @@ enum FUSEOperations {
                     try await asked.session.files.attributes.dropSetGroupID(UInt64(number), unless: asked.isRootOrMember)
                 }
                 try await asked.session.files.xattrs.set(UInt64(number), name, value, flags: flags)
+                if name == AccessControlList.accessName { try await asked.session.files.attributes.storeGroup(UInt64(number)) }
                 asked.done()
             }
         }

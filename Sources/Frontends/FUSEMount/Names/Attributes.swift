@@ -88,6 +88,13 @@ struct Attributes: Sendable {
         }
     }
 
+    /// An access ACL sets the mode too, and `cp -p` uses one instead of chmod(2). So it stores the mount's group as a chmod does.
+    func storeGroup(_ number: UInt64) async throws(FileFailure) {
+        guard let group = options.storedGroup else { return }
+        let stored = try await status(number).attributes
+        if stored.group != group { try await change(number, AttributeChanges(mode: stored.mode)) }
+    }
+
     func statistics() async throws(FileFailure) -> FilesystemStatistics {
         guard case .statistics(let statistics) = try await calls.ask(.statistics) else { throw FileValue.unexpected }
         return statistics
