@@ -27,6 +27,7 @@ extension SessionEndpoint {
             swap()
             lose(link)
         }
+        if !isVolume, !isRefused { try await awaitFailover() }
         guard isVolume, !isRefused, !snapshot.isRecovering else { return replace() }
         if !survivesFailover { _ = await maintainCheckpoint() }
         try await withSession(.sessionStatus, until: .now + .seconds(5)) { () async throws(FileFailure) in
@@ -34,6 +35,16 @@ extension SessionEndpoint {
                 throw FileFailure(.busy, operation: "replace", object: "token", cause: "the staged changes must be committed first")
             }
             replace()
+        }
+    }
+
+    /// A successor names one former token. In the middle of a failover, sessions of two tokens may hold locks and receipts.
+    private func awaitFailover() async throws(FileFailure) {
+        let end = ContinuousClock.now + .seconds(10)
+        while snapshot.isRecovering {
+            guard .now < end, (try? await Task.sleep(for: .milliseconds(10))) != nil else {
+                throw FileFailure(.busy, operation: "replace", object: "token", cause: "a failover is in progress")
+            }
         }
     }
 
