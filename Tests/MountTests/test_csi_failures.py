@@ -195,6 +195,22 @@ def test_unpublish_reports_a_refused_commit_and_succeeds_on_retry(kubelet, volum
     assert volume.published() == {"result": content}
 
 
+def test_a_writer_starts_only_after_the_last_commit_of_an_ended_pod(kubelet, volume):
+    ended, content = kubelet.publish(volume.name, commitEvery=0), random.randbytes(100_000)
+    (ended.path / "log").write_bytes(content)
+    volume.api("PATCH", f"{volume.url}/quota", json={"quota_bytes": 1000})
+    with fails(None, "quota"):
+        retry(ended.unpublish)
+    successor = kubelet.volume(volume.name)
+    with fails("UNAVAILABLE", "last commit", "quota"):
+        successor.publish()
+    kubelet.publish(volume.name, readonly=True)
+    volume.api("PATCH", f"{volume.url}/quota", json={"quota_bytes": None})
+    successor.publish()
+    assert files_in(successor.path) == {"log": content}
+    retry(ended.unpublish)
+
+
 def test_unpublish_reports_once_that_the_volume_was_deleted(kubelet, volume):
     pod = kubelet.publish(volume.name, commitEvery=0)
     (pod.path / "result").write_bytes(b"lost")
@@ -255,8 +271,8 @@ def test_an_ending_pod_commits_with_the_token_of_its_successor(kubelet, volume):
     wait_for(lambda: pod.statistics().volume_condition.abnormal)
     with fails(None, "token"):
         pod.unpublish()
-    kubelet.publish(volume.name, token=volume.token(write=True))
-    wait_for(lambda: volume.published() == {"file": b"synced"})
+    successor = kubelet.publish(volume.name, token=volume.token(write=True))
+    assert files_in(successor.path) == volume.published() == {"file": b"synced"}
 
 
 def test_a_repeated_publish_rotates_the_token(kubelet, volume):
@@ -268,6 +284,18 @@ def test_a_repeated_publish_rotates_the_token(kubelet, volume):
     volume.api("DELETE", f"/tokens/{token['id']}")
     pod.unpublish()
     assert volume.published() == {"file": b"staged"}
+
+
+def test_a_wrong_new_token_does_not_prevent_a_repair(kubelet, volume):
+    pod = kubelet.publish(volume.name, token=volume.token(write=True), commitEvery=0)
+    run("sh", "-ec", 'printf synced >"$0"; sync "$0"', pod.path / "file")
+    for wrong in ("mistyped", "mistyped-again"):
+        pod.publish(secrets=entries({"token": wrong}))
+    wait_for(lambda: "keeps its old token" in kubelet.logs())
+    with remounting(pod):
+        [child] = kubelet.mounter.children()
+        os.kill(child, signal.SIGKILL)
+    assert files_in(pod.path) == volume.published() == {"file": b"synced"}
 
 
 def test_mounts_outlive_a_mounter_that_keeps_them(cluster, balancer, volume):

@@ -23,6 +23,7 @@ final class MountMonitor: Sendable {
             guard FileStatus(mount.log)?.size ?? 0 > offset, let bytes = try? LocalFiles.read(mount.log) else { return [] }
             let lines = bytes.dropFirst(Int(offset)).split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
             for line in lines { Terminal.error("\(mount): \(line)") }
+            if lines.contains(where: { $0.hasPrefix(MountNotice.tokenReplaced.rawValue) }) { mount.forgetFormerToken() }
             offset = off_t(bytes.count)
             if offset > Self.logLimit, truncate(mount.log, 0) == 0 { offset = 0 }
             try? LocalFiles.write("\(offset)", to: mount.logOffsetFile)

@@ -131,11 +131,11 @@ package actor Mounter {
         entries[order.target] = Entry(mount)
         entries[order.target]?.activity = .request
         do {
+            if mount.isWritable { try await commitPredecessors(of: order, token: token) }
             try mount.save(token: token)
             try await mount.publish()
             entries[order.target]?.activity = .idle
             Terminal.error("\(mount): mounted")
-            share(token, of: order)
         } catch {
             // The kubelet does not unpublish after every error, and no pod has used the mount.
             _ = await mount.stop()
@@ -144,14 +144,20 @@ package actor Mounter {
         }
     }
 
-    /// The kubelet sends no token for a pod that is ending. Its last commit gets that of the next pod in its namespace that writes to the
-    /// same file system.
-    private func share(_ token: String, of order: MountOrder) {
-        guard let namespace = order.pod?.namespace, !order.arguments.contains("--read-only") else { return }
-        for (target, entry) in entries where entry.mount.order.pod?.namespace == namespace {
-            guard entry.mount.order.arguments.first == order.arguments.first, entry.mount.isEnding, !entry.mount.isServing else { continue }
-            try? entry.mount.replace(token: token)
-            entries[target]?.nextRepair = .now
+    /// A writer starts only after the last commits of the ended pods on this machine. It would otherwise miss their changes, and override
+    /// them. The kubelet sends no token for a pod that is ending, so those of its namespace get `token`.
+    private func commitPredecessors(of order: MountOrder, token: String) async throws {
+        for (target, entry) in entries where target != order.target && entry.mount.order.arguments.first == order.arguments.first {
+            guard order.label.hasPrefix("volume/"), entry.mount.isWritable, entry.mount.isEnding || entry.mount.isOrphaned else { continue }
+            let earlier: PodMount
+            do { earlier = try await claim(target) } catch {
+                guard entries[target] != nil else { continue }
+                throw RPCError(.unavailable, "\(entry.mount) is making its last commit")
+            }
+            if let namespace = order.pod?.namespace, earlier.order.pod?.namespace == namespace { try? earlier.replace(token: token) }
+            let failure = await earlier.stop()
+            entries[target]?.activity = .idle
+            if let failure { throw RPCError(.unavailable, "\(earlier) must make its last commit first: \(failure)") }
         }
     }
 
@@ -209,7 +215,8 @@ package actor Mounter {
                 try await remount(mount)
             }
         } catch {
-            Terminal.error("\(mount): \(RPCError(error).message)")
+            let (message, isRepeated) = (RPCError(error).message, entries[mount.order.target]?.isUnfinished == true)
+            if isRepeated || mount.isOrphaned { Terminal.error("\(mount): \(message)") } else { report("MountFailed", message, of: mount) }
             (pause, hasFailed) = (.seconds(10), true)
         }
         entries[mount.order.target]?.isUnfinished = hasFailed

@@ -29,6 +29,8 @@ struct PodMount: Sendable {
     private enum File: String, CaseIterable {
         case order = "order.json"
         case token, log
+        /// The last token that worked, until the mount has accepted its replacement.
+        case formerToken = "former-token"
         /// The output of `atoll unmount`.
         case output
         /// A loss of changes that has not been reported yet.
@@ -68,7 +70,22 @@ struct PodMount: Sendable {
 
     /// A running mount notices the change by itself.
     func replace(token: String) throws {
-        if (try? TokenFile.first(path(.token))) != token { try LocalFiles.write(token, to: path(.token), secret: true) }
+        let present = try? TokenFile.first(path(.token))
+        guard present != token else { return }
+        if let present, !LocalFiles.exists(path(.formerToken)) { try LocalFiles.write(present, to: path(.formerToken), secret: true) }
+        try LocalFiles.write(token, to: path(.token), secret: true)
+    }
+
+    func forgetFormerToken() { unlink(path(.formerToken)) }
+
+    /// Repeats what has failed with the newest token, which may be wrong. The former token stays in place if it works.
+    private func succeedsWithFormerToken(_ attempt: () async -> Bool) async -> Bool {
+        guard let newest = try? TokenFile.first(path(.token)), let former = try? TokenFile.first(path(.formerToken)), former != newest,
+            (try? LocalFiles.write(former, to: path(.token), secret: true)) != nil
+        else { return false }
+        guard await !attempt() else { return true }
+        try? LocalFiles.write(newest, to: path(.token), secret: true)
+        return false
     }
 
     /// Nothing is removed recursively: a directory could still be a mount.
@@ -81,6 +98,7 @@ struct PodMount: Sendable {
     var log: String { path(.log) }
     var logOffsetFile: String { path(.offset) }
     var loss: String? { try? LocalFiles.text(path(.loss)) }
+    var isWritable: Bool { !order.arguments.contains("--read-only") }
     var isEnding: Bool { LocalFiles.exists(path(.ending)) }
     /// The kubelet has removed the pod's directory without a call, as it may after a reboot.
     var isOrphaned: Bool { !LocalFiles.exists((order.target as NSString).deletingLastPathComponent) }
@@ -100,7 +118,10 @@ struct PodMount: Sendable {
             }
             // The new process takes over a session that could not commit, or rebuilds it from its journal.
             let (session, journals) = (MountRecord.read(point)?.session, MountJournals.abandoned(at: point))
-            try await start()
+            do { try await start() } catch {
+                guard await succeedsWithFormerToken({ (try? await start()) != nil }) else { throw error }
+            }
+            forgetFormerToken()
             let isRebuilt = !journals.isEmpty && journals.allSatisfy(\.isComplete) && MountJournals.abandoned(at: point).isEmpty
             if let failure, MountRecord.read(point)?.session != session, !isRebuilt {
                 note(loss: "uncommitted changes may be lost: \(failure)")
@@ -108,7 +129,7 @@ struct PodMount: Sendable {
         }
         if target.mountCount >= Self.layerLimit { _ = target.unmount(lazily: true) }
         let dead = target.mounted.flatMap { $0.isOurs ? DeadMountCopies(device: $0.device) : nil }
-        if !order.arguments.contains("--read-only") { try await dead?.isolateReadOnly() }
+        if isWritable { try await dead?.isolateReadOnly() }
         guard target.mounted != nil || mkdir(order.target, 0o750) == 0 || errno == EEXIST,
             atoll_mount(point.path, order.target, nil, atoll_mount_bind_tree, nil) == 0
         else { throw RPCError(.internal, "cannot mount \(order.label) on \(order.target): \(MountPoint.words)") }
@@ -158,6 +179,11 @@ struct PodMount: Sendable {
 
     /// Ends the process and commits. Returns why the changes are still staged, if they are. A definite loss is noted in `loss`.
     func stop() async -> String? {
+        guard let failure = await unmount() else { return nil }
+        return await succeedsWithFormerToken { await unmount() == nil } ? nil : failure
+    }
+
+    private func unmount() async -> String? {
         guard MountRecord.read(point) != nil else {
             if point.mounted != nil { _ = point.unmount(lazily: true) }
             return nil
