@@ -65,7 +65,7 @@ class _Decorator:
 
 
 class Server(Function[..., Any]):
-    """What the app keeps of an `@app.server()` class."""
+    """What the app keeps of an `@app.server()` or `@http_server()` class."""
 
 
 class App:
@@ -153,6 +153,8 @@ class App:
             cls = Cls(raw, self._new_tag(raw, raw.__name__), _with_marks(declared, raw), self)
             for method in cls._declared_methods():
                 self._register(method)
+            if not cls._functions() and (refusal := marks.of(raw).refusal):
+                self._register_server(raw, declared, refusal)
             return cls
 
         return register
@@ -172,10 +174,7 @@ class App:
 
         def register(raw: type) -> Any:
             what = f"the @app.server() class {raw.__name__}"
-            options = replace(
-                declared, image=build_functions(declared.image), secrets=(), buckets={}, refusal=_unsupported.message(what, "server")
-            )
-            self._register(Server(raw, raw.__name__, self._new_tag(raw, raw.__name__), options, self))
+            self._register_server(raw, declared, _unsupported.message(what, "server"))
             return _unsupported.placeholder(what, "server")
 
         return register
@@ -226,6 +225,10 @@ class App:
         """The same in a worker that imports the module again, and unique even if functions share a name."""
         stem = f"{self.name}:{getattr(raw, '__module__', '')}:{name}#"
         return stem + str(sum(function._tag.startswith(stem) for function in self._functions))
+
+    def _register_server(self, raw: type, declared: Options, refusal: str) -> None:
+        options = replace(declared, image=build_functions(declared.image), secrets=(), buckets={}, refusal=refusal)
+        self._register(Server(raw, raw.__name__, self._new_tag(raw, raw.__name__), options, self))
 
     def _register(self, function: Function[..., Any]) -> None:
         self._functions.append(function)

@@ -1,5 +1,6 @@
 """Images: packages, files, build functions and the cache. The packages are local wheels."""
 
+import collections
 import contextlib
 import dataclasses
 import enum
@@ -18,6 +19,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pandas
+import pydantic
 import pytest
 from launching import content, started, wheel, write
 
@@ -188,6 +190,11 @@ SETTINGS = {
     "function": lambda n: atoll.App().function()(lambda: n),
     "cls": lambda n: atoll.App().cls()(type("Loader", (), {"name": atoll.method()(lambda self: n)})),
     "parameter": lambda n: atoll.App().cls()(type("Loader", (), {"n": atoll.parameter(), "f": atoll.method()(lambda self: 0)}))(n=n).f,
+    "pydantic default": lambda n: pydantic.create_model("Config", revision=(int, n)),
+    "enum method": lambda n: enum.Enum("Size", {"SMALL": 1, "path": lambda self: n}).SMALL,
+    "tuple method": lambda n: type("Pair", (tuple,), {"path": lambda self: n})(),
+    "default factory": lambda n: collections.defaultdict(lambda: n),
+    "built-in method": lambda n: f"v{n}/{{}}".format,
     "shortened repr": lambda n: pandas.Series([0] * 999 + [n] + [0] * 999),
     "default repr": lambda n: string.Template(f"v{n}"),
     "unpicklable holder": lambda n: threading.Thread(target=lambda: n, name="loader"),
@@ -214,6 +221,26 @@ def test_a_build_function_runs_again_after_what_repeats_it_in_modal(builds, tmp_
 
     with pytest.warns(ImageWarning):
         assert [builds(image(*each)) for each in ("000", "000", "100", "110", "111")] == [True, False, True, True, True]
+
+
+@pytest.mark.long
+def test_the_key_of_an_unchanged_program_is_the_same_in_every_run(tmp_path):
+    source = """
+        import argparse, logging, re
+        from random import choice
+        import httpx, pydantic
+        from numpy.random import rand
+        from atoll._image import fingerprint
+
+        class Config(pydantic.BaseModel):
+            names: set[str] = {"a", "b", "c"}
+
+        values = [logging.getLogger("job"), httpx.Client(), re.compile("a").match, os.environ.get, Config(), app]
+        options = argparse.Namespace(sizes=dict.fromkeys({"train", "test", "valid", "dev"}))
+        print(fingerprint.of_function(lambda: (values, options, choice, rand)))
+    """
+    command = [sys.executable, write(tmp_path / "job.py", source)]
+    assert len({subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "123"}) == 1
 
 
 def test_a_build_function_is_cached_although_the_pickle_of_its_arguments_varies(builds):

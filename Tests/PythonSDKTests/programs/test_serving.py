@@ -251,7 +251,8 @@ def test_a_single_use_endpoint_commits_before_its_response_ends(http, tmp_path, 
             http.post(store.get_web_url(), content="delete").raise_for_status()
 
 
-def test_a_program_with_a_server_class_runs_its_build_function(cluster, tmp_path, name, monkeypatch):
+@pytest.mark.parametrize("decorator", ["server", "cls"])
+def test_a_program_with_a_server_class_runs_its_build_function(cluster, tmp_path, name, monkeypatch, decorator):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     source = f"""
         volumes = {{here / "weights": modal.Volume.from_name("{name}", create_if_missing=True)}}
@@ -261,7 +262,8 @@ def test_a_program_with_a_server_class_runs_its_build_function(cluster, tmp_path
 
         image = modal.Image.debian_slim().run_function(download, volumes=volumes).pip_install("./absent")
 
-        @app.server(image=image, volumes=volumes, secrets=[modal.Secret.from_name("a", required_keys=["NOT_SET"])], gpu="H100")
+        @app.{decorator}(image=image, volumes=volumes, secrets=[modal.Secret.from_name("a", required_keys=["NOT_SET"])], gpu="H100")
+        @modal.experimental.http_server(port=8000)
         class Server:
             @modal.enter()
             def start(self):
@@ -272,7 +274,7 @@ def test_a_program_with_a_server_class_runs_its_build_function(cluster, tmp_path
             return (here / "weights/model").read_text()
     """
     result = cluster.python("-m", "atoll", "run", write(tmp_path / "job.py", source))
-    assert result.stdout == "stored\n" and "class Server is not supported" in result.stderr, result.stderr
+    assert result.stdout == "stored\n" and "is not supported; use @atoll.web_server" in result.stderr, result.stderr
 
 
 def test_a_wsgi_application_does_not_take_a_broken_upload_for_a_whole_one(tmp_path):

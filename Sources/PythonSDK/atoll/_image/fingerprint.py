@@ -1,5 +1,6 @@
 """Digests of a build function and its arguments. Pickles cannot serve: those of sets and of a script's classes differ between runs."""
 
+import collections
 import contextlib
 import copyreg
 import dataclasses
@@ -18,6 +19,11 @@ from .._runtime.definition import Wrapper
 from .._runtime.pickling import dumps
 from ..secret import Secret
 from .recipe import digest
+
+# Metaclasses keep their own state under such names.
+_METACLASS = re.compile("_.*_|_abc_.*")
+# Except these, in which pydantic, attrs and msgspec keep the defaults of fields.
+_FIELDS = ("__pydantic_fields__", "__private_attributes__", "__fields__", "__attrs_attrs__", "__struct_defaults__")
 
 
 def of_function(function: Callable[..., object]) -> str:
@@ -42,12 +48,30 @@ class _Walk:
         self._code: _Walk = self if opaque is _library_state else _Walk(_library_state)
         # Holds each value, so that its id is not reused.
         self._seen: dict[int, tuple[object, str]] = {}
+        # Libraries fill dicts from sets, whose order differs between runs.
+        self._ignores_order = False
 
     def digest(self, value: object) -> str:
         if id(value) not in self._seen:
             self._seen[id(value)] = value, "cycle"
-            self._seen[id(value)] = value, digest(type(value).__name__, self._content(value))
+            self._seen[id(value)] = value, digest(type(value).__name__, self._content(value), self._behaviour(value))
         return self._seen[id(value)][1]
+
+    def of_library(self, state: object) -> str:
+        ignored, self._ignores_order = self._ignores_order, True
+        try:
+            return self.digest(state)
+        finally:
+            self._ignores_order = ignored
+
+    def _behaviour(self, value: object) -> object:
+        """What an object has beside its content, such as the methods of the program's own enum, tuple or dict."""
+        if isinstance(value, collections.defaultdict):
+            return self._code.digest([type(value), value.default_factory])
+        if isinstance(value, type) or not _is_own(type(value).__module__):
+            return None
+        attributes = {} if isinstance(value, enum.Enum) else getattr(value, "__dict__", {})
+        return self._code.digest([type(value), attributes])
 
     def build_function(self, function: Callable[..., object]) -> object:
         """Its code counts even if the program is installed as a package."""
@@ -76,7 +100,8 @@ class _Walk:
         if isinstance(value, str | int | float):
             return value
         if isinstance(value, dict):
-            return [self.digest(item) for item in value.items()]
+            items = [self.digest(item) for item in value.items()]
+            return sorted(items) if self._ignores_order else items
         if isinstance(value, list | tuple):
             return [self.digest(item) for item in value]
         if isinstance(value, set | frozenset):
@@ -87,8 +112,7 @@ class _Walk:
             return self._function(value)
         if isinstance(value, type):
             members = [item for base in value.__mro__ if _is_own(base.__module__) for item in vars(base).items()]
-            # Metaclasses keep their own state under such names.
-            kept = [(name, each) for name, each in members if not re.fullmatch("_.*_|_abc_.*", name) or inspect.isfunction(each)]
+            kept = [(name, each) for name, each in members if name in _FIELDS or not _METACLASS.fullmatch(name) or inspect.isfunction(each)]
             return value.__qualname__, self._code.digest(kept)
         if (parts := _wrapped(value)) is not None:
             return self.digest(parts)
@@ -111,8 +135,10 @@ def _wrapped(value: object) -> list[object] | None:
         return [value.func, getattr(value, "dispatcher", None)]
     if isinstance(value, functools.partial | functools.partialmethod):
         return [value.func, value.args, value.keywords]
-    if isinstance(value, MethodType):
-        return [value.__func__, value.__self__ if _is_own(type(value.__self__).__module__) else _stable_repr(value.__self__)]
+    if isinstance(value, MethodType | BuiltinFunctionType):
+        # As in `from random import choice`: the state of that shared generator differs in every run.
+        is_random = re.match(r"random$|numpy\.random", type(value.__self__).__module__)
+        return [value.__func__ if isinstance(value, MethodType) else value.__qualname__, None if is_random else value.__self__]
     if isinstance(value, FunctionType):
         registered = list(vars(value).get("registry", {}).values()) if "dispatch" in vars(value) else []
         return [value.__module__, value.__qualname__, *_own_callables([*vars(value).values(), *_captured(value), *registered])]
@@ -123,11 +149,11 @@ def _wrapped(value: object) -> list[object] | None:
 
 def _library_state(walk: _Walk, value: Any) -> object:
     """What pickle would store, since a `repr` may omit some of it. Failing that, the `repr` and the program's callables that it holds."""
-    if not isinstance(value, BuiltinFunctionType) and type(value).__module__.partition(".")[0] != "atoll":
+    if type(value).__module__.partition(".")[0] != "atoll":
         with contextlib.suppress(Exception):
             dumps(value, "a value")
             reduced = copyreg.dispatch_table.get(type(value), lambda each: each.__reduce_ex__(4))(value)
-            return reduced if isinstance(reduced, str) else walk.digest([list(p) if isinstance(p, Iterator) else p for p in reduced])
+            return reduced if isinstance(reduced, str) else walk.of_library([list(p) if isinstance(p, Iterator) else p for p in reduced])
     return _stable_repr(value), walk.digest(_own_callables(list(getattr(value, "__dict__", {}).values())))
 
 
@@ -164,6 +190,7 @@ def _is_own(module: str | None) -> bool:
 def _described(constant: object, names: set[str]) -> object:
     """Code without its line numbers and addresses. Collects the names that it uses."""
     if isinstance(constant, CodeType):
-        names.update(constant.co_names)
+        # A string may be a name too, as in `getattr(config, "MODEL")`.
+        names.update(constant.co_names, (each for each in constant.co_consts if isinstance(each, str) and each.isidentifier()))
         return constant.co_name, constant.co_code, constant.co_names, [_described(each, names) for each in constant.co_consts]
     return sorted(map(repr, constant)) if isinstance(constant, frozenset) else constant

@@ -116,7 +116,8 @@ class AppRun:
         if settings not in self._pickles:
             self._check(function)
             function._prepare_mounts()
-            self._pickles[settings] = dumps(function, f"function {settings.name} or a global variable that it uses")
+            what = f"function {settings.name} or a global variable that it uses (`python -m atoll run` need not pickle those)"
+            self._pickles[settings] = dumps(function, what)
         return settings
 
     def close(self) -> list[str]:
