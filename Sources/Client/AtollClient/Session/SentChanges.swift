@@ -24,5 +24,7 @@ struct SentChanges {
 
     mutating func end(_ change: Change) { pending[change.mark.number] = nil }
 
+    func areAll(of session: SessionID) -> Bool { pending.values.allSatisfy { $0.sender.session == session } }
+
     func flushes(of handle: HandleID) -> [Change] { pending.values.filter { $0.flush?.handle == handle } }
 }

@@ -38,10 +38,10 @@ extension SessionEndpoint {
         }
     }
 
-    /// A successor names one former token. In the middle of a failover, sessions of two tokens may hold locks and receipts.
+    /// A successor names one former token. So the last failover must have moved the locks, and its calls must have their receipts.
     private func awaitFailover() async throws(FileFailure) {
         let end = ContinuousClock.now + .seconds(10)
-        while snapshot.isRecovering {
+        while state.withLock({ $0.isRecovering || !$0.sent.areAll(of: $0.link.session) }) {
             guard .now < end, (try? await Task.sleep(for: .milliseconds(10))) != nil else {
                 throw FileFailure(.busy, operation: "replace", object: "token", cause: "a failover is in progress")
             }
