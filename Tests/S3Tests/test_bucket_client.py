@@ -18,7 +18,7 @@ from machines import Tunnel
 from servers import Proxy
 
 # An empty variable counts as unset.
-USER_FILES = {"AWS_CONFIG_FILE": "", "AWS_SHARED_CREDENTIALS_FILE": ""}
+USER_FILES = {"AWS_CONFIG_FILE": "~/.aws/config", "AWS_SHARED_CREDENTIALS_FILE": "~/.aws/credentials"}
 KEYS = "aws_access_key_id = {access}\naws_secret_access_key = {secret}\n"
 WRONG = "endpoint_url = http://127.0.0.1:9\nregion = wrong\naws_access_key_id = wrong\naws_secret_access_key = wrong\n"
 

@@ -4,6 +4,7 @@ internal import Foundation
 struct AWSProfile {
     /// The values by section and lowercase key. A nested setting has the key `parent.child`.
     private var sections: [String: [String: String]] = [:]
+    private var order: [String] = []
     private(set) var section: String
     private(set) var path = ""
 
@@ -14,22 +15,28 @@ struct AWSProfile {
 
     /// The selected profile of the user's configuration file. It is empty if there is no such file.
     static func configured() throws(BucketFailure) -> AWSProfile {
-        guard let path = userFile("config", or: "AWS_CONFIG_FILE") else { return AWSProfile(text: "", section: "") }
+        guard let path = try userFile("config", or: "AWS_CONFIG_FILE") else { return AWSProfile(text: "", section: "") }
         var profile = try AWSProfile(path: path, section: "profile \(selectedName)", kind: "configuration")
-        if selectedName == "default", !profile.exists { profile.section = "default" }
+        // Of its two spellings, the later one counts.
+        if selectedName == "default", profile.order.last(where: [profile.section, "default"].contains) == "default" {
+            profile.section = "default"
+        }
         return profile
     }
 
     /// The same of the user's credentials file.
     static func shared() throws(BucketFailure) -> AWSProfile {
-        guard let path = userFile("credentials", or: "AWS_SHARED_CREDENTIALS_FILE") else { return AWSProfile(text: "", section: "") }
+        guard let path = try userFile("credentials", or: "AWS_SHARED_CREDENTIALS_FILE") else { return AWSProfile(text: "", section: "") }
         return try AWSProfile(path: path, section: selectedName, kind: "credentials")
     }
 
     /// The file that the variable names, or else the one in `~/.aws`. Nil if this user cannot find it.
-    private static func userFile(_ name: String, or override: String) -> String? {
-        let path = expanded(variable(override) ?? "~/.aws/\(name)")
-        return access(path, F_OK) == 0 ? path : nil
+    private static func userFile(_ name: String, or override: String) throws(BucketFailure) -> String? {
+        // An empty value names no file.
+        let path = expanded(getenv(override).map { String(cString: $0) } ?? "~/.aws/\(name)")
+        if access(path, F_OK) == 0 { return path }
+        guard !path.contains("$") else { throw BucketFailure("a variable within \(override) is not supported; give it the whole path") }
+        return nil
     }
 
     static func expanded(_ path: String) -> String {
@@ -54,8 +61,12 @@ struct AWSProfile {
             let (line, indent) = (raw.trimmingCharacters(in: blank), raw.prefix(while: \.isWhitespace).count)
             if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") { continue }
             if line.hasPrefix("[") {
-                let words = line.dropFirst().prefix { $0 != "]" }.filter { !"\"'".contains($0) }.split(whereSeparator: \.isWhitespace)
-                (current, parent) = (words.joined(separator: " "), nil)
+                let name = line.dropFirst().prefix { $0 != "]" }
+                let words = name.filter { !"\"'".contains($0) }.split(whereSeparator: \.isWhitespace)
+                (current, parent) = (
+                    name.hasPrefix("profile") || name.hasPrefix("services") ? words.joined(separator: " ") : String(name), nil
+                )
+                order.append(current)
                 sections[current] = sections[current] ?? [:]
                 continue
             }

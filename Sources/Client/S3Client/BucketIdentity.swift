@@ -16,6 +16,9 @@ enum BucketIdentity: Sendable {
             return .stored(keys)
         }
         if let keys = try BucketCredentials.fromEnvironment() { return .stored(keys) }
+        if let other = variable("AWS_DEFAULT_PROFILE"), other != AWSProfile.selectedName {
+            throw BucketFailure("AWS_PROFILE and AWS_DEFAULT_PROFILE name different profiles; unset one of them")
+        }
         let (shared, configured) = (try AWSProfile.shared(), try AWSProfile.configured())
         func setting(_ key: String) -> String? { shared[key] ?? configured[key] }
         func refuse(_ keys: String...) throws(BucketFailure) {

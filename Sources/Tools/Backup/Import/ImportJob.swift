@@ -62,7 +62,11 @@ package struct ImportJob: Sendable {
                 let staged = StagedObjects(in: FilePath.s3Staging.appending(Array(name.utf8)), source, session, progress: progress)
                 let job = ImportJob(
                     source: source, session: session, staged: staged, damaged: damaged, options: options, progress: progress)
-                try await job.run(into: path)
+                do { try await job.run(into: path) } catch let failure as FileFailure where [.conflict, .badHandle].contains(failure.code) {
+                    let cause =
+                        failure.code == .badHandle ? "its session on the node has ended" : "another client has changed the same files"
+                    throw CommandFailure(operation, source.url, cause, hint: "run the same command again")
+                }
             }
         }
     }
