@@ -228,7 +228,8 @@ package actor Mounter {
         guard !mount.isPublished else { return }
         if exchange(&entries[mount.order.target]!.isReported, with: true) == false {
             let advice = "Restart the container, unless its volumeMount has mountPropagation: HostToContainer and is writable"
-            report("MountRestarted", "the mount process has ended; committing its staged changes and mounting again. \(advice)", of: mount)
+            let cause = "the mount process has ended; committing its staged changes and mounting again, which reloads a volume"
+            report("MountRestarted", "\(cause). \(advice)", of: mount)
         }
         let earlierLoss = mount.loss
         try await mount.publish()
