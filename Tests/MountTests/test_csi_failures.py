@@ -197,18 +197,33 @@ def test_unpublish_reports_a_refused_commit_and_succeeds_on_retry(kubelet, volum
 
 def test_a_writer_starts_only_after_the_last_commit_of_an_ended_pod(kubelet, volume):
     ended, content = kubelet.publish(volume.name, commitEvery=0), random.randbytes(100_000)
-    (ended.path / "log").write_bytes(content)
+    (ended.path / "logs").mkdir(0o700)
+    (ended.path / "logs/log").write_bytes(content)
     volume.api("PATCH", f"{volume.url}/quota", json={"quota_bytes": 1000})
     with fails(None, "quota"):
         retry(ended.unpublish)
-    successor = kubelet.volume(volume.name)
+    successor = kubelet.volume(volume.name, subPath="logs", create="true")
     with fails("UNAVAILABLE", "last commit", "quota"):
         successor.publish()
     kubelet.publish(volume.name, readonly=True)
     volume.api("PATCH", f"{volume.url}/quota", json={"quota_bytes": None})
     successor.publish()
-    assert files_in(successor.path) == {"log": content}
+    assert files_in(successor.path) == {"log": content} and successor.path.stat().st_mode & 0o777 == 0o700
     retry(ended.unpublish)
+
+
+def test_a_writer_waits_for_a_pod_that_ended_while_the_mounter_was_down(cluster, balancer, volume):
+    with Kubelet(cluster, balancer.address, mounter_options=["--keep-mounts"]) as kubelet:
+        ended = kubelet.publish(volume.name, commitEvery=0)
+        (ended.path / "log").write_bytes(b"staged")
+        kubelet.mounter.stop()
+        with fails("UNAVAILABLE", "mounter"):
+            ended.unpublish()
+        kubelet.mounter.start()
+        try:
+            assert files_in(kubelet.publish(volume.name).path) == {"log": b"staged"}
+        finally:
+            kubelet.unpublish_all()
 
 
 def test_unpublish_reports_once_that_the_volume_was_deleted(kubelet, volume):

@@ -14,6 +14,8 @@ package final class NodePlugin: Sendable {
     private let events: PodEvents?
     /// The targets of the calls in progress. An unpublish must not overtake a publish that the kubelet has abandoned.
     private let busyTargets = Mutex<Set<String>>([])
+    /// The targets whose last call was an unpublish that failed.
+    private let endedTargets = Mutex<Set<String>>([])
 
     package init(name: String, version: String, nodeID: String, endpoint: String, caFile: String?, mounterSocket: String, events: Bool)
         throws
@@ -63,7 +65,7 @@ package final class NodePlugin: Sendable {
         case "/csi.v1.Node/NodePublishVolume":
             try await exclusively(try Self.target(of: request, field: 4)) { try await publish(request, at: $0) }
         case "/csi.v1.Node/NodeUnpublishVolume":
-            try await exclusively(try Self.target(of: request, field: 2)) { try await send(.unpublish(target: $0)) }
+            try await exclusively(try Self.target(of: request, field: 2)) { try await unpublish($0) }
         case "/csi.v1.Node/NodeGetVolumeStats": return try await statistics(of: try Self.target(of: request, field: 2))
         default: throw RPCError(.unimplemented, "unknown method \(method)")
         }
@@ -88,6 +90,12 @@ package final class NodePlugin: Sendable {
         try await body(target)
     }
 
+    private func unpublish(_ target: String) async throws {
+        endedTargets.withLock { if $0.count < 4_096 { $0.insert(target) } }
+        try await send(.unpublish(target: target))
+        _ = endedTargets.withLock { $0.remove(target) }
+    }
+
     private func publish(_ request: ProtobufMessage, at target: String) async throws {
         let context = try request.map(8)
         let capability = try Capability(try request.message(5))
@@ -97,15 +105,22 @@ package final class NodePlugin: Sendable {
         (identity["volume_id"], identity["readOnly"]) = (try request.string(1), "\(attributes.isReadOnly)")
         identity["group"] = capability.group.map { "\($0)" }
         // The kubelet repeats its calls, with the Secret's current token. They must succeed although the cluster is down, or the volume has been renamed.
+        let confirmation = MounterRequest.Action.confirm(target: target, identity: identity, token: token)
+        _ = endedTargets.withLock { $0.remove(target) }
         do {
-            try await send(.confirm(target: target, identity: identity, token: token))
+            try await send(confirmation)
             return
         } catch let error as RPCError where error.code == .notFound {}
 
         let names = ["namespace", "name", "uid"].compactMap { context["csi.storage.k8s.io/pod.\($0)"] }
         let pod = names.count == 3 ? PodReference(namespace: names[0], name: names[1], uid: names[2]) : nil
-        var arguments = try await cluster.withClient(token) {
-            try await VolumeLookup(attributes: attributes, pod: pod, client: $0).mountArguments()
+        var arguments = try await cluster.withClient(token) { client in
+            try await VolumeLookup(attributes: attributes, pod: pod, client: client).mountArguments { source in
+                let ended = endedTargets.withLock { Array($0) }
+                let writer = MounterRequest.Writer(source: source, namespace: pod?.namespace, token: token, endedTargets: ended)
+                // With an action that an older mounter knows too.
+                do { try await send(confirmation, for: writer) } catch let error as RPCError where error.code == .notFound {}
+            }
         }
         if let group = capability.group { arguments.append("--group=\(group)") }
         let order = MountOrder(
@@ -123,8 +138,8 @@ package final class NodePlugin: Sendable {
     }
 
     @discardableResult
-    private func send(_ action: MounterRequest.Action) async throws -> MounterReply {
-        let request = MounterRequest(action: action, authorities: cluster.caFile.flatMap { try? LocalFiles.text($0) })
+    private func send(_ action: MounterRequest.Action, for writer: MounterRequest.Writer? = nil) async throws -> MounterReply {
+        let request = MounterRequest(action: action, authorities: cluster.caFile.flatMap { try? LocalFiles.text($0) }, writer: writer)
         let reply = try await MounterSocket.send(request, to: mounterSocket)
         guard let error = reply.error else { return reply }
         if let pod = reply.pod { await events?.record(PodNotice(pod: pod, reason: "CommitFailed", message: error.message)) }

@@ -11,9 +11,12 @@ struct VolumeLookup {
     let client: APIClient
 
     /// The arguments of `atoll mount`. They name an id and a version number, so that a second mount shows the same data.
-    func mountArguments() async throws -> [String] {
+    /// `beforeWriting` gets the source of a writable volume, before any of its content is looked at.
+    func mountArguments(beforeWriting: (String) async throws -> Void) async throws -> [String] {
         let advice = attributes.id == nil ? "correct the attribute 'name', or set create: \"true\"" : "create a new claim"
         let id = try await reporting("", missing: advice) { try await filesystem() }
+        let source = "\(id.kind.word)/\(id)"
+        if id.kind == .volume, !attributes.isReadOnly { try await beforeWriting(source) }
         let version = try await shownVersion(of: id)
         let options = SessionOptions(readOnly: attributes.isReadOnly && !attributes.creates, version: version)
         let session = try await reporting("", missing: "see `atoll volume history`") { try await client.session(on: id, options: options) }
@@ -28,7 +31,7 @@ struct VolumeLookup {
                 try await checkSubPath(in: session, creating: attributes.creates && mayWrite)
             }
         }
-        var words = ["\(id.kind.word)/\(id)"]
+        var words = [source]
         if attributes.follows { words.append("--follow" + (attributes.followedTag.map { "=\($0)" } ?? "")) }
         if attributes.isReadOnly { words.append("--read-only") }
         if let version, !attributes.follows { words.append("--at=\(version)") }

@@ -83,6 +83,7 @@ package actor Mounter {
             if let pem = request.authorities, (try? LocalFiles.text(settings.caFile)) != pem {
                 try LocalFiles.write(pem, to: settings.caFile)
             }
+            if let writer = request.writer { try await commitPredecessors(of: writer) }
             switch request.action {
             case .confirm(let target, let identity, let token): try await confirm(target, identity, token: token)
             case .publish(let order, let token): try await publish(order, token: token)
@@ -131,7 +132,6 @@ package actor Mounter {
         entries[order.target] = Entry(mount)
         entries[order.target]?.activity = .request
         do {
-            if mount.isWritable { try await commitPredecessors(of: order, token: token) }
             try mount.save(token: token)
             try await mount.publish()
             entries[order.target]?.activity = .idle
@@ -145,16 +145,17 @@ package actor Mounter {
     }
 
     /// A writer starts only after the last commits of the ended pods on this machine. It would otherwise miss their changes, and override
-    /// them. The kubelet sends no token for a pod that is ending, so those of its namespace get `token`.
-    private func commitPredecessors(of order: MountOrder, token: String) async throws {
-        for (target, entry) in entries where target != order.target && entry.mount.order.arguments.first == order.arguments.first {
-            guard order.label.hasPrefix("volume/"), entry.mount.isWritable, entry.mount.isEnding || entry.mount.isOrphaned else { continue }
+    /// them. The kubelet sends no token for a pod that is ending, so those of its namespace get the writer's.
+    private func commitPredecessors(of writer: MounterRequest.Writer) async throws {
+        for (target, entry) in entries where entry.mount.order.arguments.first == writer.source && entry.mount.isWritable {
+            guard entry.mount.isEnding || entry.mount.isOrphaned || writer.endedTargets.contains(target) else { continue }
             let earlier: PodMount
             do { earlier = try await claim(target) } catch {
                 guard entries[target] != nil else { continue }
                 throw RPCError(.unavailable, "\(entry.mount) is making its last commit")
             }
-            if let namespace = order.pod?.namespace, earlier.order.pod?.namespace == namespace { try? earlier.replace(token: token) }
+            earlier.markEnding()
+            if writer.namespace != nil, earlier.order.pod?.namespace == writer.namespace { try? earlier.replace(token: writer.token) }
             let failure = await earlier.stop()
             entries[target]?.activity = .idle
             if let failure { throw RPCError(.unavailable, "\(earlier) must make its last commit first: \(failure)") }

@@ -45,9 +45,21 @@ struct MounterRequest: Codable, Sendable {
         case notices
     }
 
+    /// A pod that is about to mount a volume for writing.
+    struct Writer: Codable, Sendable {
+        /// `volume/ID`.
+        let source: String
+        let namespace: String?
+        let token: String
+        /// The targets whose unpublish call has failed. The mounter may not have received it.
+        let endedTargets: [String]
+    }
+
     let action: Action
     /// The driver's CA file. It comes with every request, so that mounts follow a change of CA.
     let authorities: String?
+    /// If set, the mounter first makes the last commits of that volume's ended pods.
+    var writer: Writer?
 }
 
 struct MounterReply: Codable, Sendable {

@@ -220,10 +220,12 @@ struct PodMount: Sendable {
         try? LocalFiles.write(loss, to: path(.loss))
     }
 
+    /// A full disk must not prevent the commit, so a failure is ignored.
+    func markEnding() { try? LocalFiles.write("", to: path(.ending)) }
+
     /// Detaches the target and commits. Throws while the changes are staged, and once if some are lost.
     func unpublish() async throws {
-        // A full disk must not prevent the commit.
-        try? LocalFiles.write("", to: path(.ending))
+        markEnding()
         try Self.detach(target)
         if let failure = await stop() { throw RPCError(.unavailable, "cannot commit \(order.label) yet, and will retry: \(failure)") }
         guard let loss else { return }
