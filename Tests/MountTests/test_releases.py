@@ -188,7 +188,10 @@ def test_the_followers_of_a_lost_node_are_still_waited_for(cluster, tmp_path, fa
                 wait_for(lambda: "dead" in [member["status"] for member in nodes[other["id"]]("GET", "/members").json()["members"]])
                 with pytest.raises(TimeoutError, match=f"{LOCAL} are unknown"):
                     volume.tag("prod", second, wait="followers", timeout=1)
-                if fault == "pause":
+                if fault == "kill":
+                    own.cli("node", "remove", lost["name"], "--force", "--yes")
+                    assert volume.followers().unknown_regions == (LOCAL,)
+                else:
                     assert volume.tag("prod", second, wait="followers", timeout=120) == second
             finally:
                 own.cli("fault", "resume", lost["name"], check=False)

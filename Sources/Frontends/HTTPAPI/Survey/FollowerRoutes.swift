@@ -117,8 +117,10 @@ struct FollowerRoutes: Sendable {
             return lists
         }
         let silent = Set(nodes.map(\.region)).subtracting(members.map(\.region) + [status.region]).map(\.name)
-        let absent = Set(nodes.map(\.id)).subtracting(members.map(\.id))
-        let lost = status.members.filter { absent.contains($0.id) && $0.downFor ?? .zero < FollowerTable.lifetime }.map(\.region.name)
+        // A node that was removed meanwhile counts too.
+        let asked = Set(members.map(\.id))
+        let absent = status.members.filter { !asked.contains($0.id) && volume.policy.scope.mayHold($0.region) }
+        let lost = absent.filter { $0.downFor.map { $0 < FollowerTable.lifetime } ?? false }.map(\.region.name)
         let newest = Dictionary(lists.flatMap(\.followers).map { ($0.id, $0) }) { $0.sequence < $1.sequence ? $1 : $0 }
         let followers = newest.values.filter { !$0.hasEnded }.sorted { ($0.region.name, $0.name, $0.id) < ($1.region.name, $1.name, $1.id) }
         return FollowerList(followers: followers, unknownRegions: Set(silent + lost + lists.flatMap(\.unknownRegions)).sorted())
