@@ -120,6 +120,10 @@ def test_import_copies_only_changes(cluster, volume, name, monkeypatch):
     put(bucket, {"set/c": b"4444"})
     assert volume.import_bucket(f"s3://{name}/set", "in", secret=secret) == atoll.ImportResult(2, 1, 2, 4)
     assert volume.import_bucket(f"s3://{name}/other", secret=secret, skip_archived=True) == atoll.ImportResult(3, 1, 0, 1)
+    for variable, value in secret._values().items():
+        monkeypatch.setenv(variable, value)
+    with pytest.raises(ExecutionError, match="no profile 'absent'"):
+        volume.import_bucket(f"s3://{name}/set", secret=atoll.Secret.from_dict({"AWS_PROFILE": "absent"}))
     with pytest.raises(ExecutionError, match="not signed"):
         volume.import_bucket(f"s3://{name}/set", secret=secret, anonymous=True)
     with pytest.raises(ExecutionError, match="no objects"):

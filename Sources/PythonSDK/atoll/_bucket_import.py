@@ -12,6 +12,11 @@ from .secret import Secret
 
 # An interrupted import takes up to 30 s to commit its checkpoint.
 _STOP_TIMEOUT_S = 40
+# If a secret has one variable of a group, the caller's others must not outrank it. Keys would also outrank a profile.
+_PROFILE = {"AWS_PROFILE", "AWS_DEFAULT_PROFILE"}
+_KEYS = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"}
+_REGION = {"AWS_REGION", "AWS_DEFAULT_REGION"}
+_ENDPOINT = {"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"}
 
 
 def run(
@@ -22,10 +27,9 @@ def run(
     variables = client._child_variables(region)
     if secret is not None:
         values = {name: value for name, value in secret._values().items() if name.startswith("AWS_")}
-        if "AWS_ACCESS_KEY_ID" in values:
-            # The caller's token belongs to another key.
-            for name in ("AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN"):
-                variables.pop(name, None)
+        for group, others in ((_KEYS, _PROFILE), (_PROFILE, set()), (_REGION, set()), (_ENDPOINT, set())):
+            if values.keys() & (group | others):
+                variables = {name: value for name, value in variables.items() if name not in group}
         variables.update(values)
     options = [f"--{name}={value}" for name, value in (("region", region), ("message", message)) if value]
     arguments = ["volume", "import", record.id, url, path, "--json", *options, *(flag for flag, is_set in flags.items() if is_set)]

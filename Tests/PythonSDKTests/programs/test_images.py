@@ -16,7 +16,7 @@ import tempfile
 import threading
 from datetime import date
 from pathlib import Path
-from types import SimpleNamespace
+from types import ModuleType, SimpleNamespace
 
 import pandas
 import pydantic
@@ -191,6 +191,13 @@ SETTINGS = {
     "cls": lambda n: atoll.App().cls()(type("Loader", (), {"name": atoll.method()(lambda self: n)})),
     "parameter": lambda n: atoll.App().cls()(type("Loader", (), {"n": atoll.parameter(), "f": atoll.method()(lambda self: 0)}))(n=n).f,
     "pydantic default": lambda n: pydantic.create_model("Config", revision=(int, n)),
+    "pydantic extra": lambda n: type("Config", (pydantic.BaseModel,), {"model_config": {"extra": "allow"}, "__module__": __name__})(
+        revision=n
+    ),
+    "own deque": lambda n: type("Items", (collections.deque,), {})([n]),
+    "module": lambda n: (module := ModuleType("config"), setattr(module, "revision", n))[0],
+    "base class": lambda n: type("Counts", ([dict, collections.Counter][n - 1],), {}),
+    "function attribute": lambda n: (helper := lambda: 0, setattr(helper, "revision", n))[0],
     "enum method": lambda n: enum.Enum("Size", {"SMALL": 1, "path": lambda self: n}).SMALL,
     "tuple method": lambda n: type("Pair", (tuple,), {"path": lambda self: n})(),
     "default factory": lambda n: collections.defaultdict(lambda: n),
@@ -237,7 +244,8 @@ def test_the_key_of_an_unchanged_program_is_the_same_in_every_run(tmp_path):
 
         values = [logging.getLogger("job"), httpx.Client(), re.compile("a").match, os.environ.get, Config(), app]
         options = argparse.Namespace(sizes=dict.fromkeys({"train", "test", "valid", "dev"}))
-        print(fingerprint.of_function(lambda: (values, options, choice, rand)))
+        start = run_id = os.getpid()
+        print(fingerprint.of_function(lambda: (values, options.start, choice, rand, {"run_id": 1})))
     """
     command = [sys.executable, write(tmp_path / "job.py", source)]
     assert len({subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "123"}) == 1

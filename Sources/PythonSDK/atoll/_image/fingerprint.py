@@ -4,10 +4,12 @@ import collections
 import contextlib
 import copyreg
 import dataclasses
+import dis
 import enum
 import functools
 import hashlib
 import inspect
+import itertools
 import os
 import re
 import sys
@@ -20,6 +22,8 @@ from .._runtime.pickling import dumps
 from ..secret import Secret
 from .recipe import digest
 
+_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF")
+_ATTRIBUTE_LOADS = ("LOAD_ATTR", "LOAD_METHOD")
 # Metaclasses keep their own state under such names.
 _METACLASS = re.compile("_.*_|_abc_.*")
 # Except these, in which pydantic, attrs and msgspec keep the defaults of fields.
@@ -70,8 +74,11 @@ class _Walk:
             return self._code.digest([type(value), value.default_factory])
         if isinstance(value, type) or not _is_own(type(value).__module__):
             return None
-        attributes = {} if isinstance(value, enum.Enum) else getattr(value, "__dict__", {})
-        return self._code.digest([type(value), attributes])
+        state: object = None
+        # It includes slots, and the items of a base class that is written in C.
+        with contextlib.suppress(Exception):
+            state = None if isinstance(value, enum.Enum) else (getattr(value, "__dict__", {}), _reduced(value))
+        return self._code.digest(type(value)), self._code.of_library(state)
 
     def build_function(self, function: Callable[..., object]) -> object:
         """Its code counts even if the program is installed as a package."""
@@ -79,16 +86,17 @@ class _Walk:
         return self._function(inner) if inspect.isfunction(inner) else None, self.digest(function)
 
     def _function(self, function: FunctionType) -> object:
-        names: set[str] = set()
-        code = _described(function.__code__, names)
-        values = [function.__globals__.get(name) for name in sorted(names)] + list(_captured(function))
-        # As in `config.models.NAME`. The loop also visits the values that it adds.
-        visited: set[ModuleType] = set()
-        for value in values:
-            if isinstance(value, ModuleType) and _is_own(value.__name__) and value not in visited:
-                visited.add(value)
-                values += [vars(value).get(name) for name in sorted(names)]
-        return code, self._code.digest([values, function.__defaults__, function.__kwdefaults__])
+        instructions = list(_instructions(function.__code__))
+        attributes = sorted({each.argval for each in instructions if each.opname in _ATTRIBUTE_LOADS})
+        loads = [(each, after) for each, after in itertools.pairwise(instructions) if each.opname in _LOADS]
+        passed_on = {each.argval for each, after in loads if after.opname not in _ATTRIBUTE_LOADS}
+        variables = {each.argval: function.__globals__.get(each.argval) for each, _ in loads if each.opname != "LOAD_DEREF"}
+        variables.update(zip(function.__code__.co_freevars, _captured(function), strict=True))
+        for name, value in variables.items():
+            # As in `config.MODEL`: the rest of that module does not matter.
+            if isinstance(value, ModuleType) and _is_own(value.__name__) and name not in passed_on:
+                variables[name] = [value.__name__, *map(vars(value).get, attributes)]
+        return _described(function.__code__), self._code.digest([variables, function.__defaults__, function.__kwdefaults__, vars(function)])
 
     def _content(self, value: object) -> object:
         if value is None or value is os.environ or isinstance(value, Secret):
@@ -107,13 +115,15 @@ class _Walk:
         if isinstance(value, set | frozenset):
             return sorted(map(self.digest, value))
         if isinstance(value, ModuleType):
-            return value.__name__
+            members = list(vars(value).items()) if _is_own(value.__name__) else []
+            return value.__name__, self._code.digest([(name, each) for name, each in members if not name.startswith("__")])
         if isinstance(value, FunctionType) and _is_own(value.__globals__.get("__name__", value.__module__)):
             return self._function(value)
         if isinstance(value, type):
             members = [item for base in value.__mro__ if _is_own(base.__module__) for item in vars(base).items()]
             kept = [(name, each) for name, each in members if name in _FIELDS or not _METACLASS.fullmatch(name) or inspect.isfunction(each)]
-            return value.__qualname__, self._code.digest(kept)
+            bases = [(None if _is_own(base.__module__) else base.__module__, base.__qualname__) for base in value.__mro__]
+            return bases, self._code.digest(kept)
         if (parts := _wrapped(value)) is not None:
             return self.digest(parts)
         if dataclasses.is_dataclass(value):
@@ -152,9 +162,13 @@ def _library_state(walk: _Walk, value: Any) -> object:
     if type(value).__module__.partition(".")[0] != "atoll":
         with contextlib.suppress(Exception):
             dumps(value, "a value")
-            reduced = copyreg.dispatch_table.get(type(value), lambda each: each.__reduce_ex__(4))(value)
-            return reduced if isinstance(reduced, str) else walk.of_library([list(p) if isinstance(p, Iterator) else p for p in reduced])
+            return walk.of_library(_reduced(value))
     return _stable_repr(value), walk.digest(_own_callables(list(getattr(value, "__dict__", {}).values())))
+
+
+def _reduced(value: Any) -> object:
+    reduced = copyreg.dispatch_table.get(type(value), lambda each: each.__reduce_ex__(4))(value)
+    return reduced if isinstance(reduced, str) else [list(part) if isinstance(part, Iterator) else part for part in reduced]
 
 
 def _own_callables(values: list[object]) -> list[object]:
@@ -187,10 +201,16 @@ def _is_own(module: str | None) -> bool:
     return not re.search("/(site|dist)-packages/", getattr(sys.modules.get(module), "__file__", None) or "")
 
 
-def _described(constant: object, names: set[str]) -> object:
-    """Code without its line numbers and addresses. Collects the names that it uses."""
+def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
+    """Also those of nested functions, classes and comprehensions."""
+    yield from (each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG")
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _instructions(constant)
+
+
+def _described(constant: object) -> object:
+    """Code without its line numbers and addresses."""
     if isinstance(constant, CodeType):
-        # A string may be a name too, as in `getattr(config, "MODEL")`.
-        names.update(constant.co_names, (each for each in constant.co_consts if isinstance(each, str) and each.isidentifier()))
-        return constant.co_name, constant.co_code, constant.co_names, [_described(each, names) for each in constant.co_consts]
+        return constant.co_name, constant.co_code, constant.co_names, list(map(_described, constant.co_consts))
     return sorted(map(repr, constant)) if isinstance(constant, frozenset) else constant
