@@ -192,6 +192,11 @@ final class HostsRun {
 
     private func loseReply() async throws {
         guard shared.count + 100 <= Self.quota else { return }
+        // A failover that an earlier step has left due, or its release of a file, would break the call off too early.
+        for mount in sharers {
+            while mount.files.openCount > 0 { try await Task.sleep(for: .milliseconds(1)) }
+            _ = try await mount.names()
+        }
         let (kind, killsNodes) = (LostReply.allCases[chance.below(LostReply.allCases.count)], chance.below(2) == 0)
         let text = try await kind.check(sharers[0], sharers[1], in: cluster, killsNodes: killsNodes) {
             if chance.below(2) == 0 { await rotateToken(of: sharers[0]) }

@@ -26,6 +26,8 @@ final class InProcessCluster: @unchecked Sendable {
     private struct Call {
         let node: Int
         let id: RequestID
+        /// Stands for its mount.
+        let token: TestToken
         var fault: Fault?
         var caller: CheckedContinuation<Result<(Reply, [UInt8]?), FileFailure>, Never>?
     }
@@ -187,14 +189,16 @@ final class InProcessCluster: @unchecked Sendable {
             ))
     }
 
-    private func failCalls(to node: Int) {
-        for call in calls + silenced where call.node == node { call.caller?.resume(returning: .failure(Self.unreachable)) }
-        silenced.removeAll { $0.node == node }
-        calls.removeAll { $0.node == node }
+    private func failCalls(to node: Int, of token: TestToken? = nil) {
+        func isMeant(_ call: Call) -> Bool { call.node == node && (token == nil || call.token === token) }
+        for call in calls + silenced where isMeant(call) { call.caller?.resume(returning: .failure(Self.unreachable)) }
+        silenced.removeAll(where: isMeant)
+        calls.removeAll(where: isMeant)
     }
 
     fileprivate func call(
-        _ node: Int, _ operation: FileOperation?, payload: [UInt8]? = nil, _ make: (RequestID, Payload?, Instant) -> Event
+        _ node: Int, _ token: TestToken, _ operation: FileOperation?, payload: [UInt8]? = nil,
+        _ make: (RequestID, Payload?, Instant) -> Event
     ) async throws(FileFailure) -> (Reply, [UInt8]?) {
         let (reply, bytes) = try await withCheckedContinuation { caller in
             lock.withLock {
@@ -206,7 +210,8 @@ final class InProcessCluster: @unchecked Sendable {
                 if case .sequenced(let inner, _) = operation { plain = inner }
                 if case .mount(.ifNamed(_, let inner)) = plain { plain = inner }
                 var call = Call(
-                    node: node, id: RequestID(host.nextRequest), fault: plain.flatMap { choose($0, &generator) }, caller: caller)
+                    node: node, id: RequestID(host.nextRequest), token: token, fault: plain.flatMap { choose($0, &generator) },
+                    caller: caller)
                 host.nextRequest += 1
                 if case .silence(arrives: false)? = call.fault { return silenced.append(call) }
                 var delay = Duration.microseconds(generator.below(500))
@@ -287,7 +292,7 @@ final class InProcessCluster: @unchecked Sendable {
 
         func open(_ filesystem: FilesystemID, options: SessionOptions, within: Duration) async throws(FileFailure) -> SessionID {
             let options = try token.authorized(options)
-            let (reply, _) = try await cluster.call(index, nil) { id, _, now in
+            let (reply, _) = try await cluster.call(index, token, nil) { id, _, now in
                 .openSession(id, filesystem, options, deadline: now + within)
             }
             guard case .session(let id) = reply else { throw InProcessCluster.unreachable }
@@ -308,7 +313,8 @@ final class InProcessCluster: @unchecked Sendable {
             -> FileReply
         {
             guard token.owns(session) else { throw TestToken.denied(session) }
-            let (reply, bytes) = try await cluster.call(index, operation, payload: payload.map { Array(buffer: $0) }) { id, payload, now in
+            let (reply, bytes) = try await cluster.call(index, token, operation, payload: payload.map { Array(buffer: $0) }) {
+                id, payload, now in
                 .operation(id, session, operation, payload: payload, deadline: now + within)
             }
             guard case .outcome(let outcome, _) = reply else { throw InProcessCluster.unreachable }
@@ -319,6 +325,6 @@ final class InProcessCluster: @unchecked Sendable {
             try await perform(.sessionStatus, session: session, payload: nil, within: within).outcome.value
         }
 
-        func breakOff() { cluster.lock.withLock { cluster.failCalls(to: index) } }
+        func breakOff() { cluster.lock.withLock { cluster.failCalls(to: index, of: token) } }
     }
 }

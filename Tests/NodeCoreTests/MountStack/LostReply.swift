@@ -17,8 +17,15 @@ enum LostReply: String, CaseIterable {
     ) async throws -> String? {
         if self != .createdFileTaken { try await rival.put(Array("old".utf8), as: "job") }
         cluster.injectOnce(.silence(arrives: arrives), where: matches)
-        let change = Task { try await perform(on: mount) }
-        while !cluster.hasSilencedCall { try await Task.sleep(for: .milliseconds(1)) }
+        let end = Flight()
+        let change = Task {
+            defer { end.end() }
+            try await perform(on: mount)
+        }
+        while !cluster.hasSilencedCall {
+            if end.isOver { return "\(rawValue): the change ended before its reply was lost: \(await change.result)" }
+            try await Task.sleep(for: .milliseconds(1))
+        }
         try await intervene(on: rival)
         let expected = try await contents(on: rival)
         await beforeFailover()
