@@ -26,7 +26,8 @@ def run(
     region = client._transport.nodes.home if record.restricted_to else client._region
     variables = client._child_variables(region)
     if secret is not None:
-        values = {name: value for name, value in secret._values().items() if name.startswith("AWS_")}
+        found = secret._values()
+        values = {name: found[name] for name in secret._required_keys or found if name.startswith("AWS_")}
         for group, others in ((_KEYS, _PROFILE), (_PROFILE, set()), (_REGION, set()), (_ENDPOINT, set())):
             if values.keys() & (group | others):
                 variables = {name: value for name, value in variables.items() if name not in group}

@@ -1,5 +1,6 @@
 """Images: packages, files, build functions and the cache. The packages are local wheels."""
 
+import argparse
 import collections
 import contextlib
 import dataclasses
@@ -16,7 +17,7 @@ import tempfile
 import threading
 from datetime import date
 from pathlib import Path
-from types import ModuleType, SimpleNamespace
+from types import MappingProxyType, ModuleType, SimpleNamespace
 
 import pandas
 import pydantic
@@ -194,6 +195,9 @@ SETTINGS = {
     "pydantic extra": lambda n: type("Config", (pydantic.BaseModel,), {"model_config": {"extra": "allow"}, "__module__": __name__})(
         revision=n
     ),
+    "mapping proxy": lambda n: MappingProxyType({"a": type("Spec", (), {"revision": n})()}),
+    "order in a library's object": lambda n: argparse.Namespace(labels=dict.fromkeys([n, 3 - n])),
+    "deep": lambda n: functools.reduce(lambda inner, _: SimpleNamespace(next=inner), range(400), n),
     "own deque": lambda n: type("Items", (collections.deque,), {})([n]),
     "module": lambda n: (module := ModuleType("config"), setattr(module, "revision", n))[0],
     "base class": lambda n: type("Counts", ([dict, collections.Counter][n - 1],), {}),
@@ -233,7 +237,7 @@ def test_a_build_function_runs_again_after_what_repeats_it_in_modal(builds, tmp_
 @pytest.mark.long
 def test_the_key_of_an_unchanged_program_is_the_same_in_every_run(tmp_path):
     source = """
-        import argparse, logging, re
+        import argparse, enum, logging, re
         from random import choice
         import httpx, pydantic
         from numpy.random import rand
@@ -243,12 +247,22 @@ def test_the_key_of_an_unchanged_program_is_the_same_in_every_run(tmp_path):
             names: set[str] = {"a", "b", "c"}
 
         values = [logging.getLogger("job"), httpx.Client(), re.compile("a").match, os.environ.get, Config(), app]
-        options = argparse.Namespace(sizes=dict.fromkeys({"train", "test", "valid", "dev"}))
+        Split = enum.Enum("Split", "TRAIN TEST VALID DEV")
+        options = argparse.Namespace(splits=set(Split))
+        print(fingerprint.of_arguments(options, "the arguments"))
         start = run_id = os.getpid()
         print(fingerprint.of_function(lambda: (values, options.start, choice, rand, {"run_id": 1})))
     """
     command = [sys.executable, write(tmp_path / "job.py", source)]
     assert len({subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "123"}) == 1
+
+
+def test_a_build_function_gets_its_arguments_as_they_were(tmp_path):
+    image, settings = BASE, {}
+    for settings["model"] in ("small", "large"):
+        image = image.run_function(lambda settings: (tmp_path / settings["model"]).touch(), args=[settings])
+    call(image)
+    assert (tmp_path / "small").exists() and (tmp_path / "large").exists()
 
 
 def test_a_build_function_is_cached_although_the_pickle_of_its_arguments_varies(builds):

@@ -13,8 +13,8 @@ import itertools
 import os
 import re
 import sys
-from collections.abc import Callable, Iterator
-from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from collections.abc import Callable, ItemsView, Iterator, KeysView, ValuesView
+from types import BuiltinFunctionType, CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
 from .._runtime.definition import Wrapper
@@ -22,12 +22,13 @@ from .._runtime.pickling import dumps
 from ..secret import Secret
 from .recipe import digest
 
+_DEPTH_MAX = 60
 _LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF")
 _ATTRIBUTE_LOADS = ("LOAD_ATTR", "LOAD_METHOD")
 # Metaclasses keep their own state under such names.
 _METACLASS = re.compile("_.*_|_abc_.*")
-# Except these, in which pydantic, attrs and msgspec keep the defaults of fields.
-_FIELDS = ("__pydantic_fields__", "__private_attributes__", "__fields__", "__attrs_attrs__", "__struct_defaults__")
+# Except a version, and these, in which pydantic, attrs and msgspec keep the defaults of fields.
+_FIELDS = ("__version__", "__pydantic_fields__", "__private_attributes__", "__fields__", "__attrs_attrs__", "__struct_defaults__")
 
 
 def of_function(function: Callable[..., object]) -> str:
@@ -36,56 +37,69 @@ def of_function(function: Callable[..., object]) -> str:
     with contextlib.suppress(OSError, SyntaxError):
         # The text of a lambda is that of its whole statement.
         source = "" if function.__name__ == "<lambda>" else inspect.getsource(function)
-    return digest(source, _Walk(_library_state).build_function(function))
+    walk, inner = _Walk(_stable_repr), inspect.unwrap(function)
+    # Its code counts even if the program is installed as a package.
+    return digest(source, walk.function(inner) if inspect.isfunction(inner) else None, walk.digest(function), walk.deferred())
 
 
 def of_arguments(arguments: object, what: str) -> str:
-    return _Walk(lambda walk, value: dumps(value, what)).digest(arguments)
+    dumps(arguments, what)
+    walk = _Walk(lambda handle: dumps(handle, what))
+    return digest(walk.digest(arguments), walk.deferred())
 
 
 class _Walk:
-    """`opaque` describes an object of a library."""
+    """`of_handle` describes an object of the SDK."""
 
-    def __init__(self, opaque: Callable[["_Walk", object], object]) -> None:
-        self._opaque = opaque
-        # Values that only code refers to need not be picklable.
-        self._code: _Walk = self if opaque is _library_state else _Walk(_library_state)
+    def __init__(self, of_handle: Callable[[object], object]) -> None:
+        self._of_handle = of_handle
         # Holds each value, so that its id is not reused.
         self._seen: dict[int, tuple[object, str]] = {}
-        # Libraries fill dicts from sets, whose order differs between runs.
-        self._ignores_order = False
+        self._depth = 0
+        self._deferred: list[object] = []
 
     def digest(self, value: object) -> str:
-        if id(value) not in self._seen:
+        if id(value) in self._seen:
+            return self._seen[id(value)][1]
+        # A class comes later. Through it an object can reach others of a set, and its digest would depend on that set's order.
+        if isinstance(value, type) or self._depth >= _DEPTH_MAX:
+            self._deferred.append(value)
+            self._seen[id(value)] = value, value.__qualname__ if isinstance(value, type) else "deep"
+        else:
             self._seen[id(value)] = value, "cycle"
-            self._seen[id(value)] = value, digest(type(value).__name__, self._content(value), self._behaviour(value))
+            self._seen[id(value)] = value, self._described(value)
         return self._seen[id(value)][1]
 
-    def of_library(self, state: object) -> str:
-        ignored, self._ignores_order = self._ignores_order, True
+    def deferred(self) -> list[str]:
+        """The digests of what `digest` has only named."""
+        results: list[str] = []
+        # Values that only a class refers to are not sent to the worker.
+        self._of_handle = _stable_repr
+        while values := sorted(self._deferred, key=lambda each: each.__qualname__ if isinstance(each, type) else ""):
+            self._deferred = []
+            results += map(self._described, values)
+        return results
+
+    def _described(self, value: object) -> str:
+        self._depth += 1
         try:
-            return self.digest(state)
+            return digest(type(value).__name__, self._content(value), self._behaviour(value))
         finally:
-            self._ignores_order = ignored
+            self._depth -= 1
 
     def _behaviour(self, value: object) -> object:
         """What an object has beside its content, such as the methods of the program's own enum, tuple or dict."""
         if isinstance(value, collections.defaultdict):
-            return self._code.digest([type(value), value.default_factory])
+            return self.digest([type(value), value.default_factory])
         if isinstance(value, type) or not _is_own(type(value).__module__):
             return None
         state: object = None
         # It includes slots, and the items of a base class that is written in C.
         with contextlib.suppress(Exception):
             state = None if isinstance(value, enum.Enum) else (getattr(value, "__dict__", {}), _reduced(value))
-        return self._code.digest(type(value)), self._code.of_library(state)
+        return self.digest([type(value), state])
 
-    def build_function(self, function: Callable[..., object]) -> object:
-        """Its code counts even if the program is installed as a package."""
-        inner = inspect.unwrap(function)
-        return self._function(inner) if inspect.isfunction(inner) else None, self.digest(function)
-
-    def _function(self, function: FunctionType) -> object:
+    def function(self, function: FunctionType) -> object:
         instructions = list(_instructions(function.__code__))
         attributes = sorted({each.argval for each in instructions if each.opname in _ATTRIBUTE_LOADS})
         loads = [(each, after) for each, after in itertools.pairwise(instructions) if each.opname in _LOADS]
@@ -96,7 +110,7 @@ class _Walk:
             # As in `config.MODEL`: the rest of that module does not matter.
             if isinstance(value, ModuleType) and _is_own(value.__name__) and name not in passed_on:
                 variables[name] = [value.__name__, *map(vars(value).get, attributes)]
-        return _described(function.__code__), self._code.digest([variables, function.__defaults__, function.__kwdefaults__, vars(function)])
+        return _code_of(function.__code__), self.digest([variables, function.__defaults__, function.__kwdefaults__, vars(function)])
 
     def _content(self, value: object) -> object:
         if value is None or value is os.environ or isinstance(value, Secret):
@@ -107,30 +121,38 @@ class _Walk:
             return hashlib.sha256(value).digest()
         if isinstance(value, str | int | float):
             return value
-        if isinstance(value, dict):
-            items = [self.digest(item) for item in value.items()]
-            return sorted(items) if self._ignores_order else items
-        if isinstance(value, list | tuple):
+        if isinstance(value, dict | MappingProxyType):
+            return [self.digest(item) for item in value.items()]
+        if isinstance(value, list | tuple | KeysView | ValuesView | ItemsView):
             return [self.digest(item) for item in value]
         if isinstance(value, set | frozenset):
             return sorted(map(self.digest, value))
         if isinstance(value, ModuleType):
             members = list(vars(value).items()) if _is_own(value.__name__) else []
-            return value.__name__, self._code.digest([(name, each) for name, each in members if not name.startswith("__")])
+            return value.__name__, self.digest([(name, each) for name, each in members if name in _FIELDS or not name.startswith("__")])
         if isinstance(value, FunctionType) and _is_own(value.__globals__.get("__name__", value.__module__)):
-            return self._function(value)
+            return self.function(value)
         if isinstance(value, type):
             members = [item for base in value.__mro__ if _is_own(base.__module__) for item in vars(base).items()]
             kept = [(name, each) for name, each in members if name in _FIELDS or not _METACLASS.fullmatch(name) or inspect.isfunction(each)]
             bases = [(None if _is_own(base.__module__) else base.__module__, base.__qualname__) for base in value.__mro__]
-            return bases, self._code.digest(kept)
+            return bases, self.digest(kept)
         if (parts := _wrapped(value)) is not None:
             return self.digest(parts)
         if dataclasses.is_dataclass(value):
             return self.digest([type(value), {each.name: getattr(value, each.name, None) for each in dataclasses.fields(value)}])
         if isinstance(value, SimpleNamespace) or (_is_own(type(value).__module__) and hasattr(value, "__dict__")):
             return self.digest([type(value), vars(value)])
-        return self._opaque(self, value)
+        return self._of_handle(value) if type(value).__module__.partition(".")[0] == "atoll" else self._library_state(value)
+
+    def _library_state(self, value: object) -> object:
+        """What pickle would store, since a `repr` may omit some of it. Failing that, the `repr` and the program's callables in it."""
+        # This logger's state differs in every run.
+        if not type(value).__module__.startswith("loguru"):
+            with contextlib.suppress(Exception):
+                dumps(value, "a value")
+                return self.digest(_reduced(value))
+        return _stable_repr(value), self.digest(_own_callables(list(getattr(value, "__dict__", {}).values())))
 
 
 def _wrapped(value: object) -> list[object] | None:
@@ -155,15 +177,6 @@ def _wrapped(value: object) -> list[object] | None:
     if callable(value) and not _is_own(type(value).__module__) and "__wrapped__" in getattr(value, "__dict__", ()):
         return [type(value), vars(value)["__wrapped__"]]
     return None
-
-
-def _library_state(walk: _Walk, value: Any) -> object:
-    """What pickle would store, since a `repr` may omit some of it. Failing that, the `repr` and the program's callables that it holds."""
-    if type(value).__module__.partition(".")[0] != "atoll":
-        with contextlib.suppress(Exception):
-            dumps(value, "a value")
-            return walk.of_library(_reduced(value))
-    return _stable_repr(value), walk.digest(_own_callables(list(getattr(value, "__dict__", {}).values())))
 
 
 def _reduced(value: Any) -> object:
@@ -209,8 +222,8 @@ def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
             yield from _instructions(constant)
 
 
-def _described(constant: object) -> object:
+def _code_of(constant: object) -> object:
     """Code without its line numbers and addresses."""
     if isinstance(constant, CodeType):
-        return constant.co_name, constant.co_code, constant.co_names, list(map(_described, constant.co_consts))
+        return constant.co_name, constant.co_code, constant.co_names, list(map(_code_of, constant.co_consts))
     return sorted(map(repr, constant)) if isinstance(constant, frozenset) else constant

@@ -15,6 +15,7 @@ from .. import _unsupported, secret
 from .._names import PathLike
 from .._runtime.definition import BUILD_TAG
 from .._runtime.options import Options
+from .._runtime.pickling import snapshot
 from ..exception import InvalidError
 from ..functions import Function
 from . import files, recipe
@@ -124,7 +125,8 @@ class Image(recipe.Recipe):
             raise InvalidError(f"run_function() takes a plain function, not {raw_f!r}")
         settings = Options().declared("run_function()", {"timeout": timeout, **options})
         runner: Function[..., None] = Function(files.call_and_save, raw_f.__name__, BUILD_TAG, settings, None)
-        return self._then(recipe.RunFunction(runner, raw_f, tuple(args), dict(kwargs or {})), force=force_build)
+        # The program may change the arguments before the build, as in a loop over models.
+        return self._then(recipe.RunFunction(runner, raw_f, *snapshot((tuple(args), dict(kwargs or {})))), force=force_build)
 
     def imports(self) -> Imports:
         """Context manager for imports that need to succeed only in this image's workers."""

@@ -3,12 +3,13 @@
 import functools
 import io
 import marshal
+import pickle
 import sys
 import traceback
 import weakref
 from collections.abc import Callable, Mapping
-from types import CodeType, FunctionType, TracebackType
-from typing import Any
+from types import CodeType, FunctionType, ModuleType, TracebackType
+from typing import Any, TypeVar, cast
 
 import cloudpickle
 import tblib.pickling_support
@@ -18,6 +19,7 @@ from .._image import imports
 from .._process import is_local
 from ..exception import Error, InvalidError
 
+T = TypeVar("T")
 _Reducers = Mapping[type, Callable[[Any], object]]
 
 # Classes that this process has pickled by value.
@@ -32,6 +34,31 @@ def dumps(value: object, what: str, reducers: _Reducers | None = None) -> bytes:
         raise
     except Exception as error:
         raise InvalidError(f"cannot pickle {what}: {error}") from error
+
+
+def snapshot(value: T) -> T:
+    """A deep copy that shares classes, functions, modules and the SDK's objects. A value that cannot be pickled is
+    returned as it is, and fails when it is sent.
+    """
+    shared: list[object] = []
+
+    class Writer(cloudpickle.Pickler):  # type: ignore[misc]
+        def persistent_id(self, each: object) -> str | None:
+            if not isinstance(each, type | FunctionType | ModuleType) and type(each).__module__.partition(".")[0] != "atoll":
+                return None
+            shared.append(each)
+            return str(len(shared) - 1)
+
+    class Reader(pickle.Unpickler):
+        def persistent_load(self, index: str) -> object:
+            return shared[int(index)]
+
+    buffer = io.BytesIO()
+    try:
+        Writer(buffer).dump(value)
+        return cast(T, Reader(io.BytesIO(buffer.getvalue())).load())
+    except Exception:
+        return value
 
 
 def dumps_error(error: BaseException) -> bytes:
