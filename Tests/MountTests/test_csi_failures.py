@@ -205,6 +205,8 @@ def test_a_writer_starts_only_after_the_last_commit_of_an_ended_pod(kubelet, vol
     successor = kubelet.volume(volume.name, subPath="logs", create="true")
     with fails("UNAVAILABLE", "last commit", "quota"):
         successor.publish()
+    with fails("PERMISSION_DENIED", "read-only"):
+        kubelet.publish(volume.name, token=volume.token(write=False))
     kubelet.publish(volume.name, readonly=True)
     volume.api("PATCH", f"{volume.url}/quota", json={"quota_bytes": None})
     successor.publish()

@@ -16,17 +16,13 @@ struct VolumeLookup {
         let advice = attributes.id == nil ? "correct the attribute 'name', or set create: \"true\"" : "create a new claim"
         let id = try await reporting("", missing: advice) { try await filesystem() }
         let source = "\(id.kind.word)/\(id)"
-        if id.kind == .volume, !attributes.isReadOnly { try await beforeWriting(source) }
         let version = try await shownVersion(of: id)
-        let options = SessionOptions(readOnly: attributes.isReadOnly && !attributes.creates, version: version)
-        let session = try await reporting("", missing: "see `atoll volume history`") { try await client.session(on: id, options: options) }
-        try await session.closing { session async throws in
-            let status = try await reporting("", missing: "try again") { try await session.perform(.sessionStatus).value }
-            let mayWrite = if case .session(let status) = status { !status.readOnly } else { false }
-            guard mayWrite || attributes.isReadOnly else {
-                throw RPCError(
-                    .permissionDenied, "cannot mount \(attributes.label): the token is read-only; set readOnly, or use another token")
-            }
+        if id.kind == .volume, !attributes.isReadOnly {
+            // The token may be used for another pod's commit, so it is checked first.
+            try await inSession(on: id, at: version) { _, _ in }
+            try await beforeWriting(source)
+        }
+        try await inSession(on: id, at: version) { session, mayWrite in
             try await reporting(" at subPath \(attributes.subPath)", missing: "create it, or set create: \"true\"") {
                 try await checkSubPath(in: session, creating: attributes.creates && mayWrite)
             }
@@ -38,6 +34,21 @@ struct VolumeLookup {
         if !attributes.subPath.isRoot { words.append("--sub-path=\(attributes.subPath)") }
         if let seconds = attributes.commitEvery { words.append("--commit-every=\(seconds)") }
         return words
+    }
+
+    /// Fails if the mount is writable and the token is not. `body` also gets whether the token may write.
+    private func inSession(on id: FilesystemID, at version: VersionID?, _ body: (ServerSession, Bool) async throws -> Void) async throws {
+        let options = SessionOptions(readOnly: attributes.isReadOnly && !attributes.creates, version: version)
+        let session = try await reporting("", missing: "see `atoll volume history`") { try await client.session(on: id, options: options) }
+        try await session.closing { session async throws in
+            let status = try await reporting("", missing: "try again") { try await session.perform(.sessionStatus).value }
+            let mayWrite = if case .session(let status) = status { !status.readOnly } else { false }
+            guard mayWrite || attributes.isReadOnly else {
+                throw RPCError(
+                    .permissionDenied, "cannot mount \(attributes.label): the token is read-only; set readOnly, or use another token")
+            }
+            try await body(session, mayWrite)
+        }
     }
 
     /// It looks first, because a token for one file system may not create any.
