@@ -198,6 +198,8 @@ SETTINGS = {
     "mapping proxy": lambda n: MappingProxyType({"a": type("Spec", (), {"revision": n})()}),
     "order in a library's object": lambda n: argparse.Namespace(labels=dict.fromkeys([n, 3 - n])),
     "deep": lambda n: functools.reduce(lambda inner, _: SimpleNamespace(next=inner), range(400), n),
+    "__new__": lambda n: type("Single", (), {"__new__": lambda cls: n}),
+    "dunder constant": lambda n: type("Source", (), {"__url__": f"v{n}"}),
     "own deque": lambda n: type("Items", (collections.deque,), {})([n]),
     "module": lambda n: (module := ModuleType("config"), setattr(module, "revision", n))[0],
     "base class": lambda n: type("Counts", ([dict, collections.Counter][n - 1],), {}),
@@ -255,6 +257,32 @@ def test_the_key_of_an_unchanged_program_is_the_same_in_every_run(tmp_path):
     """
     command = [sys.executable, write(tmp_path / "job.py", source)]
     assert len({subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": seed}) for seed in "123"}) == 1
+
+
+def test_the_files_and_options_of_steps_that_do_nothing_repeat_a_build_function(builds, tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(tmp_path)
+    (tmp_path / "resources").mkdir()
+
+    def image(base, mode, models):
+        (tmp_path / "Dockerfile").write_text(f"FROM {base}")
+        (tmp_path / "resources/models.json").write_text(models)
+        steps = atoll.Image.from_dockerfile(tmp_path / "Dockerfile").run_commands("true", env={"MODE": mode})
+        return steps.add_local_python_source("resources", ignore=[]).run_function(lambda: None)
+
+    with pytest.warns(ImageWarning):
+        assert [builds(image(*each)) for each in ("000", "000", "100", "110", "111")] == [True, False, True, True, True]
+
+
+def test_a_build_function_runs_again_for_a_new_volume_that_it_does_not_mount(builds, name):
+    def image():
+        volume = atoll.Volume.from_name(name, create_if_missing=True).hydrate()
+        return BASE.run_function(lambda: volume.listdir("/"))
+
+    assert builds(image()) and not builds(image())
+    atoll.Volume.objects.delete(name)
+    assert builds(image())
+    with pytest.raises(InvalidError, match="no generator"):
+        BASE.run_function(lambda: (yield))
 
 
 def test_a_build_function_gets_its_arguments_as_they_were(tmp_path):

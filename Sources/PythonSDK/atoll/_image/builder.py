@@ -143,12 +143,14 @@ def _check_modules(names: Iterable[str]) -> None:
 
 def _step_key(step: recipe.Skipped | recipe.Modules) -> object:
     if isinstance(step, recipe.Skipped):
-        return step.description, step.key
+        return step.description, step.key, step.file and os.path.isfile(step.file) and files.content_digest(os.path.realpath(step.file))
     paths: list[Path] = []
     for name in step.names:
         spec = getattr(sys.modules[name], "__spec__", None) if name in sys.modules else importlib.util.find_spec(name)
         if spec is not None and spec.submodule_search_locations:
-            paths += [path for folder in spec.submodule_search_locations for path in sorted(Path(folder).rglob("*.py"))]
+            for folder in spec.submodule_search_locations:
+                found = (path for path in sorted(Path(folder).rglob("*")) if "__pycache__" not in path.parts)
+                paths += [path for path in found if not step.ignore(path.relative_to(folder))]
         elif spec is not None and spec.origin:
             paths.append(Path(spec.origin))
     return [(path.name, files.content_digest(str(path.resolve()))) for path in paths if path.is_file()]

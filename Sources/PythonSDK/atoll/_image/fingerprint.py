@@ -17,6 +17,7 @@ from collections.abc import Callable, ItemsView, Iterator, KeysView, ValuesView
 from types import BuiltinFunctionType, CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
+from .._handle import Handle
 from .._runtime.definition import Wrapper
 from .._runtime.pickling import dumps
 from ..secret import Secret
@@ -37,7 +38,7 @@ def of_function(function: Callable[..., object]) -> str:
     with contextlib.suppress(OSError, SyntaxError):
         # The text of a lambda is that of its whole statement.
         source = "" if function.__name__ == "<lambda>" else inspect.getsource(function)
-    walk, inner = _Walk(_stable_repr), inspect.unwrap(function)
+    walk, inner = _Walk(_named), inspect.unwrap(function)
     # Its code counts even if the program is installed as a package.
     return digest(source, walk.function(inner) if inspect.isfunction(inner) else None, walk.digest(function), walk.deferred())
 
@@ -74,7 +75,7 @@ class _Walk:
         """The digests of what `digest` has only named."""
         results: list[str] = []
         # Values that only a class refers to are not sent to the worker.
-        self._of_handle = _stable_repr
+        self._of_handle = _named
         while values := sorted(self._deferred, key=lambda each: each.__qualname__ if isinstance(each, type) else ""):
             self._deferred = []
             results += map(self._described, values)
@@ -134,7 +135,7 @@ class _Walk:
             return self.function(value)
         if isinstance(value, type):
             members = [item for base in value.__mro__ if _is_own(base.__module__) for item in vars(base).items()]
-            kept = [(name, each) for name, each in members if name in _FIELDS or not _METACLASS.fullmatch(name) or inspect.isfunction(each)]
+            kept = [(name, each) for name, each in members if _is_authored(name, each)]
             bases = [(None if _is_own(base.__module__) else base.__module__, base.__qualname__) for base in value.__mro__]
             return bases, self.digest(kept)
         if (parts := _wrapped(value)) is not None:
@@ -153,6 +154,18 @@ class _Walk:
                 dumps(value, "a value")
                 return self.digest(_reduced(value))
         return _stable_repr(value), self.digest(_own_callables(list(getattr(value, "__dict__", {}).values())))
+
+
+def _is_authored(name: str, member: object) -> bool:
+    """Whether a class's member was written by the program, or holds what was."""
+    is_constant = isinstance(member, str) and name not in ("__module__", "__doc__")
+    is_method = inspect.isfunction(member) or hasattr(member, "__wrapped__")
+    return not _METACLASS.fullmatch(name) or name in _FIELDS or is_constant or is_method
+
+
+def _named(handle: object) -> object:
+    """A file system that the app has looked up also counts by its id, so a build fills it again after it was deleted."""
+    return _stable_repr(handle), handle.object_id if isinstance(handle, Handle) and handle.is_hydrated else None
 
 
 def _wrapped(value: object) -> list[object] | None:

@@ -51,7 +51,7 @@ class Image(recipe.Recipe):
 
     @staticmethod
     def from_dockerfile(path: PathLike, **container: object) -> "Image":
-        return Image()._skip("from_dockerfile", [os.path.basename(path)], container)
+        return Image()._skip("from_dockerfile", [os.path.basename(path)], container, file=_local(path))
 
     @staticmethod
     def from_scratch(force_build: bool = False, **container: object) -> "Image":
@@ -106,9 +106,9 @@ class Image(recipe.Recipe):
         matcher = ignore if callable(ignore) else FilePatternMatcher(*_flattened([ignore]))
         return self._then(recipe.LocalFiles(_local(local_path), _remote(remote_path), matcher))
 
-    def add_local_python_source(self, *modules: str, copy: bool = False, ignore: Ignore = ()) -> "Image":
-        """Workers can import all of the caller's modules, so the build only checks that these exist."""
-        return self._then(recipe.Modules(_flattened(modules)))
+    def add_local_python_source(self, *modules: str, copy: bool = False, ignore: Ignore = ("**", "!**/*.py")) -> "Image":
+        """Workers can import all of the caller's modules, so nothing is copied. The files count for later build functions."""
+        return self._then(recipe.Modules(_flattened(modules), ignore if callable(ignore) else FilePatternMatcher(*_flattened([ignore]))))
 
     def run_function(
         self,
@@ -121,8 +121,8 @@ class Image(recipe.Recipe):
         **options: Any,
     ) -> "Image":
         """Call a function once, in a worker that has the earlier steps. `options` are those of `app.function`, such as `volumes`."""
-        if not inspect.isfunction(raw_f):
-            raise InvalidError(f"run_function() takes a plain function, not {raw_f!r}")
+        if not inspect.isfunction(raw_f) or inspect.isgeneratorfunction(raw_f) or inspect.isasyncgenfunction(raw_f):
+            raise InvalidError(f"run_function() takes a plain function that is no generator, not {raw_f!r}")
         settings = Options().declared("run_function()", {"timeout": timeout, **options})
         runner: Function[..., None] = Function(files.call_and_save, raw_f.__name__, BUILD_TAG, settings, None)
         # The program may change the arguments before the build, as in a loop over models.
@@ -178,8 +178,19 @@ class Image(recipe.Recipe):
         image._steps = (*self._steps, *([recipe.ForceBuild()] if force else []), *steps)
         return image
 
-    def _skip(self, method: str, arguments: Sequence[str], options: Mapping[str, object], shown: Callable[[str], str] = str) -> "Image":
-        step = recipe.Skipped(f"{method}({', '.join(map(shown, arguments))})", recipe.digest(arguments))
+    def _skip(
+        self,
+        method: str,
+        arguments: Sequence[str],
+        options: Mapping[str, object],
+        shown: Callable[[str], str] = str,
+        file: str | None = None,
+    ) -> "Image":
+        # Other options, such as secrets, have no stable text.
+        plain = sorted(
+            (name, value) for name, value in options.items() if isinstance(value, str | dict) or name == "setup_dockerfile_commands"
+        )
+        step = recipe.Skipped(f"{method}({', '.join(map(shown, arguments))})", recipe.digest(arguments, plain), file)
         return self._then(step, force=bool(options.get("force_build")))
 
     def _refuse(self, method: str, advice: str) -> "Image":

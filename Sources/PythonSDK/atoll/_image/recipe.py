@@ -47,6 +47,7 @@ class LocalFiles:
 @dataclass(frozen=True)
 class Modules:
     names: Sequence[str]
+    ignore: Callable[[Path], bool]
 
 
 @dataclass(frozen=True, repr=False)
@@ -66,6 +67,8 @@ class Skipped:
     description: str
     # A digest of its arguments. A change repeats the later build functions.
     key: str = field(default="", repr=False)
+    # A local file whose content counts too.
+    file: str | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True)
