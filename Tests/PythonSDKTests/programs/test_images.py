@@ -333,6 +333,25 @@ def test_a_second_process_waits_for_a_build_and_repeats_an_interrupted_one(clust
     assert len(list(cache.glob("*/build-*"))) == 1
 
 
+def test_a_step_runs_again_after_its_forced_build_has_failed(tmp_path):
+    def download(outage):
+        with open("/models/weights", "w") as file:
+            file.write("first half")
+            if os.path.exists(outage):
+                raise ConnectionError
+            file.write(", second half")
+
+    with atoll.Volume.ephemeral() as volume:
+        options = {"args": (str(tmp_path / "outage"),), "volumes": {"/models": volume}}
+        call(BASE.run_function(download, **options))
+        (tmp_path / "outage").touch()
+        with pytest.raises(ImageBuildError, match="ConnectionError"):
+            call(BASE.run_function(download, force_build=True, **options))
+        (tmp_path / "outage").unlink()
+        call(BASE.run_function(download, **options))
+        assert b"".join(volume.read_file("weights")) == b"first half, second half"
+
+
 @pytest.mark.long
 def test_changed_requirements_and_force_build_leave_a_running_app_alone(tmp_path, cache):
     def version():

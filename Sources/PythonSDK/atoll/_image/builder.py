@@ -97,7 +97,7 @@ class Builder:
                     key = recipe.digest(
                         layer, [each.key for each in installations], list(map(_step_key, passed)), _function_key(step, state)
                     )
-                    layer = self._cache.get(key, functools.partial(self._run_function, step, with_packages), force=force)
+                    layer = self._cache.get(key, functools.partial(self._run_function, step, with_packages), force=force, has_effects=True)
                     if saved := files.saved(layer):
                         state = _with_files(state, saved, state.private_directories(()))
         self._warn_of_covered(state.private_directories(()))

@@ -31,8 +31,11 @@ class Cache:
         self._held = contextlib.ExitStack()
         self._used: dict[tuple[str, bool], Path] = {}
 
-    def get(self, key: str, build: Callable[[Path], None], *, force: bool) -> Path:
-        """The directory that `build` has filled, now or earlier. It stays until `close`."""
+    def get(self, key: str, build: Callable[[Path], None], *, force: bool, has_effects: bool = False) -> Path:
+        """The directory that `build` has filled, now or earlier. It stays until `close`.
+
+        A build that `has_effects` writes elsewhere too, so even a failed one may have undone the work of the last.
+        """
         if (key, force) in self._used:
             return self._used[key, force]
         root = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache").resolve() / "atoll/images"
@@ -42,6 +45,10 @@ class Cache:
             self._wait_for(lock, entry)
             try:
                 if force or not (entry / "current").exists():
+                    if has_effects:
+                        (entry / "current").unlink(missing_ok=True)
+                        os.fsync(lock)
+                        self._used.pop((key, False), None)
                     generation = Path(tempfile.mkdtemp(prefix="build-", dir=entry))
                     build(generation)
                     # After a power failure, the link must not lead to empty files.
