@@ -35,7 +35,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-weights test-old-kernel
+    bench-weights bench-release test-old-kernel
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -194,9 +194,13 @@ bench-s3: release python-environment
 bench-follow: release python-environment
 	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_follow.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
-# Saving and loading model weights. Needs root. BENCH_ARGS takes --part (speed, delta or memory), --directory and sizes; see --help.
+# Saving and loading model weights. Needs root. BENCH_ARGS takes --part (speed, cache, delta or memory), --directory and sizes; see --help.
 bench-weights: release
 	python3 Tests/Benchmarks/bench_weights.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
+
+# From a tag to a loaded model in another region. Needs root. BENCH_ARGS takes --model and --rounds.
+bench-release: release python-environment
+	$(SCRATCH)/sdk/venv/bin/python Tests/Benchmarks/bench_release.py $$(./deploy/binary-path.sh $(SCRATCH)/release release) $(BENCH_ARGS)
 
 # Trees of small files: put and get, git status, and a million files. Needs root.
 bench-trees: release

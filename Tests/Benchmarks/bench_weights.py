@@ -1,6 +1,7 @@
 """Saves and loads a sharded checkpoint, the way training and serving programs do. Prints one JSON object for each measurement.
 
 speed   MiB/s on a volume and on the local disk, or in --directory. Needs root, to drop the kernel's caches before each cold phase.
+cache   The same reads through a warmed disk cache, with and without passthrough, and the page cache that four mounts fill. Needs root.
 delta   Bytes sent between nodes when a checkpoint is saved again with a tenth of its tensors changed.
 memory  Peak resident memory of the mount and the nodes while one large file is written, committed and read.
 
@@ -8,6 +9,7 @@ The cluster has one node in each region, a copy on each node, and no link delays
 """
 
 import argparse
+import contextlib
 import json
 import os
 import random
@@ -18,7 +20,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from weights_checkpoint import MIB, Checkpoint, commit, write
-from weights_cluster import MOUNT_CACHE_MIB, REGIONS, Cluster, peak_mib, running_cluster
+from weights_cluster import MOUNT_CACHE_MIB, REGIONS, Cluster, page_cache_mib, peak_mib, running_cluster
 
 
 def report(**fields: object) -> None:
@@ -46,8 +48,11 @@ def new_checkpoint(options: argparse.Namespace, seed: int | None = None) -> Chec
 
 def rates(options: argparse.Namespace, checkpoint: Checkpoint, folder: Path) -> dict[str, float]:
     folder.mkdir(exist_ok=True)
+    return {"save_mib_per_s": rate(options, checkpoint.save, folder), **read_rates(options, checkpoint, folder)}
+
+
+def read_rates(options: argparse.Namespace, checkpoint: Checkpoint, folder: Path) -> dict[str, float]:
     results = {
-        "save_mib_per_s": rate(options, checkpoint.save, folder),
         "read_mib_per_s": rate(options, checkpoint.read, folder),
         "read_again_mib_per_s": rate(options, checkpoint.read, folder, cold=False),
         "read_together_mib_per_s": rate(options, checkpoint.read_together, folder),
@@ -71,6 +76,34 @@ def speed(options: argparse.Namespace, cluster: Cluster) -> None:
         results["read_fresh_mount_mib_per_s"] = rate(options, checkpoint.read, folder)
         checkpoint.verify(folder)
     report(on="volume", **results)
+
+
+def cache(options: argparse.Namespace, cluster: Cluster) -> None:
+    checkpoint, local = new_checkpoint(options), cluster.scratch / "local"
+    local.mkdir()
+    checkpoint.save(local)
+    with cluster.mounted():
+        (cluster.point / "weights").mkdir()
+        checkpoint.save(cluster.point / "weights")
+    cluster.wait_for_copies()
+    with contextlib.ExitStack() as stack:
+        folders = {"local disk": [local] * 4}
+        for mode, words in [("chunks", []), ("passthrough", ["--passthrough"])]:
+            size = f"{2 * options.shards * options.mib + 64}MiB"
+            words += ["--read-only", "--cache-dir", str(cluster.scratch / f"cache-{mode}"), "--cache-size", size]
+            points = [cluster.scratch / f"{mode}-{number}" for number in range(4)]
+            for point in points:
+                stack.enter_context(cluster.mounted(REGIONS[0], *words, point=point))
+            cluster.run("volume", "warm", points[0])
+            folders[mode] = [point / "weights" for point in points]
+        for _ in range(3):
+            for label, copies in folders.items():
+                results = read_rates(options, checkpoint, copies[0])
+                drop_caches(options)
+                before = page_cache_mib()
+                for folder in copies:
+                    checkpoint.read(folder)
+                report(on=label, **results, page_cache_of_four_mib=page_cache_mib() - before)
 
 
 def delta(options: argparse.Namespace, cluster: Cluster) -> None:
@@ -122,7 +155,7 @@ def memory(options: argparse.Namespace, cluster: Cluster) -> None:
         report_peaks("read", mount)
 
 
-PARTS = {"speed": speed, "delta": delta, "memory": memory}
+PARTS = {"speed": speed, "cache": cache, "delta": delta, "memory": memory}
 
 
 def parse_options() -> argparse.Namespace:
@@ -146,7 +179,7 @@ def parse_options() -> argparse.Namespace:
         parser.error("sizes must be positive, and --mib a multiple of --tensor-mib")
     if "delta" in options.part and options.nodes < 2:
         parser.error("the part delta needs at least 2 nodes")
-    if "speed" in options.part and not options.keep_caches and os.geteuid() != 0:
+    if {"speed", "cache"} & set(options.part) and not options.keep_caches and os.geteuid() != 0:
         parser.error("dropping the kernel's caches needs root; use sudo, or pass --keep-caches")
     return options
 

@@ -36,18 +36,19 @@ class Cluster:
         return list(json.loads(self.run("status", "--json"))["nodes"])
 
     @contextlib.contextmanager
-    def mounted(self, region: str = REGIONS[0]) -> Iterator[int]:
-        """Mounts the volume on `point`, and yields the mount's process id."""
-        self.point.mkdir(exist_ok=True)
-        command = [self._program, "mount", "volume/bench", str(self.point), "--region", region, "--foreground", "--end-with-input"]
+    def mounted(self, region: str = REGIONS[0], *options: str, point: Path | None = None) -> Iterator[int]:
+        """Mounts the volume, by default on `self.point`, and yields the mount's process id."""
+        point = point or self.point
+        point.mkdir(exist_ok=True)
+        command = [self._program, "mount", "volume/bench", str(point), "--region", region, "--foreground", "--end-with-input", *options]
         with subprocess.Popen(command, env=self._variables, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as mount:
             deadline = time.monotonic() + TIMEOUT_S
-            while not self.point.is_mount():
+            while not point.is_mount():
                 if mount.poll() is not None or time.monotonic() > deadline:
-                    raise RuntimeError(f"cannot mount the volume on {self.point}")
+                    raise RuntimeError(f"cannot mount the volume on {point}")
                 time.sleep(0.02)
             yield mount.pid
-            self.run("unmount", self.point)
+            self.run("unmount", point)
 
     def wait_for_copies(self) -> None:
         """A commit waits only for a majority. A node's watch reports a version once it is complete in that region."""
@@ -74,15 +75,19 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def running_cluster(program: str, nodes: int) -> Iterator[Cluster]:
+def running_cluster(program: str, nodes: int, region_map: str = "none") -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(prefix="atoll-weights-") as scratch:
         cluster = Cluster(program, Path(scratch), nodes)
         try:
-            cluster.run("up", "--detach", "--map", "none", "--regions", ",".join(cluster.regions))
+            cluster.run("up", "--detach", "--map", region_map, "--regions", ",".join(cluster.regions))
             cluster.run("volume", "create", "bench")
             yield cluster
         finally:
             cluster.run("down")
+
+
+def page_cache_mib() -> int:
+    return int(Path("/proc/meminfo").read_text().split("\nCached:")[1].split()[0]) >> 10
 
 
 def peak_mib(pid: int) -> int:

@@ -1,5 +1,6 @@
 """The CSI driver's gRPC services, called as the kubelet calls them, with real mounts."""
 
+import json
 import os
 import random
 import socket
@@ -207,6 +208,22 @@ def test_version_stays_and_follow_moves(kubelet, volume):
         pod.publish()
         assert_read_only(pod.path)
     assert models() == b"1234"
+
+
+def test_pods_with_passthrough_share_one_warm_copy(kubelet, volume):
+    volume.tag("prod", volume.put({"model": b"old"}))
+    pods = [kubelet.publish(volume.name, follow="prod", passthrough="true", warm="true") for _ in range(2)]
+    model = random.randbytes(3 * MIB)
+    volume.tag("prod", volume.put({"model": model}))
+    wait_for(lambda: all((pod.path / "model").stat().st_size == len(model) for pod in pods))
+    reports = [json.loads(os.getxattr(pod.path, "system.atoll.statistics")) for pod in pods]
+    if reports[0]["passthrough"]["active"]:
+        assert sum(report["passthrough"]["fetchedBytes"] for report in reports) == len(model)
+    assert sum(map(len, files_in(kubelet.cache).values())) >= len(model)
+    assert all((pod.path / "model").read_bytes() == model for pod in pods)
+    for attribute, missing in [("passthrough", "readOnly"), ("warm", "follow")]:
+        with fails("INVALID_ARGUMENT", attribute, missing):
+            kubelet.publish(volume.name, **{attribute: "true"})
 
 
 def test_commit_every_commits_in_the_background(kubelet, volume):

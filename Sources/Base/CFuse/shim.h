@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -26,6 +27,22 @@ static inline int atoll_fuse_reply_open(fuse_req_t request, uint64_t handle, int
     info.fh = handle;
     info.keep_cache = keeps_cache != 0;
     return fuse_reply_open(request, &info);
+}
+
+// FUSE passthrough, of Linux 6.9 (include/uapi/linux/fuse.h). libfuse has it only from 3.17 on.
+struct atoll_fuse_backing_map { int32_t file; uint32_t flags; uint64_t padding; };
+
+static inline int atoll_fuse_backing_open(int device, int file) {
+    struct atoll_fuse_backing_map map = {file, 0, 0};
+    return ioctl(device, _IOW(229, 1, struct atoll_fuse_backing_map), &map);
+}
+
+static inline int atoll_fuse_backing_close(int device, int32_t id) { return ioctl(device, _IOW(229, 2, uint32_t), &id); }
+
+// Sends a fuse_open_out with FOPEN_PASSTHROUGH.
+static inline int atoll_fuse_reply_passthrough(fuse_req_t request, uint64_t handle, int32_t id) {
+    struct { uint64_t handle; uint32_t flags; int32_t id; } reply = {handle, 1 << 7, id};
+    return fuse_reply_buf(request, (const char *)&reply, sizeof reply);
 }
 
 static inline int atoll_fuse_reply_create(fuse_req_t request, const struct fuse_entry_param *entry, uint64_t handle) {
@@ -66,6 +83,19 @@ static inline int atoll_open_fuse_control(void) {
 static inline int atoll_is_on_fuse(const char *path) {
     struct statfs found;
     return statfs(path, &found) == 0 && found.f_type == 0x65735546;
+}
+
+static inline int atoll_is_on_overlay(const char *path) {
+    struct statfs found;
+    return statfs(path, &found) == 0 && found.f_type == 0x794c7630;
+}
+
+// In Swift, the structure of the same name hides flock(2).
+static inline int atoll_try_flock(int file, int operation) { return flock(file, operation | LOCK_NB); }
+
+// `link` is a descriptor's entry in /proc.
+static inline int atoll_link_descriptor(const char *link, const char *name) {
+    return linkat(AT_FDCWD, link, AT_FDCWD, name, AT_SYMLINK_FOLLOW);
 }
 
 static inline int atoll_thread_id(void) { return (int)syscall(SYS_gettid); }

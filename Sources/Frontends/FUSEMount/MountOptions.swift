@@ -1,3 +1,4 @@
+import Glibc
 package import Primitives
 
 /// How a file system is mounted.
@@ -11,6 +12,8 @@ package struct MountOptions: Sendable {
     package var readOnly = false
     /// The mount moves between versions while programs use it.
     package var follows = false
+    /// Read-only volumes: the disk cache keeps whole files, and the kernel reads them directly.
+    package var usesPassthrough = false
     /// The directory that is the mount's root.
     package var root = InodeID.root
     /// How long the kernel believes attributes and names (seconds). Missing names are asked for each time on a network
@@ -53,4 +56,10 @@ package struct MountOptions: Sendable {
 package struct MountFailure: Error, Sendable, CustomStringConvertible {
     package let description: String
     init(_ description: String) { self.description = description }
+
+    /// For the system call that has just failed.
+    init(system action: @autoclosure () -> String) {
+        let error = errno
+        description = "\(action()): \(String(cString: strerror(error)))"
+    }
 }

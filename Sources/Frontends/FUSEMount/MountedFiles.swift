@@ -41,10 +41,14 @@ package final class MountedFiles: Sendable {
         attributes = Attributes(calls: calls, inodes: inodes, writer: writer, closes: closes, hiddenNames: hidden, options: options)
         xattrs = ExtendedAttributes(calls: calls, inodes: inodes)
         ranges = FileRanges(calls: calls, inodes: inodes, kernel: kernel, writer: writer)
+        var passthrough: Passthrough?
+        if let chunks, options.usesPassthrough, options.readOnly, options.kind == .volume {
+            passthrough = Passthrough(calls, inodes, cache: FileCache(beside: chunks.folder))
+        }
         opens = OpenFiles(
             calls: calls, inodes: inodes, kernel: kernel, policy: policy, names: names,
             reader: FileReader(calls, inodes, writer, closes, policy.locks, chunks: chunks, options: options), writer: writer,
-            pages: PageGuard(writer, inodes, kernel, policy.locks), closes: closes)
+            pages: PageGuard(writer, inodes, kernel, policy.locks), closes: closes, passthrough: passthrough)
         commits = Commits(files: opens, renewal: renewal, gate: ChangeGate(), options: options)
         inodes.perform.set { [weak self] in self?.perform($0) }
     }
@@ -54,6 +58,19 @@ package final class MountedFiles: Sendable {
     var locks: any FileLocks { policy.locks }
 
     package var hasDiskCache: Bool { reader.disk.chunks != nil }
+    /// Nil without a disk cache.
+    package var warmer: VersionWarmer? { reader.disk.chunks.map { VersionWarmer(chunks: $0, passthrough: opens.passthrough) } }
+    /// Why the mount serves all reads itself although `MountOptions.usesPassthrough` is set.
+    package func passthroughObstacle() async -> String? {
+        _ = await opens.passthrough?.obstacle()
+        return passthroughStatistics?.obstacle
+    }
+
+    var passthroughStatistics: PassthroughStatistics? {
+        guard options.usesPassthrough else { return nil }
+        return opens.passthrough?.statistics ?? PassthroughStatistics(active: false, obstacle: "the disk cache is disabled")
+    }
+
     /// The chunks that the disk cache could not keep.
     package func countUncachedChunks() async -> UInt64 { await reader.disk.chunks?.countNotKept() ?? 0 }
     package var hasWriters: Bool { inodes.with { !$0.opens.written.isEmpty } }
@@ -70,7 +87,8 @@ package final class MountedFiles: Sendable {
         async let sending: Void = opens.writer.sendInBackground()
         async let flushing: Void = opens.writer.flushInBackground()
         async let sizing: Void? = options.kind == .nfs ? sizes.run() : nil
-        _ = await (policy.maintain(), sending, flushing, sizing)
+        async let caching: Void? = opens.passthrough?.maintain()
+        _ = await (policy.maintain(), sending, flushing, sizing, caching)
     }
 
     private func perform(_ effect: NodeTable.Effect) {

@@ -93,7 +93,7 @@ package struct MountRun: Sendable {
         options.readOnly = settings.readOnly || settings.at != nil
         options.localLocks = settings.localLocks
         options.refusesLocks = settings.refuseLocks
-        (options.group, options.follows) = (settings.group, settings.follows)
+        (options.group, options.follows, options.usesPassthrough) = (settings.group, settings.follows, settings.usesPassthrough)
         options.allowsOthers = geteuid() == 0
         if let seconds = settings.attributeCache { options.attributeSeconds = seconds }
         options.cachesUntilReload = settings.attributeCache == nil
@@ -149,6 +149,9 @@ package struct MountRun: Sendable {
         do {
             try description.get()
             warnAboutLeftovers(of: found.id, except: inherited)
+            if let obstacle = await files.passthroughObstacle() {
+                Terminal.error("warning: passthrough is off: \(Terminal.escaped(obstacle))")
+            }
             try record.write()
             inherited?.removeRecords()
         } catch {
@@ -174,8 +177,9 @@ package struct MountRun: Sendable {
         if settings.follows {
             let path = settings.subPath.flatMap { FilePath($0) }
             let follower = Follower(
-                volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes, reporter: reporter)
-            tasks.append(Task { await follower.run(from: version) })
+                volume: found.id, tag: tag, subPath: path, files: files, endpoint: endpoint, nodes: nodes, reporter: reporter,
+                warmer: settings.warms ? files.warmer : nil)
+            tasks.append(Task { [root = options.root] in await follower.run(from: version, root: root) })
         }
         return Served(
             endpoint: endpoint, journal: journal, mount: mount, recorder: recorder, record: record, over: over, tasks: tasks,

@@ -18,6 +18,10 @@ package struct MountSettings: Sendable {
     /// Whether the mount moves to each new version, or with `followedTag` to each version of that tag. It must be `readOnly`.
     package var follows = false
     package var followedTag: String?
+    /// Whether a follower copies each version into the disk cache before it moves.
+    package var warms = false
+    /// See `MountOptions.usesPassthrough`.
+    package var usesPassthrough = false
     /// See `MountOptions.group`.
     package var group: UInt32?
     package var subPath: String?

@@ -7,8 +7,17 @@ package enum MountStatisticsText {
     /// Prints one line of rates between two samples that are `seconds` apart.
     package static func showInterval(_ before: MountStatistics, _ after: MountStatistics, seconds: Double, withTitles: Bool) {
         let cells = cells(before, after, seconds: seconds)
+        if withTitles, let passthrough = after.passthrough { show(passthrough) }
         if withTitles { Terminal.line(line(Array(titles.prefix(cells.count)))) }
         Terminal.line(line(cells))
+    }
+
+    private static func show(_ passthrough: PassthroughStatistics) {
+        if let obstacle = passthrough.obstacle { return Terminal.line("Passthrough is off: \(Terminal.escaped(obstacle))") }
+        let (fetched, reused) = (Show.bytes(passthrough.fetchedBytes), Show.bytes(passthrough.reusedBytes))
+        Terminal.line(
+            "Passthrough is on: \(passthrough.opens) opens, whose reads are not counted; \(passthrough.cached) files cached "
+                + "(\(fetched) fetched, \(reused) reused), \(passthrough.notCached) not cached, \(passthrough.damaged) corrupt")
     }
 
     private static let titles = [
@@ -60,6 +69,7 @@ package enum MountStatisticsText {
                 "\(totals.repeats)")
         }
         table.show()
+        if let passthrough = told.passthrough { show(passthrough) }
         guard let chunks = told.chunks else { return }
         let (found, fetched) = (Show.bytes(chunks.foundBytes), Show.bytes(chunks.fetchedBytes))
         Terminal.line(

@@ -58,7 +58,7 @@ package final class ChunkCache: Sendable {
         var skipped: UInt64 = 0
     }
 
-    private let folder: ChunkFolder
+    let folder: ChunkFolder
     private let state = Mutex(State())
     /// Files are read and written on these, so that no task waits for a disk.
     private let readers = (0..<4).map { DispatchQueue(label: "atoll.mount.chunks.\($0)") }
@@ -71,7 +71,7 @@ package final class ChunkCache: Sendable {
         let (damaged, notKept) = (folder.damaged, folder.notKept)
         return state.withLock { state in
             ChunkStatistics(
-                directory: folder.path, limit: folder.limit, found: state.found.chunks, foundBytes: state.found.bytes,
+                directory: folder.path, limit: folder.space.limit, found: state.found.chunks, foundBytes: state.found.bytes,
                 fetched: state.fetched.chunks, fetchedBytes: state.fetched.bytes, notKept: notKept + state.skipped, damaged: damaged)
         }
     }

@@ -23,7 +23,8 @@ struct DiskReads: Sendable {
     /// Requests a file's extents beside its open. A volume's sessions may give two changes the same number, so those are never reused.
     func willOpen(_ number: UInt64, writes: Bool) {
         guard chunks != nil, let node = inodes[number] else { return }
-        guard !writes, serves(size: node.size) else { return lists.forget(number) }
+        // With passthrough, the file is probably not read through the mount.
+        guard !writes, serves(size: node.size), !options.usesPassthrough else { return lists.forget(number) }
         lists.expect(number, unless: options.kind == .nfs ? node.cachedChange?.number : nil) { offset throws(FileFailure) in
             try await extents(number, from: offset)
         }

@@ -9,6 +9,8 @@ struct OpenFiles: Sendable {
         var handle: UInt64
         /// The kernel's pages are still those of the file.
         var keepsCache = false
+        /// Set if the kernel is to read a backing file instead of the mount.
+        var backingID: Int32?
     }
 
     let calls: SessionCalls
@@ -20,6 +22,7 @@ struct OpenFiles: Sendable {
     let writer: FileWriter
     let pages: PageGuard
     let closes: Closes
+    let passthrough: Passthrough?
 
     /// When it returns, the kernel has the size of the file that it opens, and none of its older pages.
     func open(_ number: UInt64, flags: Int32, thread: Int32 = 0) async throws(FileFailure) -> Opened {
@@ -36,11 +39,14 @@ struct OpenFiles: Sendable {
         if access.writes, closes.of(number).contains(where: \.writes) { await closes.awaitWriters() }
         reader.disk.willOpen(number, writes: access.writes)
         let early = access.writes ? nil : reader.early.begin(number)
-        let opened = try await register(number, access) { () async throws(FileFailure) in
+        var opened = try await register(number, access) { () async throws(FileFailure) in
             try await policy.open(number, at: inodes[number]?.place ?? name, writes: access.writes, thread: thread)
         }
         if let early { reader.early.keep(early, for: opened.handle) }
-        do throws(FileFailure) { try await kernel.reconcile(number) } catch {
+        do throws(FileFailure) {
+            try await kernel.reconcile(number)
+            opened.backingID = try await passthrough?.admit(opened.handle)
+        } catch {
             await release(opened.handle)
             throw error
         }
@@ -145,11 +151,13 @@ struct OpenFiles: Sendable {
 
     /// The last descriptor of an open file is gone. Call before the kernel's next request is read; `release` must follow.
     func willRelease(_ open: UInt64) {
+        passthrough?.didClose(open)
         policy.locks.willRelease(open)
         closes.begin(open)
     }
 
     func release(_ open: UInt64) async {
+        passthrough?.didClose(open)
         await closes.run(open) {
             guard let file = inodes.with({ $0.opens.files[open] }) else { return }
             await policy.locks.release(through: open)

@@ -29,6 +29,7 @@ extension FUSEOperations {
             let (number, handle, offset, length) = (UInt64(number), info!.pointee.fh, UInt64(offset), UInt32(clamping: size))
             let session = FUSESession.of(request!)
             let (files, subject) = (session.files, RequestSubject(.read, number, detail: .at(offset)))
+            files.opens.passthrough?.didRead(number, bytes: size)
             files.inodes.with { $0.willRead(handle, upTo: offset + UInt64(length)) }
             // Only a direct read names a lock owner (`fuse_direct_io` in fs/fuse/file.c). It fills no page.
             let (fillsPages, thread) = (info!.pointee.lock_owner == 0, fuse_req_ctx(request)?.pointee.pid ?? 0)

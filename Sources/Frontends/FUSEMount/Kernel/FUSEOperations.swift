@@ -46,7 +46,7 @@ enum FUSEOperations {
         // with that (libfuse, FUSE_CAP_POSIX_ACL and FUSE_CAP_DONT_MASK).
         let wanted = FUSESession.knowsAllUsers ? [FUSE_CAP_POSIX_ACL, FUSE_CAP_DONT_MASK] : [FUSE_CAP_DONT_MASK]
         for flag in wanted { connection.pointee.want |= UInt32(flag) & connection.pointee.capable }
-        session.wishesParallel.store(connection.pointee.capable & UInt32(FUSE_CAP_PARALLEL_DIROPS) != 0, ordering: .relaxed)
+        session.isAnsweringInit.store(true, ordering: .relaxed)
         connection.pointee.max_write = 1 << 20
         connection.pointee.max_readahead = UInt32(session.options.kernelReadahead)
         // RELEASE is a background request. One that waited in the kernel could be overtaken by later changes and their commit.
@@ -190,7 +190,9 @@ enum FUSEOperations {
             if UInt64(number) == NodeTable.root, let call = MountControl.Call(name) {
                 return FUSESession.of(request!).answer(request!, call, room: room)
             }
-
+            if name.elementsEqual(MountControl.cacheAttribute.utf8) {
+                return FUSESession.of(request!).cacheFile(request!, UInt64(number), room: room)
+            }
             if let (report, names) = MountReport.asked(name) {
                 return FUSESession.of(request!).answer(request!, report, UInt64(number), names, room: room)
             }

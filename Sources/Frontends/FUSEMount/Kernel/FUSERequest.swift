@@ -65,8 +65,10 @@ struct FUSERequest: @unchecked Sendable {
     }
 
     func reply(_ opened: OpenFiles.Opened) async {
-        guard atoll_fuse_reply_open(replying, opened.handle, opened.keepsCache ? 1 : 0) != 0 else { return }
-        await releaseUnsent(opened.handle)
+        let status =
+            opened.backingID.map { atoll_fuse_reply_passthrough(replying, opened.handle, $0) }
+            ?? atoll_fuse_reply_open(replying, opened.handle, opened.keepsCache ? 1 : 0)
+        if status != 0 { await releaseUnsent(opened.handle) }
     }
 
     func reply(directory handle: UInt64) {

@@ -32,7 +32,7 @@ package final class FUSESession: @unchecked Sendable {
     private let notices = DispatchQueue(label: "atoll.mount.notices", attributes: .concurrent)
     private let isOver = Mutex(false)
     /// From the kernel's INIT until it is answered.
-    let wishesParallel = Atomic(false)
+    let isAnsweringInit = Atomic(false)
 
     package init(files: MountedFiles, mountPoint: String, accessLog: AccessLog? = nil, recorder: MountRecorder? = nil) {
         log = RequestLog(accessLog: accessLog, recorder: recorder)
@@ -66,7 +66,7 @@ package final class FUSESession: @unchecked Sendable {
             throw MountFailure(cause ?? "the kernel refused the mount")
         }
         session = made
-        Self.passParallelWish(made)
+        Self.amendInitReply(of: made)
         files.calls.didInBackground.set { [log, weak files] request, number, trace in
             let took = ContinuousClock.now - trace.began
             let subject = RequestSubject(request, number)

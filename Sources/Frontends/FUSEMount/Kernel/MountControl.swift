@@ -11,6 +11,9 @@ import Synchronization
 package final class MountControl: Sendable {
     /// A shorter page is the last.
     package static let pageBytes = 60_000
+    /// Reading this attribute of a file puts it in the cache of a mount with passthrough. The value is empty, or says why the cache has
+    /// refused the file. ENODATA means that only reading the file would cache it.
+    package static let cacheAttribute = "atoll.cache"
     private static let capacity = 256
 
     package enum Call: Equatable {
@@ -88,6 +91,22 @@ extension FUSESession {
                 guard let bytes = await control.page(page, of: id) else { throw .refused(.noData, "request", "there is no such request") }
                 asked.reply(attribute: bytes, room: room)
             }
+        }
+    }
+
+    /// The kernel has checked that the caller may read the file.
+    func cacheFile(_ request: fuse_req_t, _ number: UInt64, room: Int) {
+        carryOut(request, .init(.getxattr, number), isSlow: true) { [self] asked throws(FileFailure) in
+            var refusal: String?
+            do {
+                if try await files.opens.passthrough?.add(number) == true { refusal = "" }
+            } catch let failure as MountFailure {
+                refusal = failure.description
+            } catch {
+                throw error as? FileFailure ?? .refused(.wouldBlock, "cache", "interrupted")
+            }
+            guard let refusal else { throw .refused(.noData, "cache", "the file is not cached whole") }
+            asked.reply(attribute: Array(refusal.utf8), room: room)
         }
     }
 

@@ -38,6 +38,8 @@ package struct MountStatistics: Codable, Sendable {
     package var requests: [String: RequestTotals]
     /// Nil where nothing is kept on the disk.
     package var chunks: ChunkStatistics?
+    /// Nil unless the mount was made with `--passthrough`.
+    package var passthrough: PassthroughStatistics?
     /// Lock files that were removed or renamed, which releases them. Nil from a mount of an older version.
     package var lockFiles: UInt64?
     /// Opens with `O_APPEND`. Nil from a mount of an older version.
@@ -73,6 +75,24 @@ package struct ChunkStatistics: Codable, Sendable {
     package var notKept: UInt64
     /// Files that were not what their names say, and were removed.
     package var damaged: UInt64
+}
+
+/// The whole files of the disk cache. The kernel does not report its reads of them.
+package struct PassthroughStatistics: Codable, Sendable {
+    package var active: Bool
+    /// Why it is not active.
+    package var obstacle: String?
+    /// Opens that got a cached file, and the cached files that are open now.
+    package var opens: UInt64 = 0
+    package var openFiles = 0
+    /// Files that this mount has added to the cache, and those that the cache refused.
+    package var cached: UInt64 = 0
+    package var notCached: UInt64 = 0
+    /// Their bytes that came from the node, and from the cache itself.
+    package var fetchedBytes: UInt64 = 0
+    package var reusedBytes: UInt64 = 0
+    /// Cached files that another program had changed, and that were removed.
+    package var damaged: UInt64 = 0
 }
 
 package struct MountProfile: Codable, Sendable {
@@ -180,7 +200,8 @@ extension FUSESession {
         MountStatistics(
             source: options.source, region: options.region, age: Date().timeIntervalSince(log.began), underWay: tasks.count,
             openFiles: files.openCount, requests: Dictionary(uniqueKeysWithValues: log.totals.map { ($0.key.rawValue, $0.value) }),
-            chunks: files.reader.disk.chunks?.statistics, lockFiles: log.lockFiles, appends: log.appends)
+            chunks: files.reader.disk.chunks?.statistics, passthrough: files.passthroughStatistics, lockFiles: log.lockFiles,
+            appends: log.appends)
     }
 
     private func profile() -> MountProfile {

@@ -6,6 +6,7 @@ import Primitives
 struct VolumeAttributes: Sendable {
     private static let known = [
         "name", "kind", "environment", "create", "subPath", "readOnly", "version", "follow", "commitEvery", "id", "region", "owner", "mode",
+        "passthrough", "warm",
     ]
 
     /// The attributes without those that Kubernetes adds.
@@ -20,6 +21,8 @@ struct VolumeAttributes: Sendable {
     let followedTag: String?
     let commitEvery: UInt64?
     let isReadOnly: Bool
+    let usesPassthrough: Bool
+    let warms: Bool
     /// Selects the file system in place of its name. The controller sets it.
     let id: FilesystemID?
     /// The next three apply to what the driver creates.
@@ -69,6 +72,12 @@ struct VolumeAttributes: Sendable {
             return (user, group)
         }
         mode = try value("mode", "permissions in octal, such as 770") { UInt32($0, radix: 8).flatMap { $0 <= 0o7777 ? $0 : nil } }
+        usesPassthrough = try value("passthrough", "true or false") { Bool($0) } ?? false
+        warms = try value("warm", "true or false") { Bool($0) } ?? false
+        guard !warms || follows else { throw RPCError(.invalidArgument, "the attribute warm requires follow") }
+        guard !usesPassthrough || kind == .volume && isReadOnly else {
+            throw RPCError(.invalidArgument, "the attribute passthrough is for volumes, and requires readOnly, version or follow")
+        }
         guard !follows || version == nil else {
             throw RPCError(.invalidArgument, "the attributes version and follow exclude each other; remove one")
         }

@@ -33,6 +33,8 @@ struct VolumeLookup {
         if let version, !attributes.follows { words.append("--at=\(version)") }
         if !attributes.subPath.isRoot { words.append("--sub-path=\(attributes.subPath)") }
         if let seconds = attributes.commitEvery { words.append("--commit-every=\(seconds)") }
+        if attributes.usesPassthrough { words.append("--passthrough") }
+        if attributes.warms { words.append("--warm") }
         return words
     }
 

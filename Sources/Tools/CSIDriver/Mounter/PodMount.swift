@@ -137,6 +137,10 @@ struct PodMount: Sendable {
     }
 
     private func start() async throws {
+        // These options would otherwise enable a cache inside the mounter's container.
+        if !settings.cacheArguments.contains(where: { $0.hasPrefix("--cache-") }), order.needsCache {
+            throw RPCError(.failedPrecondition, "cannot mount \(order.label): passthrough and warm need the chart value cache.enabled")
+        }
         let authorities = LocalFiles.exists(settings.caFile) ? settings.caFile : nil
         var words = ["mount", "--foreground", "--endpoint=\(await nodeAddress(authorities))", "--token-file=\(path(.token))"]
         if let authorities { words.append("--ca-file=\(authorities)") }

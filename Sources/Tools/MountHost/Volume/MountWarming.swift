@@ -1,10 +1,13 @@
 package import APISchema
+import CLinux
 import Console
+import FUSEMount
 import FileAPI
 import Foundation
 import Primitives
 
-/// `volume warm` of a mount point. Reading a file puts its chunks in the mount's disk cache.
+/// `volume warm` of a mount point. Reading a file puts its chunks in the mount's disk cache. A mount with passthrough caches whole files on
+/// request.
 package enum MountWarming {
     private static let operation = "volume warm"
 
@@ -22,7 +25,7 @@ package enum MountWarming {
         defer { progress.end() }
         var (report, pending) = (WarmReport(), [point.path + relative.description])
         var buffer = [UInt8](repeating: 0, count: 4 << 20)
-        var (root, seen) = (stat(), Set<ino_t>())
+        var (root, seen, refusals) = (stat(), Set<ino_t>(), [String: Int]())
         guard stat(point.path, &root) == 0 else { throw LocalFiles.failure("read", point.path) }
         while let next = pending.popLast() {
             var found = stat()
@@ -38,8 +41,18 @@ package enum MountWarming {
             guard found.st_dev == root.st_dev, seen.insert(found.st_ino).inserted else { continue }
             if found.st_mode & S_IFMT == S_IFDIR { pending += try LocalFiles.names(next, operation).map { next + "/" + $0 } }
             guard found.st_mode & S_IFMT == S_IFREG else { continue }
-            try readWhole(next, into: &buffer, progress)
+            if found.st_size > 1 << 20, let refusal = try cacheWhole(next) {
+                if refusal.isEmpty { progress.add(found.st_size) } else { refusals[refusal, default: 0] += 1 }
+            } else {
+                try readWhole(next, into: &buffer, progress)
+            }
             report.files += 1
+        }
+        if let cause = refusals.keys.min() {
+            let count = refusals.values.reduce(0, +)
+            throw CommandFailure(
+                operation, point.path, "\(count) file\(count == 1 ? "" : "s") could not be cached: \(cause)",
+                hint: "free its disk, or mount it with a larger --cache-size")
         }
         if let after = try point.request(.sessionStatus, for: operation), after.uncachedChunks > reply.uncachedChunks {
             progress.end()
@@ -57,6 +70,19 @@ package enum MountWarming {
         }
         defer { free(resolved) }
         return String(cString: resolved)
+    }
+
+    /// Returns the value of `MountControl.cacheAttribute`, or nil if the file has to be read instead.
+    private static func cacheWhole(_ path: String) throws -> String? {
+        // While it is open, the mount keeps the file even if it moves to another version.
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { throw LocalFiles.failure("read", path) }
+        defer { close(file) }
+        var value = [UInt8](repeating: 0, count: 8_192)
+        let count = fgetxattr(file, MountControl.cacheAttribute, &value, value.count)
+        guard count < 0 else { return String(decoding: value[..<count], as: UTF8.self) }
+        guard errno == ENODATA || errno == EOPNOTSUPP else { throw LocalFiles.failure("read", path) }
+        return nil
     }
 
     private static func readWhole(_ path: String, into buffer: inout [UInt8], _ progress: ProgressLine) throws {

@@ -24,8 +24,8 @@ struct CheckMount: AsyncParsableCommand {
             only the mount's node, and no call may fail. The seed fixes each thread's random numbers, but not the thread schedule.
 
             With --hosts, it runs scenarios with several mounts on a cluster of two regions, and reads by read, pread, mmap, sendfile, \
-            splice, copy_file_range and O_DIRECT. On a volume, they check mounts that move to new versions (follow, reload), two writers \
-            (turns, stale, volume-locks, unlinked), and the recovery of synced writes (sigterm, sigkill). On a network file system, they \
+            splice, copy_file_range and O_DIRECT. On a volume, they check mounts that move to new versions (follow, reload, passthrough), \
+            two writers (turns, stale, volume-locks, unlinked), and the recovery of synced writes (sigterm, sigkill). On a network file system, they \
             check opens and locks (rewrite, append, replace), opens by cached names (names), and node restarts under a lock (nfs-locks) or \
             during races for names (claims). On both, they check writes at a constant quota (volume-full, nfs-full) and at a changing one \
             (volume-quota, nfs-quota). The scenarios share --operations, and each runs a few rounds at least. --faults restarts nodes \

@@ -22,7 +22,10 @@ struct CacheOptions: ParsableArguments {
 
     func validate() throws { _ = try resolved() }
 
-    func resolved() throws -> MountCache { try MountCache(directory: cacheDir, limit: limit(), spoolLimit: spoolLimit()) }
+    /// `isRequired` enables the cache even if no option does.
+    func resolved(isRequired: Bool = false) throws -> MountCache {
+        try MountCache(directory: cacheDir, limit: limit(isRequired: isRequired), spoolLimit: spoolLimit())
+    }
 
     private func spoolLimit() throws(ValidationError) -> UInt64 {
         guard let spoolSize else { return 64 << 30 }
@@ -32,8 +35,8 @@ struct CacheOptions: ParsableArguments {
     }
 
     /// Bytes; nil where nothing is kept.
-    private func limit() throws(ValidationError) -> UInt64? {
-        guard let cacheSize else { return cacheDir == nil ? nil : 10 << 30 }
+    private func limit(isRequired: Bool) throws(ValidationError) -> UInt64? {
+        guard let cacheSize else { return cacheDir == nil && !isRequired ? nil : 10 << 30 }
         do {
             return try SettingsNode(.scalar(cacheSize), file: "--cache-size", line: 1, path: "").bytes(in: Self.sizes)
         } catch { throw ValidationError("--cache-size takes 64MiB or more, such as 10GiB") }

@@ -56,6 +56,10 @@ struct MountVerb: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Record operations to this trace file, for `atoll compare --trace`.", valueName: "file"))
     var record: String?
     @OptionGroup var cache: CacheOptions
+    @Flag(help: "For read-only volumes: cache whole files, which the kernel reads directly. They are verified once, not on every read.")
+    var passthrough = false
+    @Flag(help: "With --follow: copy each version's large files into the disk cache before moving to it.")
+    var warm = false
     @OptionGroup var distance: DistanceOptions
     @Flag(help: "Stay in the foreground until Ctrl-C or `atoll unmount`.")
     var foreground = false
@@ -85,6 +89,10 @@ struct MountVerb: AsyncParsableCommand {
             guard follow == Self.everyVersion || VersionTag.isValid(name: follow) else {
                 throw ValidationError("invalid tag name: \(VersionTag.nameRule)")
             }
+        }
+        guard !warm || follow != nil else { throw ValidationError("--warm requires --follow; for other mounts, use `atoll volume warm`") }
+        guard !passthrough || kind == .volume && (readOnly || at != nil || follow != nil) else {
+            throw ValidationError("--passthrough is for volumes, and requires --read-only, --at or --follow")
         }
         guard kind == .volume || !locks.refuseLocks else { throw ValidationError("--refuse-locks is for volumes") }
     }
@@ -120,7 +128,9 @@ struct MountVerb: AsyncParsableCommand {
     func settings() throws -> MountSettings {
         let (kind, name) = try parts()
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
-        var settings = MountSettings(kind: kind, name: name, target: target, cache: try cache.resolved(), timeoutPolicy: timeoutPolicy)
+        let storage = try cache.resolved(isRequired: passthrough || warm)
+        var settings = MountSettings(kind: kind, name: name, target: target, cache: storage, timeoutPolicy: timeoutPolicy)
+        (settings.usesPassthrough, settings.warms) = (passthrough, warm)
         (settings.readOnly, settings.at, settings.subPath) = (readOnly || follow != nil, at, subPath)
         (settings.follows, settings.followedTag, settings.group) = (follow != nil, follow == Self.everyVersion ? nil : follow, group)
         (settings.commitEvery, settings.attributeCache) = (commitEvery, attributeCache)

@@ -28,6 +28,8 @@ struct Run: AsyncParsableCommand {
             valueName: "source:path[:ro]"))
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
+    @Flag(help: "For the read-only volumes: cache whole files, which the kernel reads directly, as with `atoll mount --passthrough`.")
+    var passthrough = false
     @OptionGroup var locks: VolumeLockOptions
     @Option(
         help: ArgumentHelp(
@@ -58,6 +60,9 @@ struct Run: AsyncParsableCommand {
         guard locks.words.isEmpty || mount.contains(where: \.isVolume) else {
             throw ValidationError("--local-locks and --refuse-locks apply to volumes, and no --mount names one")
         }
+        guard !passthrough || mount.contains(where: \.isReadOnlyVolume) else {
+            throw ValidationError("--passthrough applies to volumes that are mounted with :ro or @VERSION, and no --mount names one")
+        }
         guard record == nil || mount.count == 1 else {
             throw ValidationError("--record requires exactly one --mount: a trace covers one file system")
         }
@@ -73,6 +78,7 @@ struct Run: AsyncParsableCommand {
     private func settings(for mount: RunMount) throws -> MountSettings {
         var words = [mount.source, mount.path, "-e", scope.name, "--workspace", "default"] + mount.words + cache.words
         if mount.isVolume { words += locks.words }
+        if passthrough, mount.isReadOnlyVolume { words.append("--passthrough") }
         if let region { words += ["--region", region] }
         if let record { words += ["--record", record] }
         if let folder = cluster.dataDirectory { words += ["--data-dir", folder] }

@@ -27,6 +27,7 @@ struct RunMount: ExpressibleByArgument, Sendable {
     }
 
     var isVolume: Bool { source.hasPrefix("volume/") }
+    var isReadOnlyVolume: Bool { isVolume && words.contains { $0 == "--read-only" || $0.hasPrefix("--at=") } }
 
     /// As mounts are given to programs: canonical, absolute, and not where the system has its own.
     var obstacle: String? {

@@ -1,6 +1,6 @@
 /// The scenarios of `atoll check mount --hosts`.
 package enum HostScenario: String, CaseIterable, Sendable {
-    case follow, reload, turns, stale
+    case follow, reload, passthrough, turns, stale
     case volumeLocks = "volume-locks"
     case unlinked
     case rewrite, append, replace, names
@@ -16,6 +16,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
     var weight: Int {
         switch self {
         case .follow, .reload: 400
+        case .passthrough: 60
         case .turns, .stale, .volumeLocks, .unlinked: 1
         case .rewrite, .replace, .names: 15
         case .append: 6
@@ -28,6 +29,7 @@ package enum HostScenario: String, CaseIterable, Sendable {
     func execute(_ run: ScenarioRun) throws {
         switch self {
         case .follow, .reload: try MovingMounts(run, follows: self == .follow).check()
+        case .passthrough: try MovingMounts(run, follows: true, usesPassthrough: true).check()
         case .turns: try VolumeWriters(run).checkTurns()
         case .stale: try VolumeWriters(run).checkStaleDescriptors()
         case .volumeLocks: try VolumeWriters(run).checkLocks()

@@ -18,7 +18,9 @@ struct HostRandom: RandomNumberGenerator, Sendable {
     mutating func pick<Element>(_ elements: [Element]) -> Element { elements[below(elements.count)] }
 
     /// Returns a file size of at least 8 bytes. Most are small, and a few span several read requests and chunks.
-    mutating func fileSize() -> Int {
+    /// With `oftenLarge`, half of them are large enough for a mount's disk cache.
+    mutating func fileSize(oftenLarge: Bool = false) -> Int {
+        if oftenLarge, oneIn(2) { return (1 << 20) + below(1_500_000) }
         let draw = below(100)
         if draw < 10 { return 4_096 * (1 + below(8)) }
         return 8 + below(draw < 70 ? 12_000 : draw < 97 ? 200_000 : 1_500_000)

@@ -30,14 +30,17 @@ final class MovingMounts: Sendable {
 
     private let run: ScenarioRun
     private let follows: Bool
+    /// The follower's disk cache, if it uses passthrough.
+    private let cache: String?
     private let writer: HostMount
     private let moving: HostMount
     /// The destination of `copy_file_range`, so that the moving mount stages nothing.
     private let copies: HostMount
     private let timeline = Mutex(Timeline())
 
-    init(_ run: ScenarioRun, follows: Bool) throws {
+    init(_ run: ScenarioRun, follows: Bool, usesPassthrough: Bool = false) throws {
         self.run = run
+        cache = usesPassthrough ? "\(run.directory)/cache" : nil
         self.follows = follows
         var random = run.newRandom()
         let volume = try HostVolume(run)
@@ -45,13 +48,15 @@ final class MovingMounts: Sendable {
         for name in Self.bystanders + ["release"] { try HostFile.makeDirectory(writer[name]) }
         var tree = Tree()
         for name in Self.busy + Self.idle + [Self.marker] {
-            let content = StampedContent(size: name == Self.marker ? 0 : random.fileSize())
+            let content = StampedContent(size: name == Self.marker ? 0 : random.fileSize(oftenLarge: usesPassthrough))
             try HostFile.store(content, at: writer[name])
             tree[name] = content
         }
         try run.cluster.require(["volume", "commit", writer.path, "--wait", "all"])
         timeline.withLock { $0.trees = [tree] }
-        moving = try run.mount(volume.source, as: follows ? "follower" : "reloaded", in: .away, follows ? ["--follow"] : [])
+        // The cache is smaller than a few versions, so files are evicted while they are mapped.
+        let caching = cache.map { ["--passthrough", "--warm", "--cache-dir", $0, "--cache-size", "64MiB"] } ?? []
+        moving = try run.mount(volume.source, as: follows ? "follower" : "reloaded", in: .away, caching + (follows ? ["--follow"] : []))
         copies = try run.mount(run.createNetworkFilesystem(), as: "copies", in: .home)
     }
 
@@ -64,6 +69,8 @@ final class MovingMounts: Sendable {
             var shown = 0
             try run.rounds(atLeast: 8) { _ in
                 let commits = try commitChanges(&random)
+                // Files that are open through the kernel's cache are then cached again, and opened in both ways at once.
+                if let cache, random.oneIn(5) { try? FileManager.default.removeItem(atPath: cache) }
                 // Sometimes the next move skips a version, or starts while this one is in progress.
                 if random.oneIn(4) { return }
                 if follows {
@@ -77,6 +84,22 @@ final class MovingMounts: Sendable {
                 }
             }
         }
+        if cache != nil { try requirePassthroughOpens() }
+    }
+
+    /// Without them the scenario has checked nothing new, unless this machine has no passthrough.
+    private func requirePassthroughOpens() throws {
+        struct Statistics: Decodable {
+            struct Passthrough: Decodable {
+                let active: Bool
+                let opens: Int
+            }
+
+            let passthrough: Passthrough
+        }
+        let output = try run.cluster.require(["mount", "stats", moving.path, "--total", "--json"])
+        let found = try JSONDecoder().decode(Statistics.self, from: Data(output.utf8)).passthrough
+        guard !found.active || found.opens > 0 else { throw MountViolation("no open used passthrough") }
     }
 
     // MARK: The writing host
@@ -106,7 +129,7 @@ final class MovingMounts: Sendable {
             tree[name] = nil
             return try HostFile.remove(writer[name])
         }
-        if var content = tree[name], content.size < 1 << 20, random.oneIn(4) {
+        if var content = tree[name], content.size < (cache == nil ? 1 : 4) << 20, random.oneIn(4) {
             // An append or a truncation keeps the other bytes, so only the size distinguishes the versions.
             let oldSize = content.size
             content.size = random.oneIn(2) ? oldSize + 1 + random.below(20_000) : 8 + random.below(oldSize - 7)
@@ -116,7 +139,8 @@ final class MovingMounts: Sendable {
             tree[name] = content
             return try file.close()
         }
-        let content = tree[name]?.successor(&random) ?? StampedContent(size: random.fileSize())
+        var content = tree[name]?.successor(&random) ?? StampedContent(size: random.fileSize())
+        if cache != nil, content.size != tree[name]?.size { content.size = random.fileSize(oftenLarge: true) }
         tree[name] = content
         if random.oneIn(3) { return try HostFile.replace(writer[name], with: content) }
         try HostFile.store(content, at: writer[name], truncating: random.oneIn(2))
@@ -219,6 +243,8 @@ final class MovingMounts: Sendable {
             throw MountViolation("\(file.path): \(method.rawValue) after open: \(found); the file must be \(Self.list(allowed))")
         }
         run.count()
+        // The kernel opens the backing file with the same flags, and splices from it with O_DIRECT even after fcntl(2) has cleared that.
+        guard cache == nil || method != .direct else { return nil }
         return Kept(content: content, file: file, mapping: nil, openedAt: commitCount)
     }
 

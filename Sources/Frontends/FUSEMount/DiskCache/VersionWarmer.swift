@@ -1,0 +1,103 @@
+import FileAPI
+package import FileService
+import NIOCore
+package import Primitives
+
+/// Copies the large files of a version into a mount's disk cache, before the mount shows that version.
+package struct VersionWarmer: Sendable {
+    /// The files that the cache did not take, and why the first of them was refused.
+    package struct Shortfall: Sendable {
+        package var files = 0
+        package var bytes: UInt64 = 0
+        package var cause: String?
+
+        fileprivate mutating func add(_ size: UInt64, _ reason: String) {
+            (files, bytes, cause) = (files + 1, bytes + size, cause ?? reason)
+        }
+    }
+
+    private struct SessionSource: FileSource {
+        let session: ServerSession
+        let inode: InodeID
+
+        func perform(_ build: @Sendable (FilePath) -> FileOperation) async throws(FileFailure) -> (value: FileValue, data: ByteBuffer?) {
+            let reply = try await session.perform(build(FilePath(base: inode, components: [])), payload: nil)
+            return (reply.outcome.value, reply.data)
+        }
+
+        func close(_ handle: HandleID) async { _ = try? await session.perform(.close(handle: handle, abandon: true), payload: nil) }
+    }
+
+    /// Each takes a descriptor. Further files are protected from eviction only by their recent use.
+    private static let pinLimit = 128
+
+    let chunks: ChunkCache
+    let passthrough: Passthrough?
+
+    /// `session` shows the version, and `root` is its mounted directory. Throws if the node cannot give the content.
+    package func run(on session: ServerSession, below root: InodeID) async throws -> Shortfall {
+        let files = passthrough.flatMap { $0.statistics.active ? $0.cache : nil }
+        files?.dropLocations(onlyIfOld: false)
+        // With more, the version would evict its own files.
+        var room = files == nil ? chunks.folder.space.chunkCapacity : chunks.folder.space.fileCapacity
+        var (shortfall, sizes, missing) = (Shortfall(), [Digest: UInt64](), [(source: SessionSource, manifest: FileManifest)]())
+        var pins: [CacheDescriptor] = []
+        func pin(_ manifest: FileManifest) async -> Bool {
+            guard let file = await files?.pin(manifest.key, size: manifest.size) else { return false }
+            if pins.count < Self.pinLimit { pins.append(file) }
+            return true
+        }
+        // The unchanged files come first, so that the new ones do not evict them.
+        try await forEachLargeFile(in: session, below: root) { file in
+            let source = SessionSource(session: session, inode: file.inode)
+            guard let manifest = try await FileManifest.load(from: source) else { return shortfall.add(file.size, "too fragmented") }
+            guard sizes[manifest.key] == nil else { return }
+            guard manifest.size <= room else { return shortfall.add(manifest.size, "the cache is too small") }
+            (room, sizes[manifest.key]) = (room - manifest.size, manifest.size)
+            if await !pin(manifest) { missing.append((source, manifest)) }
+        }
+        for (source, manifest) in missing {
+            do {
+                if let files { try await files.fill(manifest, from: source) } else { try await fillChunks(manifest, from: source) }
+                _ = await pin(manifest)
+            } catch let failure as MountFailure {
+                shortfall.add(manifest.size, failure.description)
+                sizes[manifest.key] = nil
+            }
+        }
+        guard let files else { return shortfall }
+        for (key, size) in sizes where await files.pin(key, size: size) == nil { shortfall.add(size, "other files have evicted them") }
+        return withExtendedLifetime(pins) { shortfall }
+    }
+
+    private func fillChunks(_ manifest: FileManifest, from source: SessionSource) async throws {
+        let before = await chunks.countNotKept()
+        try await source.reading { handle in
+            try await manifest.forEachRun { run in
+                let list = FileExtents(change: 0, size: manifest.size, extents: run, end: run.range.upperBound)
+                _ = try await chunks.read(run.range, of: list) { part throws(FileFailure) in try await source.read(part, by: handle) }
+                // The cache drops chunks that arrive while its disk is behind.
+                _ = await chunks.countNotKept()
+            }
+        }
+        guard await chunks.countNotKept() == before else { throw MountFailure("the cache's disk is full or slow") }
+    }
+
+    private func forEachLargeFile(in session: ServerSession, below root: InodeID, _ body: (FileAttributes) async throws -> Void)
+        async throws
+    {
+        var pending: [(directory: InodeID, cookie: UInt64)] = [(root, 0)]
+        while let (directory, cookie) = pending.popLast() {
+            try Task.checkCancellation()
+            let list = FileOperation.list(path: FilePath(base: directory, components: []), cookie: cookie, limit: Directories.pageEntries)
+            guard case .entries(let entries, let next) = try await session.perform(list, payload: nil).outcome.value else {
+                throw FileValue.unexpected
+            }
+            if let next { pending.append((directory, next)) }
+            for entry in entries.map(\.attributes) {
+                if entry.type == .directory { pending.append((entry.inode, 0)) }
+                if entry.type == .file, entry.size > FileManifest.sizeThreshold { try await body(entry) }
+            }
+        }
+    }
+}
