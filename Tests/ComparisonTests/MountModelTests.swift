@@ -40,7 +40,11 @@ import Workloads
         )
         #expect(try rate(mounted) > 5 * rate(plain))
         let rows = try #require(mounted.replication)
-        #expect(rows.map(\.storedBytes) == [32 << 20, 96 << 20] && rows.map { ($0.wanBytes ?? 0) >> 20 } == [0, 64])
-        #expect(rows[1].readable.max { $0.ms < $1.ms }?.region == regions[2])
+        #expect(rows.map(\.storedBytes) == [32 << 20, 96 << 20] && rows.map { ($0.wanBytes ?? 0) >> 20 } == [64, 64])
+        for row in rows {
+            // Content cannot reach Tokyo in less than the 73 ms of one way.
+            let times = try regions.map { region in try #require(row.readable.first { $0.region == region }).ms }
+            #expect(times == times.sorted() && times[2] >= times[0] + 73, "\(row)")
+        }
     }
 }

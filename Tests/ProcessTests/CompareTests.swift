@@ -108,9 +108,9 @@ extension Processes {
             for kind in ["nfs", "volume"] {
                 #expect(has("tiny", kind, "east", "read-latest")?["wan_round_trips_median"] as? Double ?? 0 >= 1)
             }
-            // One MiB: a copy in the primary region, or one in each of the three.
+            // One MiB: a copy in the primary region, or one in each of the three. Either way it is sent to the two others.
             let replication = report["replication"] as? [[String: Any]] ?? []
-            #expect(replication.map { row in ["stored_bytes", "wan_bytes"].map { (row[$0] as? Int ?? -1) >> 20 } } == [[1, 0], [3, 2]])
+            #expect(replication.map { row in ["stored_bytes", "wan_bytes"].map { (row[$0] as? Int ?? -1) >> 20 } } == [[1, 2], [3, 2]])
             let notes = (report["notes"] as? [String] ?? []).joined(separator: "\n")
             #expect(notes.contains("volumes do not support locks across hosts"), "\(notes)")
             // The primary region was lost for two seconds: nobody had the network file system, the volume was read on.

@@ -165,7 +165,7 @@ import Testing
         try expectOrder(report, ["latency", "replication", "when-nfs"])
         let figure = try part(report, "figure", "replication")
         #expect(
-            figure.contains("Readable in eu-west-1: NFS 500 ms, volume 1.50 s.") && figure.contains("regions: NFS 0 B, volume 2.00 MiB."))
+            figure.contains("Read in eu-west-1: NFS 500 ms, volume 1.50 s.") && figure.contains("regions: NFS 0 B, volume 2.00 MiB."))
         for text in [TerminalReport(report).summary(reportPath: "r"), MarkdownReport(report).text()] { #expect(text.contains("3.00 MiB")) }
     }
 

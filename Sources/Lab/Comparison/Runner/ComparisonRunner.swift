@@ -98,7 +98,7 @@ package struct ComparisonRunner: Sendable {
     }
 
     private func measureReplication(_ filesystems: [FilesystemID], _ regions: [RegionID], into gathered: inout Gathered) async throws {
-        progress("timing a new file until it is readable in every region")
+        progress("timing a new file until every region has read it")
         let probe = ReplicationProbe(runner: self, regions: regions)
         do {
             for filesystem in filesystems { gathered.replication.append(try await probe.measure(filesystem)) }

@@ -3,7 +3,8 @@ internal import Primitives
 internal import Reports
 internal import Workloads
 
-/// Writes one new file in the primary region. It measures when the file is readable in each region, and the bytes stored and sent for it.
+/// Writes one new file in the primary region. It measures until a client in each region has read it, and the bytes stored and sent
+/// for that.
 struct ReplicationProbe {
     private static let mebibyte: UInt32 = 1 << 20
     private static let timeout = Duration.seconds(120)
@@ -28,13 +29,12 @@ struct ReplicationProbe {
             steps.append((.write(handle: handle, offset: index << 20), .incompressible(seed: seed, length: Self.mebibyte)))
         }
         steps.append((.close(handle: handle, abandon: false), nil))
-        let began = runner.clock.now()
-        let watches = filesystem.kind == .volume ? regions.map { ArrivalWatch(Self.path, in: $0, until: began + Self.timeout) } : []
-        let times = try await run(steps, on: filesystem, wait: .policy, beside: watches).map {
-            Figure.rounded(($0 - began).inMilliseconds, 1)
+        let deadline = runner.clock.now() + Self.timeout
+        let watches = regions.map { ArrivalWatch(Self.path, size: mebibytes << 20, on: filesystem.kind, in: $0, until: deadline) }
+        let times = try await run(steps, on: filesystem, wait: .policy, beside: watches)
+        let readable = zip(regions, times.dropFirst()).map {
+            ReplicationRow.Arrival(region: $0.name, ms: Figure.rounded(($1 - times[0]).inMilliseconds, 1))
         }
-        // On a network file system, the close makes the file visible everywhere.
-        let readable = regions.enumerated().map { ReplicationRow.Arrival(region: $1.name, ms: times[watches.isEmpty ? 0 : $0 + 1]) }
         var row = ReplicationRow(kind: filesystem.kind.word, world: options.world, fileBytes: mebibytes << 20, readable: readable)
         guard let storedBefore, let stored = try await settledStoredBytes(), stored >= storedBefore else { return row }
         let links = ComparisonRunner.difference(linksBefore, try await runner.client.linkBytes())
@@ -42,7 +42,7 @@ struct ReplicationProbe {
         return row
     }
 
-    /// Returns when the writer ended, and then when each watch saw the file.
+    /// Returns when the writer began, and then when each watch had read the file.
     private func run(
         _ steps: [(FileOperation, Payload?)], on filesystem: FilesystemID, wait: CommitWait, beside watches: [ArrivalWatch] = []
     )
@@ -53,7 +53,8 @@ struct ReplicationProbe {
         let place = CellPlace(filesystem: filesystem, inputs: InputSet(), stamp: ContentStamp(options.nonce))
         let writer = ScriptedClient(steps, title: "replication", kind: filesystem.kind, region: options.primary)
         return try await runner.cells.run([Cell(writer, at: place)] + watches.map { Cell($0, at: place) }, note: { _ in }).map { result in
-            if let time = (result.cursor as? ScriptedClient)?.ended ?? (result.cursor as? ArrivalWatch)?.arrived { return time }
+            if let writer = result.cursor as? ScriptedClient, writer.ended != nil, let began = writer.began { return began }
+            if let arrived = (result.cursor as? ArrivalWatch)?.arrived { return arrived }
             throw ComparisonError("\(result.cursor.task.region): \(result.gaveUp?.description ?? "no result")")
         }
     }

@@ -76,7 +76,7 @@ struct ComparisonOverview {
 
     var replicationCaption: String {
         "Cost of a new \(Figure.bytes(report.mainReplication?.nfs.fileBytes ?? 0)) file in \(report.map.primary): bytes stored, "
-            + "bytes sent between regions, and time until it is readable"
+            + "bytes sent between regions, and time until a client has read it"
     }
 
     func replicationTable(_ regions: [ComparisonReport.MapSummary.Region]) -> TextTable? {

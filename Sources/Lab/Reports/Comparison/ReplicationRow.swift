@@ -2,7 +2,7 @@
 package struct ReplicationRow: Codable, Sendable, Equatable {
     package struct Arrival: Codable, Sendable, Equatable {
         package var region: String
-        /// From the start of the write. On a volume, until the region's own replica has the content.
+        /// From the start of the write, until a client in the region has read the last byte.
         package var ms: Double
         package init(region: String, ms: Double) { (self.region, self.ms) = (region, ms) }
     }

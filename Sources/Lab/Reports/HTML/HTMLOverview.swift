@@ -149,7 +149,7 @@ extension HTMLOverview {
         func time(_ ms: Double?) -> BarPairs.Bar { .init(length: (ms ?? 0) / max(nfsMs, volumeMs, 1e-9), text: Figure.duration(ms)) }
         var bars = BarPairs()
         for region in report.regionsByDistance.map(\.id) {
-            bars.rows.append(("Readable in \(region)", time(nfs.readableMs(in: region)), time(volume.readableMs(in: region))))
+            bars.rows.append(("Read in \(region)", time(nfs.readableMs(in: region)), time(volume.readableMs(in: region))))
         }
         let most = [nfs.storedBytes, nfs.wanBytes, volume.storedBytes, volume.wanBytes].reduce(UInt64(1)) { max($0, $1 ?? 0) }
         func size(_ bytes: UInt64) -> BarPairs.Bar { .init(length: Double(bytes) / Double(most), text: Figure.bytes(bytes)) }
@@ -160,10 +160,10 @@ extension HTMLOverview {
         }
         return figure(
             "replication", "Cost of new data", nfs: Figure.duration(nfsMs), volume: Figure.duration(volumeMs),
-            subject: "Until all regions can read it",
+            subject: "Until all regions have read it",
             svg: bars.svg(pitch: min(72, max(48, 314 / Double(bars.rows.count)))),
-            note: "One incompressible file of \(Figure.bytes(nfs.fileBytes)), written in \(report.map.primary). "
-                + "NFS sends it later, to each remote client that reads it.")
+            note: "One incompressible file of \(Figure.bytes(nfs.fileBytes)), written in \(report.map.primary) and read by one "
+                + "client in each region. NFS sends it to each remote client, and the volume once to each region.")
     }
 
     private func availability() -> Picture {

@@ -7,7 +7,8 @@ package struct ScriptedClient: ClientCursor {
     package let task: WorkloadTask
     package let title: String
     package private(set) var gaveUp: FileFailure?
-    /// When its last step succeeded.
+    /// When it began, and when its last step succeeded.
+    package private(set) var began: Instant?
     package private(set) var ended: Instant?
     private let steps: [(operation: FileOperation, payload: Payload?)]
     private let patience: Duration
@@ -32,7 +33,7 @@ package struct ScriptedClient: ClientCursor {
     package mutating func takeSamples() -> [Sample] { [] }
 
     package mutating func next(now: Instant) -> WorkloadStep {
-        if deadline == nil { deadline = now + patience }
+        if began == nil { (began, deadline) = (now, now + patience) }
         switch stage {
         case .opening: return .openSession(SessionOptions(idleLimit: .seconds(60)))
         case .pausing: return .pause(.milliseconds(200))
