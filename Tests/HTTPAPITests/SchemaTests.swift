@@ -60,6 +60,7 @@ import Testing
         .mount(.inEarlierView(2, .open(path: path, mode: .read))), .mount(.keepViews([1, 5], from: 9)),
         .mount(.compare([InodeID(2), InodeID(.max)], view: 3)), .mount(.identify(InodeID(.max), view: 3)),
         .sequenced(.mount(.keepingOrphan(.remove(path: odd, recursive: false))), mark), .sequenced(.mount(.dropOrphan(InodeID(7))), mark),
+        .mount(.openLockOwner(InodeID(7))),
         .mount(.reclaimLock(HandleID(6), range, exclusive: true, former: [LockOwner(node: NodeID(1), session: SessionID(2), owner: 3)])),
         .mount(.receipt(SessionPredecessor(node: NodeID(.max), session: SessionID(.max)), mark)),
         .mount(.ifNamed([NameCondition(directory: .root, name: [97], isDirectory: true, owner: 4)], .exchange(.root, .root))),

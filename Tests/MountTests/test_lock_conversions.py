@@ -1,7 +1,10 @@
-"""Changing between a shared and an exclusive lock on a network file system."""
+"""Taking a lock on a network file system, and changing between a shared and an exclusive one."""
 
+import errno
 import fcntl
+import json
 import mmap
+import os
 
 import pytest
 
@@ -27,6 +30,23 @@ def test_a_downgrade_stores_mapped_pages(files, lock):
         lock(writer, fcntl.LOCK_SH)
         lock(reader, fcntl.LOCK_SH)
         assert reader.read() == b"new"
+
+
+def test_a_first_lock_waits_for_the_primary_region_once(create):
+    point = create("nfs").mount("--attribute-cache", 600)
+    (point / "file").write_bytes(b"old")
+    with open(point / "file", "r+b", 0) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        assert json.loads(os.getxattr(point, "system.atoll.statistics"))["requests"]["flock"]["roundTrips"] == 1
+
+
+def test_a_first_lock_fails_if_another_host_has_removed_the_file(files):
+    first, second = files
+    second.close()
+    os.unlink(second.name)
+    with pytest.raises(OSError) as raised:
+        fcntl.flock(first, fcntl.LOCK_EX)
+    assert raised.value.errno == errno.ESTALE
 
 
 @pytest.mark.timeout(60, method="thread")

@@ -79,6 +79,7 @@ extension FileOperation {
         case .mount(.keepViews), .mount(.compare), .mount(.identify): ("mount", [.query, .volume])
         case .mount(.dropOrphan): ("mount", [.change, .idempotent, .volume])
         case .mount(.reclaimLock): ("lock", .idempotent)
+        case .mount(.openLockOwner): ("open", .query)
         case .mount(.receipt): ("mount", .query)
         case .mount(.ifNamed(_, let inner)): inner.row
         case .checked(let inner, _, _), .asClient(let inner, _): (inner.name, inner.row.traits.intersection([.change, .query]))

@@ -43,6 +43,8 @@ package struct NFSHandle: Sendable {
     package var change: UInt64 = 0
     /// At the open the session had content of the file, and the file had not changed: Linux's client may hold a read delegation then.
     package var wasKnown = false
+    /// It was opened without the leader, which has not yet confirmed that the file exists.
+    package var isUnverified = false
     /// Where the last read ended: a read that begins here is sequential.
     package var nextRead: UInt64 = 0
     /// Writes that the client was told are accepted; COMMIT names the count, so that a server that

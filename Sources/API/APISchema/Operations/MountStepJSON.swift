@@ -37,6 +37,9 @@ extension MountStep {
             writer.field("step", "reclaim_lock")
             writer.field("operation", FileOperation.lock(handle: handle, range: range, exclusive: exclusive, wait: false))
             writer.field("value", bytes: list(former))
+        case .openLockOwner(let inode):
+            writer.field("step", "open_lock_owner")
+            writer.field("inode", identifier: inode.rawValue)
         case .receipt(let sender, let mark):
             writer.field("step", "receipt")
             writer.field("node", identifier: sender.node.rawValue)
@@ -74,6 +77,7 @@ extension MountStep {
                 throw JSON.invalid("operation", "must be a lock")
             }
             self = .reclaimLock(handle, range, exclusive: exclusive, former: try list())
+        case "open_lock_owner": self = .openLockOwner(InodeID(try json.identifier("inode")))
         case "receipt":
             let sender = SessionPredecessor(node: NodeID(try json.identifier("node")), session: SessionID(try json.identifier("session")))
             self = .receipt(sender, try SequenceMark(json: json))

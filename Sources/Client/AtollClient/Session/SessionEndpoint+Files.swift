@@ -67,6 +67,8 @@ extension SessionEndpoint {
                 // A file of an earlier view has a number of its own, which a successor learns from the next checkpoint.
                 if isVolume, path.components.isEmpty, path.base != attributes.inode { state.volume.wantsCheckpoint = true }
                 return .opened(state.open(real, of: attributes.inode, writes: mode != .read), attributes)
+            case (.mount(.openLockOwner(let inode)), .opened(let real, let attributes)):
+                return .opened(state.open(real, of: inode, writes: false), attributes)
             case (.make, .opened(let real, let attributes)):
                 return .opened(state.open(real, of: attributes.inode, writes: true), attributes)
             case (.write(let handle, let offset), _):

@@ -216,6 +216,7 @@ extension NodeState {
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         case .mount(.reclaimLock(let handle, let range, let exclusive, let former)):
             return try nfsReclaimLock(handle, range, exclusive: exclusive, former: former, session, operation, &progress)
+        case .mount(.openLockOwner(let inode)): return nfsOpenLockOwner(inode, session)
         case .mount(.receipt(let sender, let mark)): return try nfsReceipt(for: mark, from: sender, session, operation, &progress)
         case .mount(.ifNamed(let conditions, let change)):
             // Transient, because this node's catalog may lag behind that of the client's previous node.

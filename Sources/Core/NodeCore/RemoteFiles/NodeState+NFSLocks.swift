@@ -8,6 +8,16 @@ import Primitives
 // A session loses all its locks at once, so one owner is enough.
 
 extension NodeState {
+    mutating func nfsOpenLockOwner(_ inode: InodeID, _ session: SessionContext) -> FileValue {
+        var handle = NFSHandle(
+            id: identifiers.makeHandle(), path: FilePath(base: inode, components: []), mode: .read, inode: inode, size: 0)
+        handle.isUnverified = true
+        _ = sessions.update(session.id) { $0.nfs?.insert(handle) }
+        var attributes = emptyAttributes
+        attributes.inode = inode
+        return .opened(handle.id, attributes)
+    }
+
     mutating func nfsLock(
         _ handle: HandleID, _ range: LockRange, exclusive: Bool, wait: Bool, _ session: SessionContext, _ operation: FileOperation,
         _ progress: inout RequestProgress
@@ -19,8 +29,14 @@ extension NodeState {
         var requests: [FileRequest] = [.lock(open.inode, range: range, exclusive: exclusive, owner: handle.rawValue)]
         // A mount needs the size under the lock, and would otherwise spend another round trip on it.
         if session.options.keepsNumbers { requests.append(.getAttributes(open.inode)) }
-        let answer = try compound(Step(.call, attempt: attempt), requests, session, change: true, &progress)
-        if case .failed(let failure)? = answer.results.first {
+        if open.isUnverified { requests.insert(.open(open.inode, write: false), at: 0) }
+        var results = try compound(Step(.call, attempt: attempt), requests, session, change: true, &progress).results[...]
+        // Only that open answers with attributes first. The flag may have changed since the compound was sent.
+        if case .attributes? = results.first {
+            results.removeFirst()
+            updateHandle(session.id, handle) { $0.isUnverified = false }
+        }
+        if case .failed(let failure)? = results.first {
             guard wait, failure.code == .wouldBlock else { throw .failure(failure.about(operation)) }
             let pause = Duration.milliseconds(100 * min(attempt, 10))
             try backOff(Step(.wait, attempt: attempt), for: pause, &progress)
@@ -28,7 +44,7 @@ extension NodeState {
             return try nfsLock(handle, range, exclusive: exclusive, wait: wait, session, operation, &progress)
         }
         noteLock(range, of: handle, on: open.inode, session.id)
-        if case .attributes(let attributes)? = answer.results.last, requests.count > 1 { return .attributes(attributes) }
+        if case .attributes(let attributes)? = results.last, session.options.keepsNumbers { return .attributes(attributes) }
         return .done
     }
 
@@ -85,7 +101,7 @@ extension NodeState {
 
     /// The lock on which a compound depends; nil if the session has none on its file.
     func fence(for requests: [FileRequest], _ session: SessionID) -> LockFence? {
-        let request = if case .lock? = requests.first { requests.first } else { requests.last }
+        let request = requests.first { if case .lock = $0 { true } else { false } } ?? requests.last
         guard let inode = request?.fencedFile, let lock = nfsClient(session, { $0.locks.locks(on: inode).first }), supports(.lockFences)
         else { return nil }
         return LockFence(inode: inode, owner: lock.owner)

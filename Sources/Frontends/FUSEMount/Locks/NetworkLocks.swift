@@ -153,7 +153,13 @@ struct LockHandles: Sendable {
     let writer: FileWriter
 
     func open(_ number: UInt64) async throws(FileFailure) -> HandleID {
-        try await calls.perform(on: number) { .open(path: $0, mode: .read) }.opened().handle
+        do throws(FileFailure) {
+            return try await calls.perform(on: number) { .mount(.openLockOwner($0.base)) }.opened().handle
+        } catch {
+            // An older node does not know that step.
+            guard error.isRefusal else { throw error }
+        }
+        return try await calls.perform(on: number) { .open(path: $0, mode: .read) }.opened().handle
     }
 
     func test(_ handle: HandleID, _ range: LockRange, exclusive: Bool) async throws(FileFailure) -> RangeLock? {

@@ -169,7 +169,7 @@ package struct MountModel {
         case .rename(let from, let to): .rename(from: names.entry(from), to: names.entry(to), noReplace: false)
         case .remove(let path): .remove(path: names.entry(path), recursive: false)
         case .flush(let handle): self[handle].isDirty ? .flush(handle: handle) : nil
-        case .openLocker(let handle): self[handle].locker == nil ? .open(path: names.object(self[handle].path), mode: .read) : nil
+        case .openLocker(let handle): self[handle].locker == nil ? .mount(.openLockOwner(names.object(self[handle].path).base)) : nil
         case .lock(let handle, let range, _): self[handle].locker.map { .lock(handle: $0, range: range, exclusive: true, wait: false) }
         case .unlock(let handle, let range): self[handle].locker.map { .unlock(handle: $0, range: range) }
         case .closeLocker(let handle): self[handle].locker.map { .unlock(handle: $0, range: LockRange(start: 0, length: .max)) }

@@ -36,7 +36,7 @@ extension NodeState {
         case .keepingOrphan, .dropOrphan:
             guard supports(.mountSteps) else { throw refusal(.notSupported, operation, "orphans need feature level 11") }
             return try stageOrphanStep(step, session, &progress)
-        case .reclaimLock: throw refusal(.notSupported, operation, "volumes do not support locks across hosts")
+        case .reclaimLock, .openLockOwner: throw refusal(.notSupported, operation, "volumes do not support locks across hosts")
         case .receipt: throw refusal(.notSupported, operation, "volumes keep no receipts")
         case .ifNamed: throw refusal(.notSupported, operation, "no other client changes the names of a volume's session")
         }
