@@ -28,7 +28,17 @@ import Workloads
         }
     }
 
-    @Test func readaheadFillsTheLinkAndTheVolumePaysBeforehand() async throws {
+    @Test func remoteWritesAreAboutAsFastAsRemoteReads() async throws {
+        var workload = try SettingsLibrary.workload("checkpoint")
+        (workload.repetitions, workload.inputs.largeFiles) = (1, 1)
+        let report = try await simulate(workload, map: "aws", ["us-east-1", "ap-northeast-1"])
+        func rate(_ operation: WorkloadOperation) throws -> Double {
+            try #require(report.row("checkpoint", "nfs", "ap-northeast-1", operation.rawValue, "cold")?.mibPerS)
+        }
+        #expect(try rate(.saveCheckpoint) >= 0.7 * rate(.resume))
+    }
+
+    @Test func readaheadFillsTheLinkAndBothKindsSendANewFileToItsReaders() async throws {
         var workload = try SettingsLibrary.workload("dataset")
         (workload.repetitions, workload.inputs.largeFiles) = (1, 1)
         let regions = ["us-east-1", "eu-west-1", "ap-northeast-1"]

@@ -11,7 +11,7 @@ package enum NFSWindows {
     package static let readsInFlight = 1
     /// The same where the client reads ahead itself (`SessionOptions.asksOnce`): as many as a mount has under way (`ReadAhead.most`).
     package static let readsAskedAtOnce = 24
-    /// Writes in flight for one open file.
+    /// Writes in flight for one open file, unless its `WriteWindow` has grown.
     package static let writesInFlight = 2
     /// Written bytes that may wait for a place in the window before `write` itself waits.
     package static let dirtyLimit = 4
@@ -53,6 +53,7 @@ package struct NFSHandle: Sendable {
     /// Writes that the client was told are accepted, and the server may not have; in the order in which they were made.
     package var underWay: [WriteUnderWay] = []
     package var writesInFlight: Int { underWay.count }
+    package var window = WriteWindow()
     package var readsInFlight = 0
     /// A COMMIT is under way: writes wait, so that none falls between what it names and what it ends.
     package var isFlushing = false
@@ -80,6 +81,15 @@ package struct NFSHandle: Sendable {
     package func maySend(_ payload: BufferID) -> Bool {
         guard let place = underWay.firstIndex(where: { $0.payload == payload }) else { return true }
         return !underWay[..<place].contains { $0.range.overlaps(underWay[place].range) }
+    }
+
+    /// How many large writes may be in flight if this one is sent now.
+    package func writeLimit(for payload: BufferID) -> Int {
+        guard let own = underWay.first(where: { $0.payload == payload }), let lowest = underWay.map(\.range.lowerBound).min(),
+            own.range.upperBound - lowest <= UInt64(WriteWindow.widest) * UInt64(NFSWindows.transfer)
+        else { return NFSWindows.writesInFlight }
+        let answered = writes - min(writes, UInt64(underWay.count))
+        return answered < WriteWindow.afterCommit ? min(window.size, WriteWindow.afterCommit) : window.size
     }
 
     /// The handle has acknowledged writes that may still reach the file.

@@ -22,7 +22,7 @@ extension NodeState {
         guard let payload, payload.length > 0 else { return .written(length: 0) }
         try awaitChange(of: handle.inode, session)
         try awaitWrites(to: handle.inode, except: id, session)
-        let hasRoom = handle.hasRoom(for: payload, session.options, smallWindow: remoteFiles.smallWriteWindow)
+        let hasRoom = handle.hasRoom(for: payload, session.options, remoteFiles)
         guard !handle.isFlushing, !handle.isCommitQueued, hasRoom else { try requests.wait(for: .handle(id)) }
         let position = offset == .max ? handle.size : offset
         let overwrites = position < handle.size
@@ -61,10 +61,12 @@ extension NodeState {
         guard let client = sessions[session]?.context else { return }
         let place = Step(.write)
         if !progress.hasBegun(place) {
-            let mayGo = sessions[session]?.nfs?.handles[handle]?.maySend(payload.buffer) ?? true
-            guard mayGo, client.options.isSmallWrite(UInt64(payload.length)) || remoteFiles.beginWrite(handle) else {
-                try requests.wait(for: .handle(handle))
-            }
+            let open = sessions[session]?.nfs?.handles[handle]
+            let limit = open?.writeLimit(for: payload.buffer) ?? NFSWindows.writesInFlight
+            guard open?.maySend(payload.buffer) ?? true,
+                client.options.isSmallWrite(UInt64(payload.length)) || remoteFiles.beginWrite(handle, limit: limit)
+            else { try requests.wait(for: .handle(handle)) }
+            progress.remote.sentAt = now
         }
         let key = StageKey(session: session, handle: handle)
         let write = FileRequest.write(key, offset: offset, length: payload.length, overwrites: overwrites)
@@ -78,7 +80,10 @@ extension NodeState {
     ) {
         let isSmall = sessions[session]?.context.options.isSmallWrite(UInt64(payload.length)) ?? false
         remoteFiles.endWrite(handle, payload.buffer, hadSlot: !isSmall, into: &effects)
+        let adapts = sessions[session]?.context.options.asksOnce == true && !isSmall && failure == nil
+        let took = progress.remote.sentAt.map { now - $0 }
         updateHandle(session, handle) {
+            if adapts, let took { $0.window.didWrite(in: took) }
             $0.underWay.removeAll { $0.payload == payload.buffer }
             $0.behind = $0.behind + progress.cost
             if let failure, $0.failure == nil { $0.failure = failure }
@@ -215,8 +220,7 @@ extension NodeState {
         let answer = try compoundOrFail(place, requests, session, operation, payload: payload, change: true, &progress)
         guard case .attributes(let attributes)? = answer.results.last else { throw .failure(unexpected(operation)) }
         if let held = handle.held { deferred.drop(held.payload) }
-        // The window lets two writes wait at the same time.
-        progress.cost = progress.cost + handle.behind.perWindow
+        progress.cost = progress.cost + handle.behind.perWindow(of: handle.window.size)
         progress.remote.endCommit(attributes)
         updateHandle(session.id, handle.id) {
             $0.isFlushing = false
@@ -245,18 +249,19 @@ extension SessionOptions {
 
 extension NFSHandle {
     /// Small and large writes are counted apart, so that neither kind can keep the other waiting.
-    fileprivate func hasRoom(for payload: Payload, _ options: SessionOptions, smallWindow: Int) -> Bool {
+    fileprivate func hasRoom(for payload: Payload, _ options: SessionOptions, _ node: RemoteFileState) -> Bool {
         let isSmall = options.isSmallWrite(UInt64(payload.length))
         let count = underWay.count { options.isSmallWrite($0.range.upperBound - $0.range.lowerBound) == isSmall }
-        return count < (isSmall ? smallWindow : NFSWindows.dirtyLimit)
+        guard !isSmall else { return count < node.smallWriteWindow }
+        return count < NFSWindows.dirtyLimit + (node.allowsWideWindows ? window.size - NFSWindows.writesInFlight : 0)
     }
 }
 
 extension OperationCost {
     /// The waits of writes sent one behind the other, as their window lets them overlap.
-    fileprivate var perWindow: OperationCost {
+    fileprivate func perWindow(of size: Int) -> OperationCost {
         var cost = self
-        let window = UInt32(NFSWindows.writesInFlight)
+        let window = UInt32(size)
         cost.wideAreaRoundTrips = (wideAreaRoundTrips + window - 1) / window
         return cost
     }

@@ -30,6 +30,8 @@ struct RemoteFileScratch {
     var dirtyFiles: [InodeID]?
     /// An open truncates its file in a second compound.
     var defersTruncation = false
+    /// When a write of the write-behind window was sent.
+    var sentAt: Instant?
     /// The lock on which the last compound depended.
     var fence: LockFence?
 

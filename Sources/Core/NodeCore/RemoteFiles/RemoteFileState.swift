@@ -13,13 +13,16 @@ struct RemoteFileState {
     /// Each write in flight takes a place among the node's requests, so the wide windows for small writes may use only a share of them.
     var smallWriteWindow: Int { keptBuffers.count < RequestScheduler.capacity / 8 ? NFSWindows.smallWritesInFlight : NFSWindows.dirtyLimit }
 
+    /// A large write holds a buffer of 1 MiB, so only the first of the node's writes may fill a wide window.
+    var allowsWideWindows: Bool { keptBuffers.count < 128 }
+
     func isKept(_ buffer: BufferID) -> Bool { keptBuffers.contains(buffer) }
     mutating func keep(_ buffer: BufferID) { keptBuffers.insert(buffer) }
 
     /// Takes a slot in the file's write window. Returns false if the window is full.
-    mutating func beginWrite(_ handle: HandleID) -> Bool {
+    mutating func beginWrite(_ handle: HandleID, limit: Int) -> Bool {
         let count = writesSent[handle] ?? 0
-        guard count < NFSWindows.writesInFlight else { return false }
+        guard count < limit else { return false }
         writesSent[handle] = count + 1
         return true
     }

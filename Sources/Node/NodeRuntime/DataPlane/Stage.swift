@@ -42,9 +42,9 @@ final class Stage {
     /// A write of more bytes can start the first stream anywhere, so that a file rewritten in place keeps its chunk boundaries.
     private static let patchLimit = 768 << 10
     /// Out-of-order writes that are held until what is before them has come.
-    private static let heldLimit = 16
+    private static let heldLimit = WriteWindow.widest
     /// Writes of one file that a mount sends at the same time.
-    private static let writesInFlight = 4
+    private static let writesInFlight = WriteWindow.afterCommit
     /// How far ahead of the stream they may be.
     private static let heldDistance: UInt64 = 32 << 20
 
