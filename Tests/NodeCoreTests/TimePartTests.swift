@@ -151,8 +151,8 @@ import Testing
         }
         waits += try ask(.close(handle: handle, abandon: false), session, on: 1, cluster).waits
         func sum(_ cause: TimePart.Cause) -> UInt32 { waits.reduce(0) { $0 + ($1.cause == cause ? $1.microseconds : 0) } }
-        // Six times two writes side by side, and the commit.
-        #expect((1_000_000...1_100_000).contains(sum(.link)), "\(waits)")
+        // Three windows of writes, each wider than the last, and the commit.
+        #expect((600_000...660_000).contains(sum(.link)), "\(waits)")
         #expect((30_000...32_000).contains(sum(.store)) && sum(.log) == 1_000, "\(waits)")
         #expect(sum(.turn) == 0, "\(waits)")
     }
