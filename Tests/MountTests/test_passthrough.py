@@ -1,6 +1,7 @@
 """`atoll mount --passthrough` and `--warm`."""
 
 import contextlib
+import errno
 import fcntl
 import json
 import mmap
@@ -166,15 +167,13 @@ def test_a_version_that_exceeds_the_cache_still_arrives(cluster, volume, cache, 
 
 
 def test_eviction_and_deletion_do_not_disturb_open_files(cluster, volume, mount, cache):
-    files = {name: random.randbytes(20 * MIB) for name in ("open", "mapped", "c", "d")}
+    files = {name: random.randbytes(20 * MIB) for name in ("open", "closed", "c", "d")}
     volume.put(files)
     point = mount()
-    for name in ("open", "mapped"):
+    for name in ("open", "closed"):
         cluster.cli("volume", "warm", point, f"/{name}")
-    with open(point / "open", "rb") as file, open(point / "mapped", "rb") as other:
-        mapped = mmap.mmap(other.fileno(), 0, prot=mmap.PROT_READ)
+    with open(point / "open", "rb") as file, open(point / "closed", "rb") as other:
         assert_refused(cluster.cli("volume", "warm", point, "/c", check=False), "full of files that are open")
-        mapped.close()
         other.close()
         wait_for(lambda: cluster.cli("volume", "warm", point, "/c", check=False).returncode == 0)
         assert sorted(path.read_bytes() for path in whole_files(cache)) == sorted([files["open"], files["c"]])
@@ -194,6 +193,40 @@ def test_a_cached_file_that_was_changed_is_not_used(cluster, volume, mount, cach
         file.write(b"other") if damage == "write" else file.truncate(MIB)
     assert (point / "model").read_bytes() == model
     assert report(point)["passthrough"]["damaged"] == 1
+
+
+def test_no_new_open_gets_a_changed_file_that_is_still_open(cluster, volume, mount, cache):
+    model = random.randbytes(2 * MIB)
+    volume.put({"model": model})
+    point = mount()
+    cluster.cli("volume", "warm", point)
+    with open(point / "model", "rb"):
+        os.truncate(whole_files(cache)[0], MIB)
+        with pytest.raises(OSError) as raised:
+            (point / "model").read_bytes()
+        assert raised.value.errno == errno.EIO
+    assert (point / "model").read_bytes() == model
+
+
+def test_warming_fails_if_it_evicts_its_own_files(cluster, volume, mount):
+    volume.put({name: random.randbytes(20 * MIB) for name in ("old", "new/a", "new/b")})
+    point = mount()
+    cluster.cli("volume", "warm", point, "/old")
+    with open(point / "old", "rb"):
+        assert_refused(cluster.cli("volume", "warm", point, "/new", check=False), "1 file could not be cached", "evicted")
+
+
+def test_a_file_with_many_patches_is_cached(cluster, volume, mount):
+    writer = volume.mount(region=HOME)
+    (writer / "database").write_bytes(random.randbytes(2 * MIB))
+    sync(writer)
+    with open(writer / "database", "r+b", 0) as file:
+        for offset in range(100, 2 * MIB, 10_000):
+            os.pwrite(file.fileno(), b"patch", offset)
+    cluster.cli("volume", "commit", writer, "--wait", "all")
+    point = mount()
+    cluster.cli("volume", "warm", point)
+    assert files_in(point) == files_in(writer) and bytes_served(point) == 0
 
 
 def test_a_killed_mount_leaves_no_partial_file_in_use(cluster, volume, mount, cache):

@@ -6,7 +6,7 @@ import Primitives
 final class BackingFile: Sendable {
     let id: Int32
     let key: Digest
-    private let file: CacheDescriptor
+    let file: CacheDescriptor
     private let device: Int32
 
     /// `device` is the mount's /dev/fuse. Throws the reason in words for an operator.

@@ -10,6 +10,8 @@ final class FileCache: Sendable {
     /// How long `ChunkLocations` stay in memory.
     private static let locationsLifetime = Duration.seconds(10)
 
+    static let evicted = "later files have evicted earlier ones"
+
     struct Counts {
         var (cached, notCached): (UInt64, UInt64) = (0, 0)
         var (fetchedBytes, reusedBytes): (UInt64, UInt64) = (0, 0)

@@ -39,15 +39,20 @@ final class FileFolder: Sendable {
 
     /// The file is not evicted while the result exists.
     func open(_ key: Digest, size: UInt64) -> CacheDescriptor? {
-        guard let file = CacheDescriptor(path(key), O_RDONLY), file.lock(exclusive: false), let status = file.status else { return nil }
-        guard status.st_mode & S_IFMT == S_IFREG, status.st_uid == geteuid(), status.st_size == size,
-            status.st_mtim.tv_sec == Self.seal.tv_sec
-        else {
+        guard let file = CacheDescriptor(path(key), O_RDONLY), file.lock(exclusive: false) else { return nil }
+        guard Self.isSealed(file, size: size) else {
             if file.isAt(path(key)), unlink(path(key)) == 0 { damagedCount.add(1, ordering: .relaxed) }
             return nil
         }
         _ = file.setTimes(used: CacheDescriptor.now, modified: CacheDescriptor.unchanged)
         return file
+    }
+
+    /// False if another program has changed the file.
+    static func isSealed(_ file: CacheDescriptor, size: UInt64) -> Bool {
+        guard let status = file.status else { return false }
+        return status.st_mode & S_IFMT == S_IFREG && status.st_uid == geteuid() && status.st_size == size
+            && status.st_mtim.tv_sec == seal.tv_sec
     }
 
     // MARK: Filling
@@ -86,7 +91,9 @@ final class FileFolder: Sendable {
         guard file.setTimes(used: CacheDescriptor.now, modified: Self.seal), fsync(file.number) == 0 else { throw failure }
         _ = file.lock(exclusive: false)
         // If the cache was deleted meanwhile, that name may be the unfinished file of another process. So the descriptor is linked.
-        guard atoll_link_descriptor("/proc/self/fd/\(file.number)", path(key)) == 0 || errno == EEXIST else { throw failure }
+        guard atoll_link_descriptor("/proc/self/fd/\(file.number)", path(key)) == 0 || errno == EEXIST else {
+            throw errno == ENOENT ? MountFailure("the cache was deleted meanwhile") : failure
+        }
         abandon(key, file)
     }
 

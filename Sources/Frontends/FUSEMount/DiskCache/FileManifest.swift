@@ -40,8 +40,9 @@ struct FileManifest: Sendable {
     static let runBytes: UInt64 = 4 << 20
     /// The namespace stores at most this many of a file's first bytes itself (docs/formats).
     private static let inlineBytes: UInt64 = 4_096
-    /// Files with more extents, or with a smaller mean extent, are not cached whole.
+    /// Files with more extents, or with a smaller mean extent, are not cached whole: listing them would delay their first open.
     private static let (extentLimit, finestMean): (Int, UInt64) = (1 << 20, 16 << 10)
+    static let fragmented = "a file is too fragmented"
 
     let size: UInt64
     let extents: [Extent]
@@ -69,7 +70,7 @@ struct FileManifest: Sendable {
             else { throw FileValue.unexpected }
             (first, end) = (first ?? page, page.end)
             extents += page.extents
-            guard extents.count <= min(extentLimit, 64 + Int(page.size / finestMean)) else { return nil }
+            guard extents.count <= min(extentLimit, 4 * Int(FileExtents.limit) + Int(page.size / finestMean)) else { return nil }
         } while end < first?.size ?? 0
         var head = ByteBuffer()
         if case let length = min(inlineBytes, end), extents.first.map({ $0.offset > 0 || $0.end < length }) ?? true {

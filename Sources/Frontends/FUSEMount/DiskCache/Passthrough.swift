@@ -97,6 +97,12 @@ final class Passthrough: Sendable {
     func admit(_ open: UInt64) async throws(FileFailure) -> Int32? {
         guard let device, let (file, node) = inodes.with({ $0[open: open] }) else { return nil }
         let key = accepts(size: file.size) ? try await key(of: node, size: file.size) : nil
+        // The kernel accepts no other way to read the node while those opens last.
+        if let shared = state.withLock({ $0.uses[node.number]?.backing }),
+            await !onCacheThread({ FileFolder.isSealed(shared.file, size: file.size) })
+        {
+            throw .refused(.ioError, "open", "another program has changed its copy in the disk cache, which is still open")
+        }
         var candidate: BackingFile?
         if let key, state.withLock({ $0.uses[node.number] == nil && $0.backings < Self.backingLimit }) {
             candidate = await onCacheThread { [folder = cache.folder] in
@@ -159,13 +165,17 @@ final class Passthrough: Sendable {
         }
     }
 
-    /// Puts a file in the cache. Returns false if it is one that only the chunk cache takes. Throws as `FileCache.fill` does.
-    func add(_ number: UInt64) async throws -> Bool {
+    /// Returns when a file is in the cache, or false if it is one that only the chunk cache takes. Throws as `FileCache.fill` does.
+    /// Without `fills`, the file must be there already.
+    func add(_ number: UInt64, fills: Bool = true) async throws -> Bool {
         let source = NodeSource(calls: calls, number: number)
-        guard device != nil, let node = inodes[number], node.type == .file, node.size > FileManifest.sizeThreshold,
-            let manifest = try await FileManifest.load(from: source)
-        else { return false }
-        try await cache.fill(manifest, from: source)
+        guard device != nil, let node = inodes[number], node.type == .file, node.size > FileManifest.sizeThreshold else { return false }
+        guard let manifest = try await FileManifest.load(from: source) else { throw MountFailure(FileManifest.fragmented) }
+        if fills {
+            try await cache.fill(manifest, from: source)
+        } else if await cache.pin(manifest.key, size: manifest.size) == nil {
+            throw MountFailure(FileCache.evicted)
+        }
         return true
     }
 

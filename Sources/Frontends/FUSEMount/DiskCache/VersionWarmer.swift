@@ -5,14 +5,14 @@ package import Primitives
 
 /// Copies the large files of a version into a mount's disk cache, before the mount shows that version.
 package struct VersionWarmer: Sendable {
-    /// The files that the cache did not take, and why the first of them was refused.
+    /// The files that the cache did not take, and why.
     package struct Shortfall: Sendable {
         package var files = 0
         package var bytes: UInt64 = 0
-        package var cause: String?
+        package var causes: Set<String> = []
 
         fileprivate mutating func add(_ size: UInt64, _ reason: String) {
-            (files, bytes, cause) = (files + 1, bytes + size, cause ?? reason)
+            (files, bytes, causes) = (files + 1, bytes + size, causes.union([reason]))
         }
     }
 
@@ -50,7 +50,7 @@ package struct VersionWarmer: Sendable {
         // The unchanged files come first, so that the new ones do not evict them.
         try await forEachLargeFile(in: session, below: root) { file in
             let source = SessionSource(session: session, inode: file.inode)
-            guard let manifest = try await FileManifest.load(from: source) else { return shortfall.add(file.size, "too fragmented") }
+            guard let manifest = try await FileManifest.load(from: source) else { return shortfall.add(file.size, FileManifest.fragmented) }
             guard sizes[manifest.key] == nil else { return }
             guard manifest.size <= room else { return shortfall.add(manifest.size, "the cache is too small") }
             (room, sizes[manifest.key]) = (room - manifest.size, manifest.size)
@@ -66,7 +66,7 @@ package struct VersionWarmer: Sendable {
             }
         }
         guard let files else { return shortfall }
-        for (key, size) in sizes where await files.pin(key, size: size) == nil { shortfall.add(size, "other files have evicted them") }
+        for (key, size) in sizes where await files.pin(key, size: size) == nil { shortfall.add(size, FileCache.evicted) }
         return withExtendedLifetime(pins) { shortfall }
     }
 

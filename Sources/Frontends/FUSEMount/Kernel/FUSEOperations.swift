@@ -190,8 +190,10 @@ enum FUSEOperations {
             if UInt64(number) == NodeTable.root, let call = MountControl.Call(name) {
                 return FUSESession.of(request!).answer(request!, call, room: room)
             }
-            if name.elementsEqual(MountControl.cacheAttribute.utf8) {
-                return FUSESession.of(request!).cacheFile(request!, UInt64(number), room: room)
+            if case let fills = name.elementsEqual(MountControl.cacheAttribute.utf8),
+                fills || name.elementsEqual(MountControl.cachedAttribute.utf8)
+            {
+                return FUSESession.of(request!).cacheFile(request!, UInt64(number), fills: fills, room: room)
             }
             if let (report, names) = MountReport.asked(name) {
                 return FUSESession.of(request!).answer(request!, report, UInt64(number), names, room: room)

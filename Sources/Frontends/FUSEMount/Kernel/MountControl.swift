@@ -14,6 +14,8 @@ package final class MountControl: Sendable {
     /// Reading this attribute of a file puts it in the cache of a mount with passthrough. The value is empty, or says why the cache has
     /// refused the file. ENODATA means that only reading the file would cache it.
     package static let cacheAttribute = "atoll.cache"
+    /// The same, but it only checks that the file is still cached.
+    package static let cachedAttribute = "atoll.cached"
     private static let capacity = 256
 
     package enum Call: Equatable {
@@ -95,11 +97,11 @@ extension FUSESession {
     }
 
     /// The kernel has checked that the caller may read the file.
-    func cacheFile(_ request: fuse_req_t, _ number: UInt64, room: Int) {
+    func cacheFile(_ request: fuse_req_t, _ number: UInt64, fills: Bool, room: Int) {
         carryOut(request, .init(.getxattr, number), isSlow: true) { [self] asked throws(FileFailure) in
             var refusal: String?
             do {
-                if try await files.opens.passthrough?.add(number) == true { refusal = "" }
+                if try await files.opens.passthrough?.add(number, fills: fills) == true { refusal = "" }
             } catch let failure as MountFailure {
                 refusal = failure.description
             } catch {

@@ -108,7 +108,8 @@ struct Follower: Sendable {
         // A task of its own, because this one may be cancelled.
         defer { Task { await session.close() } }
         let left = try await warmer.run(on: session, below: root)
-        guard let cause = left.cause else { return }
+        guard left.files > 0 else { return }
+        let cause = left.causes.sorted().joined(separator: "; ")
         let files = "\(left.files) file\(left.files == 1 ? "" : "s") (\(Show.bytes(left.bytes)))"
         Terminal.error("warning: \(version) is not fully warm: \(files) could not be cached: \(Terminal.escaped(cause))")
     }

@@ -25,7 +25,8 @@ package enum MountWarming {
         defer { progress.end() }
         var (report, pending) = (WarmReport(), [point.path + relative.description])
         var buffer = [UInt8](repeating: 0, count: 4 << 20)
-        var (root, seen, refusals) = (stat(), Set<ino_t>(), [String: Int]())
+        var (root, seen) = (stat(), Set<ino_t>())
+        var (wholeFiles, refusals) = ([String](), [String]())
         guard stat(point.path, &root) == 0 else { throw LocalFiles.failure("read", point.path) }
         while let next = pending.popLast() {
             var found = stat()
@@ -41,18 +42,20 @@ package enum MountWarming {
             guard found.st_dev == root.st_dev, seen.insert(found.st_ino).inserted else { continue }
             if found.st_mode & S_IFMT == S_IFDIR { pending += try LocalFiles.names(next, operation).map { next + "/" + $0 } }
             guard found.st_mode & S_IFMT == S_IFREG else { continue }
-            if found.st_size > 1 << 20, let refusal = try cacheWhole(next) {
-                if refusal.isEmpty { progress.add(found.st_size) } else { refusals[refusal, default: 0] += 1 }
+            if found.st_size > 1 << 20, let refusal = try ask(MountControl.cacheAttribute, of: next) {
+                if refusal.isEmpty { wholeFiles.append(next) } else { refusals.append(refusal) }
+                progress.add(found.st_size)
             } else {
                 try readWhole(next, into: &buffer, progress)
             }
             report.files += 1
         }
-        if let cause = refusals.keys.min() {
-            let count = refusals.values.reduce(0, +)
+        refusals += try wholeFiles.compactMap { try ask(MountControl.cachedAttribute, of: $0) }.filter { !$0.isEmpty }
+        if case let count = refusals.count, count > 0 {
+            let cause = Set(refusals).sorted().joined(separator: "; ")
             throw CommandFailure(
                 operation, point.path, "\(count) file\(count == 1 ? "" : "s") could not be cached: \(cause)",
-                hint: "free its disk, or mount it with a larger --cache-size")
+                hint: "the mount still serves them; check --cache-size and the cache's disk, and warm it again")
         }
         if let after = try point.request(.sessionStatus, for: operation), after.uncachedChunks > reply.uncachedChunks {
             progress.end()
@@ -72,14 +75,14 @@ package enum MountWarming {
         return String(cString: resolved)
     }
 
-    /// Returns the value of `MountControl.cacheAttribute`, or nil if the file has to be read instead.
-    private static func cacheWhole(_ path: String) throws -> String? {
+    /// Returns the value of one of `MountControl`'s cache attributes, or nil if the file has to be read instead.
+    private static func ask(_ attribute: String, of path: String) throws -> String? {
         // While it is open, the mount keeps the file even if it moves to another version.
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { throw LocalFiles.failure("read", path) }
         defer { close(file) }
         var value = [UInt8](repeating: 0, count: 8_192)
-        let count = fgetxattr(file, MountControl.cacheAttribute, &value, value.count)
+        let count = fgetxattr(file, attribute, &value, value.count)
         guard count < 0 else { return String(decoding: value[..<count], as: UTF8.self) }
         guard errno == ENODATA || errno == EOPNOTSUPP else { throw LocalFiles.failure("read", path) }
         return nil
