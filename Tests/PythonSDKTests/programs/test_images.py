@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import zipfile
 from datetime import date
 from pathlib import Path
 from types import MappingProxyType, ModuleType, SimpleNamespace
@@ -331,6 +332,21 @@ def test_a_second_process_waits_for_a_build_and_repeats_an_interrupted_one(clust
         assert second.wait(120) == 0 and "version 1" in second.log.read_text()
         assert ("installing" in second.log.read_text()) == (ending is not None)
     assert len(list(cache.glob("*/build-*"))) == 1
+
+
+@pytest.mark.parametrize(
+    ("requirement", "find_links"),
+    [("./{name}[gpu]", None), ("local @ file://{folder}/{name} ; os_name == 'posix'", None), ("local==1", ".")],
+)
+def test_a_rebuilt_wheel_is_installed_again(tmp_path, monkeypatch, requirement, find_links):
+    monkeypatch.delenv("PIP_FIND_LINKS")
+    monkeypatch.chdir(tmp_path)
+    path = wheel(tmp_path, "local", "1")
+    image = BASE.pip_install(requirement.format(folder=tmp_path, name=path.name), find_links=find_links)
+    call(image)
+    with zipfile.ZipFile(path, "a") as archive:
+        archive.writestr("added.py", "value = 7")
+    assert call(image, lambda: __import__("added").value) == 7
 
 
 def test_a_step_runs_again_after_its_forced_build_has_failed(tmp_path):

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.parse
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -39,10 +40,12 @@ class Installation:
         self.lines = [*step.packages, *(line for file in step.requirement_files for line in Path(file).read_text().splitlines())]
         if step.pyproject is not None:
             self.lines += _dependencies(step.pyproject, step.extras)
-        local = {**environment.files, **{line: os.path.realpath(line) for line in self.lines if os.path.isfile(line)}}
+        named = [path for text in (*self.lines, *step.options) for path in _named_paths(text)]
+        wheels = [file for folder in _link_folders(step, self.lines) for file in _archives(folder)]
+        local = {**environment.files, **{path: os.path.realpath(path) for path in (*named, *wheels) if os.path.isfile(path)}}
         contents = sorted((path, files.content_digest(source)) for path, source in local.items())
         # A relative path means something else in another directory.
-        paths = [os.path.abspath(text) for text in (*self.lines, *step.sources.values()) if os.path.exists(text)]
+        paths = [os.path.abspath(text) for text in (*named, *step.sources.values()) if os.path.exists(text)]
         self.key = digest(
             self.lines, step.sources, step.options, step.variables, environment.variables, environment.workdir, contents, paths
         )
@@ -69,7 +72,11 @@ class Installer:
                 self._run(command, bare, {}, [step.uv])
                 command = [f"{venv}/bin/uv", "pip", "install", "--python", bare.python, "-r", "-"]
             environment = replace(each.environment, venv=str(venv), variables={**each.environment.variables, **step.variables})
-            sources = [f"{option} {value if step.uv else shlex.quote(value)}" for option, value in step.sources.items()]
+            places = dict(step.sources)
+            # pip would first try it relative to its input, which is in /dev.
+            if "://" not in places.get("--find-links", "://"):
+                places["--find-links"] = os.path.join(environment.workdir or os.getcwd(), os.path.expanduser(places["--find-links"]))
+            sources = [f"{option} {value if step.uv else shlex.quote(value)}" for option, value in places.items()]
             secrets = secret._variables(step.secrets, each.environment.variables, _output.notice)
             secrets = {name: value for name, value in secrets.items() if name not in step.variables}
             self._run([*command, *step.options], environment, secrets, [*sources, *each.lines])
@@ -116,6 +123,28 @@ class Installer:
             lifeline.cut()
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(_KILL_TIMEOUT_S)
+
+
+def _named_paths(line: str) -> list[str]:
+    """The local paths that a requirement may name: as `PATH[extra]`, `name @ file://PATH` or `-e PATH`, and before a marker or comment."""
+    requirement = re.split(r";|\s#|\s--hash", line)[0].strip()
+    place = re.sub(r"^(-e|--editable)[\s=]+|^[\w.\[\], -]+@\s*(?=file:|[./])", "", requirement)
+    return list(dict.fromkeys([line, _path_of(re.sub(r"\[[^\]]*\]$", "", place))]))
+
+
+def _path_of(place: str) -> str:
+    return urllib.parse.unquote(urllib.parse.urlsplit(place).path) if place.startswith("file:") else os.path.expanduser(place)
+
+
+def _link_folders(step: Install, lines: Sequence[str]) -> list[str]:
+    """The values of `find_links`, and of that option in a requirements file or in `extra_options`."""
+    found = [match for text in (*lines, " ".join(step.options)) for match in re.findall(r"(?:^|\s)(?:-f|--find-links)[\s=]+(\S+)", text)]
+    return [_path_of(place) for place in (step.sources.get("--find-links", ""), *found) if place]
+
+
+def _archives(folder: str) -> list[str]:
+    names = sorted(os.listdir(folder)) if os.path.isdir(folder) else []
+    return [os.path.join(folder, name) for name in names if name.endswith((".whl", ".tar.gz", ".zip"))]
 
 
 def _memory_file() -> int:
