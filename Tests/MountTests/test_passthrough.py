@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 import pytest
@@ -132,6 +133,38 @@ def test_a_follower_without_passthrough_warms_the_chunk_cache(cluster, volume, c
     assert report(point)["chunks"]["fetchedBytes"] == len(model)
     assert (point / "model").read_bytes() == model
     assert report(point)["chunks"]["fetchedBytes"] == len(model) and not whole_files(cache)
+
+
+def test_warming_refills_a_chunk_cache_that_was_deleted_after_a_read(cluster, volume, cache):
+    volume.put({"model": random.randbytes(8 * MIB)})
+    point = volume.mount("--cache-dir", cache)
+    (point / "model").read_bytes()
+    cluster.cli("volume", "warm", point)
+    shutil.rmtree(cache)
+    assert cluster.cli("volume", "warm", point).stderr == ""
+    assert sum(map(len, files_in(cache).values())) == 8 * MIB
+
+
+def test_new_chunks_evict_older_whole_files(cluster, volume, mount, cache):
+    volume.put({f"old/{number}": random.randbytes(8 * MIB) for number in range(6)} | {"new": random.randbytes(24 * MIB)})
+    cluster.cli("volume", "warm", mount(), "/old")
+    cluster.cli("volume", "warm", volume.mount("--cache-dir", cache, "--cache-size", "64MiB"), "/new")
+    assert sum(map(len, files_in(cache / "chunks-1").values())) == 24 * MIB
+
+
+def test_reads_of_the_last_release_do_not_evict_the_next(cluster, volume, mount, cache):
+    first, second = ({"model": random.randbytes(30 * MIB)} for _ in range(2))
+    volume.tag("prod", volume.put(first))
+    version = volume.put(second)
+    point = mount("--follow", "prod", "--warm")
+    wait_for(lambda: report(point)["passthrough"]["cached"] == 1)
+    whole_files(cache)[0].unlink()
+    with open(point / "model", "rb", 0) as old:
+        cluster.cli("volume", "tag", volume.name, "prod", "--at", version, "--wait", "followers")
+        assert old.read() == first["model"]
+        # The mount adds a file a second after its last read.
+        time.sleep(3)
+        assert [path.read_bytes() == second["model"] for path in whole_files(cache)] == [True]
 
 
 def test_moving_the_tag_ends_the_warming_of_the_version_that_it_leaves(cluster, volume, mount, cache):

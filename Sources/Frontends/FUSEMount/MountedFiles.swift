@@ -59,7 +59,7 @@ package final class MountedFiles: Sendable {
 
     package var hasDiskCache: Bool { reader.disk.chunks != nil }
     /// Nil without a disk cache.
-    package var warmer: VersionWarmer? { reader.disk.chunks.map { VersionWarmer(chunks: $0, passthrough: opens.passthrough) } }
+    package var warmer: CacheWarmer? { reader.disk.chunks.map { CacheWarmer(chunks: $0, passthrough: opens.passthrough) } }
     /// Why the mount serves all reads itself although `MountOptions.usesPassthrough` is set.
     package func passthroughObstacle() async -> String? {
         _ = await opens.passthrough?.obstacle()

@@ -175,10 +175,12 @@ package final class ChunkCache: Sendable {
 
     // MARK: Chunks
 
+    static func keeps(_ extent: Extent) -> Bool { extent.isWholeChunk && extent.chunk.length <= longest }
+
     private func begin(_ extents: [Extent]) -> [Piece] {
         state.withLock { state in
             extents.map { extent in
-                guard extent.chunkOffset == 0, extent.length == UInt64(extent.chunk.length), extent.chunk.length <= Self.longest else {
+                guard Self.keeps(extent) else {
                     return Piece(extent: extent, source: .part)
                 }
                 if let load = state.loads[extent.chunk.id] { return Piece(extent: extent, source: .coming(load)) }

@@ -48,6 +48,7 @@ final class ChunkFolder: Sendable {
         return bytes
     }
 
+    func contains(_ id: ChunkID) -> Bool { access(place(of: id), F_OK) == 0 }
     func remove(_ id: ChunkID) { unlink(place(of: id)) }
 
     // MARK: Keeping

@@ -68,6 +68,12 @@ final class CacheSpace: Sendable {
         }
     }
 
+    /// Lets chunks be written again at once, even if the user has deleted the cache.
+    func resume() throws(MountFailure) {
+        try Self.prepare(chunks)
+        state.withLock { $0.pausedUntil = nil }
+    }
+
     func didFailToWriteChunk() { state.withLock { $0.pausedUntil = .now + Self.pauseAfterFailure } }
 
     /// Call once the unfinished file has its size, so that other processes count it.
@@ -93,7 +99,7 @@ final class CacheSpace: Sendable {
         let entries = scanChunks() + wholeFiles
         var total = entries.reduce(unfinished) { $0 + $1.bytes }
         guard total > fileCapacity else { return total }
-        for entry in entries.sorted(by: { $0.used < $1.used }) where total > (entry.isWholeFile ? fileCapacity : target) {
+        for entry in entries.sorted(by: { $0.used < $1.used }) where total > target {
             guard entry.isWholeFile ? Self.removeUnlocked(entry.path) : unlink(entry.path) == 0 || errno == ENOENT else { continue }
             if entry.isWholeFile { unlink(entry.path + FileFolder.indexSuffix) }
             total -= entry.bytes

@@ -3,7 +3,7 @@ import FileService
 import NIOCore
 import Primitives
 
-/// A file whose content does not change: one of a committed version.
+/// A file to cache. To be cached whole, it must be one whose content does not change.
 protocol FileSource: Sendable {
     func perform(_ build: @Sendable (FilePath) -> FileOperation) async throws(FileFailure) -> (value: FileValue, data: ByteBuffer?)
     func close(_ handle: HandleID) async
@@ -30,6 +30,19 @@ extension FileSource {
         }
         return bytes
     }
+}
+
+/// A file that the kernel knows.
+struct NodeSource: FileSource {
+    let calls: SessionCalls
+    let number: UInt64
+
+    func perform(_ build: @Sendable (FilePath) -> FileOperation) async throws(FileFailure) -> (value: FileValue, data: ByteBuffer?) {
+        let reply = try await calls.perform(on: [number]) { build($0[0].path) }
+        return (reply.value, reply.data)
+    }
+
+    func close(_ handle: HandleID) async { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }
 }
 
 /// Everything that determines the content of a file. What neither `head` nor `extents` cover is zeros.

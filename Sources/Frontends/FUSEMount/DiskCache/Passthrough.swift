@@ -35,19 +35,8 @@ final class Passthrough: Sendable {
         var bytesRead = LRUTable<UInt64, UInt64>()
         /// The nodes of which half has been read, and since when.
         var hot = LRUTable<UInt64, ContinuousClock.Instant>()
+        var pauses = 0
         var lastRead = ContinuousClock.now
-    }
-
-    private struct NodeSource: FileSource {
-        let calls: SessionCalls
-        let number: UInt64
-
-        func perform(_ build: @Sendable (FilePath) -> FileOperation) async throws(FileFailure) -> (value: FileValue, data: ByteBuffer?) {
-            let reply = try await calls.perform(on: [number]) { build($0[0].path) }
-            return (reply.value, reply.data)
-        }
-
-        func close(_ handle: HandleID) async { _ = try? await calls.ask(.close(handle: handle, abandon: true)) }
     }
 
     let cache: FileCache
@@ -165,31 +154,32 @@ final class Passthrough: Sendable {
         }
     }
 
-    /// Returns when a file is in the cache, or false if it is one that only the chunk cache takes. Throws as `FileCache.fill` does.
-    /// Without `fills`, the file must be there already.
-    func add(_ number: UInt64, fills: Bool = true) async throws -> Bool {
+    /// Runs `body`, which caches a whole version. The files that were read until its end would evict that, and are not added.
+    func withoutAdding<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+        state.withLock { $0.pauses += 1 }
+        defer { state.withLock { ($0.pauses, $0.hot) = ($0.pauses - 1, LRUTable()) } }
+        return try await body()
+    }
+
+    private func add(_ number: UInt64) async throws {
         let source = NodeSource(calls: calls, number: number)
-        guard device != nil, let node = inodes[number], node.type == .file, node.size > FileManifest.sizeThreshold else { return false }
-        guard let manifest = try await FileManifest.load(from: source) else { throw MountFailure(FileManifest.fragmented) }
-        if fills {
-            try await cache.fill(manifest, from: source)
-        } else if await cache.pin(manifest.key, size: manifest.size) == nil {
-            throw MountFailure(FileCache.evicted)
-        }
-        return true
+        guard try await !calls.resolved(number).isRetired, let manifest = try await FileManifest.load(from: source) else { return }
+        try await cache.fill(manifest, from: source)
     }
 
     /// Adds the files that have been read. Runs until it is cancelled.
     func maintain() async {
         while (try? await Task.sleep(for: .milliseconds(250))) != nil {
             cache.dropLocations(onlyIfOld: true)
-            while !Task.isCancelled, let number = takeDueFile() { _ = try? await add(number) }
+            while !Task.isCancelled, let number = takeDueFile() { try? await add(number) }
         }
     }
 
     private func takeDueFile() -> UInt64? {
         state.withLock { state in
-            guard let (number, since) = state.hot.oldest, .now - state.lastRead >= Self.quiet || .now - since >= Self.longestWait else {
+            guard state.pauses == 0, let (number, since) = state.hot.oldest,
+                .now - state.lastRead >= Self.quiet || .now - since >= Self.longestWait
+            else {
                 return nil
             }
             state.hot.remove(number)

@@ -1,6 +1,7 @@
 import CFuse
 import FileAPI
 import Glibc
+import Primitives
 import Synchronization
 
 /// Requests to the mount itself, made through extended attributes of its root (docs/internals/mount.md#requests-to-a-mount).
@@ -11,8 +12,8 @@ import Synchronization
 package final class MountControl: Sendable {
     /// A shorter page is the last.
     package static let pageBytes = 60_000
-    /// Reading this attribute of a file puts it in the cache of a mount with passthrough. The value is empty, or says why the cache has
-    /// refused the file. ENODATA means that only reading the file would cache it.
+    /// Reading this attribute of a file puts it in the mount's disk cache. The value is empty, or says why the cache has refused the file.
+    /// A small file has none.
     package static let cacheAttribute = "atoll.cache"
     /// The same, but it only checks that the file is still cached.
     package static let cachedAttribute = "atoll.cached"
@@ -101,13 +102,18 @@ extension FUSESession {
         carryOut(request, .init(.getxattr, number), isSlow: true) { [self] asked throws(FileFailure) in
             var refusal: String?
             do {
-                if try await files.opens.passthrough?.add(number, fills: fills) == true { refusal = "" }
+                if let warmer = files.warmer, options.kind == .volume, let node = files.inodes[number], node.type == .file,
+                    node.size > FileManifest.sizeThreshold
+                {
+                    try await warmer.add(NodeSource(calls: files.calls, number: number), fills: fills)
+                    refusal = ""
+                }
             } catch let failure as MountFailure {
                 refusal = failure.description
             } catch {
                 throw error as? FileFailure ?? .refused(.wouldBlock, "cache", "interrupted")
             }
-            guard let refusal else { throw .refused(.noData, "cache", "the file is not cached whole") }
+            guard let refusal else { throw .refused(.noData, "cache", "the mount does not cache this file") }
             asked.reply(attribute: Array(refusal.utf8), room: room)
         }
     }

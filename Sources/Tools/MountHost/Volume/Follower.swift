@@ -18,7 +18,7 @@ struct Follower: Sendable {
     let nodes: RegionNodes
     let reporter: FollowerReporter
     /// Set if each version is to be in the disk cache before the mount moves to it.
-    let warmer: VersionWarmer?
+    let warmer: CacheWarmer?
 
     /// Runs until it is cancelled. `start` is the version that the mount shows, and `root` its mounted directory.
     func run(from start: VersionID, root: InodeID) async {

@@ -6,8 +6,7 @@ import FileAPI
 import Foundation
 import Primitives
 
-/// `volume warm` of a mount point. Reading a file puts its chunks in the mount's disk cache. A mount with passthrough caches whole files on
-/// request.
+/// `volume warm` of a mount point. The mount caches each large file on request. An older one does so when the file is read.
 package enum MountWarming {
     private static let operation = "volume warm"
 
@@ -26,7 +25,7 @@ package enum MountWarming {
         var (report, pending) = (WarmReport(), [point.path + relative.description])
         var buffer = [UInt8](repeating: 0, count: 4 << 20)
         var (root, seen) = (stat(), Set<ino_t>())
-        var (wholeFiles, refusals) = ([String](), [String]())
+        var (cached, refusals) = ([String](), [String]())
         guard stat(point.path, &root) == 0 else { throw LocalFiles.failure("read", point.path) }
         while let next = pending.popLast() {
             var found = stat()
@@ -43,23 +42,28 @@ package enum MountWarming {
             if found.st_mode & S_IFMT == S_IFDIR { pending += try LocalFiles.names(next, operation).map { next + "/" + $0 } }
             guard found.st_mode & S_IFMT == S_IFREG else { continue }
             if found.st_size > 1 << 20, let refusal = try ask(MountControl.cacheAttribute, of: next) {
-                if refusal.isEmpty { wholeFiles.append(next) } else { refusals.append(refusal) }
+                if refusal.isEmpty { cached.append(next) } else { refusals.append(refusal) }
                 progress.add(found.st_size)
             } else {
                 try readWhole(next, into: &buffer, progress)
             }
             report.files += 1
         }
-        refusals += try wholeFiles.compactMap { try ask(MountControl.cachedAttribute, of: $0) }.filter { !$0.isEmpty }
-        if case let count = refusals.count, count > 0 {
+        refusals += try cached.compactMap { try ask(MountControl.cachedAttribute, of: $0) }.filter { !$0.isEmpty }
+        let mount = try MountTold.read(.statistics, point.path, operation, as: MountStatistics.self)
+        if case let count = refusals.count, count > 0, mount.passthrough?.active == true {
             let cause = Set(refusals).sorted().joined(separator: "; ")
             throw CommandFailure(
                 operation, point.path, "\(count) file\(count == 1 ? "" : "s") could not be cached: \(cause)",
                 hint: "the mount still serves them; check --cache-size and the cache's disk, and warm it again")
         }
         if let after = try point.request(.sessionStatus, for: operation), after.uncachedChunks > reply.uncachedChunks {
+            refusals.append("the cache's disk is full or slow")
+        }
+        if !refusals.isEmpty {
             progress.end()
-            Terminal.error("warning: the mount could not cache some of this, because its cache's disk is full or slow; warm it again")
+            Terminal.error(
+                "warning: the mount could not cache some of this: \(Terminal.escaped(Set(refusals).sorted().joined(separator: "; ")))")
         }
         (report.version, report.bytes, report.cacheBytes) = (status.version.rawValue, progress.done, capacity)
         return report

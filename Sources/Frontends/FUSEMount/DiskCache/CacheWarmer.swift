@@ -3,8 +3,8 @@ package import FileService
 import NIOCore
 package import Primitives
 
-/// Copies the large files of a version into a mount's disk cache, before the mount shows that version.
-package struct VersionWarmer: Sendable {
+/// Copies large files into a mount's disk cache, and checks that they have stayed there: whole with passthrough, and otherwise as chunks.
+package struct CacheWarmer: Sendable {
     /// The files that the cache did not take, and why.
     package struct Shortfall: Sendable {
         package var files = 0
@@ -34,13 +34,27 @@ package struct VersionWarmer: Sendable {
     let chunks: ChunkCache
     let passthrough: Passthrough?
 
-    /// `session` shows the version, and `root` is its mounted directory. Throws if the node cannot give the content.
+    private var files: FileCache? { passthrough.flatMap { $0.statistics.active ? $0.cache : nil } }
+
+    /// Caches one file, or without `fills` requires it to be there. Throws a `MountFailure` if the cache does not have it.
+    func add(_ source: some FileSource, fills: Bool) async throws {
+        guard let manifest = try await FileManifest.load(from: source) else { throw MountFailure(FileManifest.fragmented) }
+        if fills { return try await fill(manifest, from: source) }
+        guard await contains(manifest) else { throw MountFailure(FileCache.evicted) }
+    }
+
+    /// `session` shows a version, and `root` is its mounted directory. Throws if the node cannot give the content.
     package func run(on session: ServerSession, below root: InodeID) async throws -> Shortfall {
-        let files = passthrough.flatMap { $0.statistics.active ? $0.cache : nil }
+        guard let passthrough else { return try await addVersion(session, root) }
+        return try await passthrough.withoutAdding { try await addVersion(session, root) }
+    }
+
+    private func addVersion(_ session: ServerSession, _ root: InodeID) async throws -> Shortfall {
+        let files = files
         files?.dropLocations(onlyIfOld: false)
         // With more, the version would evict its own files.
         var room = files == nil ? chunks.folder.space.chunkCapacity : chunks.folder.space.fileCapacity
-        var (shortfall, sizes, missing) = (Shortfall(), [Digest: UInt64](), [(source: SessionSource, manifest: FileManifest)]())
+        var (shortfall, wanted, missing) = (Shortfall(), [Digest: FileManifest](), [(source: SessionSource, manifest: FileManifest)]())
         var pins: [CacheDescriptor] = []
         func pin(_ manifest: FileManifest) async -> Bool {
             guard let file = await files?.pin(manifest.key, size: manifest.size) else { return false }
@@ -51,26 +65,34 @@ package struct VersionWarmer: Sendable {
         try await forEachLargeFile(in: session, below: root) { file in
             let source = SessionSource(session: session, inode: file.inode)
             guard let manifest = try await FileManifest.load(from: source) else { return shortfall.add(file.size, FileManifest.fragmented) }
-            guard sizes[manifest.key] == nil else { return }
+            guard wanted[manifest.key] == nil else { return }
             guard manifest.size <= room else { return shortfall.add(manifest.size, "the cache is too small") }
-            (room, sizes[manifest.key]) = (room - manifest.size, manifest.size)
+            (room, wanted[manifest.key]) = (room - manifest.size, manifest)
             if await !pin(manifest) { missing.append((source, manifest)) }
         }
         for (source, manifest) in missing {
             do {
-                if let files { try await files.fill(manifest, from: source) } else { try await fillChunks(manifest, from: source) }
+                try await fill(manifest, from: source)
                 _ = await pin(manifest)
             } catch let failure as MountFailure {
                 shortfall.add(manifest.size, failure.description)
-                sizes[manifest.key] = nil
+                wanted[manifest.key] = nil
             }
         }
-        guard let files else { return shortfall }
-        for (key, size) in sizes where await files.pin(key, size: size) == nil { shortfall.add(size, FileCache.evicted) }
+        for manifest in wanted.values where await !contains(manifest) { shortfall.add(manifest.size, FileCache.evicted) }
         return withExtendedLifetime(pins) { shortfall }
     }
 
-    private func fillChunks(_ manifest: FileManifest, from source: SessionSource) async throws {
+    private func contains(_ manifest: FileManifest) async -> Bool {
+        if let files { return await files.pin(manifest.key, size: manifest.size) != nil }
+        return await onCacheThread { [folder = chunks.folder] in
+            manifest.extents.allSatisfy { !ChunkCache.keeps($0) || folder.contains($0.chunk.id) }
+        }
+    }
+
+    private func fill(_ manifest: FileManifest, from source: some FileSource) async throws {
+        if let files { return try await files.fill(manifest, from: source) }
+        try await onCacheThread { [space = chunks.folder.space] in Result { try space.resume() } }.get()
         let before = await chunks.countNotKept()
         try await source.reading { handle in
             try await manifest.forEachRun { run in
