@@ -14,7 +14,7 @@ from pathlib import Path
 from .. import _output
 from .._runtime.definition import Definition
 from .._runtime.mount_points import MountPoints
-from .._runtime.pickling import dumps
+from .._runtime.pickling import dumps_function
 from ..exception import Error, ImageBuildError, ImageWarning, UnsupportedError
 from . import files, fingerprint, recipe
 from .cache import Cache
@@ -117,7 +117,7 @@ class Builder:
         directories = environment.private_directories(step.runner._settings().mount_paths)
         args = (functools.partial(step.raw, *step.args, **step.kwargs), directories, str(layer))
         try:
-            self._call(step.runner, environment, dumps((args, {}), f"function {name} or its arguments"))
+            self._call(step.runner, environment, dumps_function((args, {}), f"function {name} or its arguments"))
         except Exception as error:
             raise ImageBuildError(f"cannot build the image: {name} failed: {error!r}") from error
 

@@ -11,7 +11,7 @@ from concurrent.futures import Future, InvalidStateError
 from .. import _fork
 from ..exception import InvalidError
 from .definition import Definition
-from .pickling import dumps
+from .pickling import dumps_function
 from .protocol import Call, Cancel, Channel, Find, Outcome, Reply, Settings, Setup, Stop, Submit
 
 _FIND_TIMEOUT_S = 60
@@ -48,7 +48,7 @@ class ParentLink:
             pickled = None
             if settings not in self._announced:
                 function._prepare_mounts()
-                pickled = dumps(function, f"function {settings.name}")
+                pickled = dumps_function(function, f"function {settings.name}")
                 self._announced.add(settings)
             number, future = self._expect()
             with sink or contextlib.nullcontext():

@@ -3,6 +3,7 @@
 import functools
 import io
 import marshal
+import os
 import pickle
 import sys
 import traceback
@@ -34,6 +35,11 @@ def dumps(value: object, what: str, reducers: _Reducers | None = None) -> bytes:
         raise
     except Exception as error:
         raise InvalidError(f"cannot pickle {what}: {error}") from error
+
+
+def dumps_function(function: object, what: str) -> bytes:
+    """After `from os import environ`, a function must see the variables of its worker, and not a copy of the caller's."""
+    return dumps(function, what, {type(os.environ): lambda value: (getattr, (os, "environ")) if value is os.environ else NotImplemented})
 
 
 def snapshot(value: T) -> T:

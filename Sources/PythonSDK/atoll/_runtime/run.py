@@ -21,7 +21,7 @@ from ..client import Client
 from ..exception import Error, ExecutionError, InvalidError, NotFoundError, ResourceExhaustedError, SecretWarning
 from . import generators, importing, mount_points, spawned
 from .definition import BUILD_TAG, Definition
-from .pickling import dumps
+from .pickling import dumps_function
 from .pool import Pool
 from .protocol import Call, Callers, Find, Outcome, Settings, Setup, Submit, WebConnection
 from .regions import Regions
@@ -117,7 +117,7 @@ class AppRun:
             self._check(function)
             function._prepare_mounts()
             what = f"function {settings.name} or a global variable that it uses (`python -m atoll run` need not pickle those)"
-            self._pickles[settings] = dumps(function, what)
+            self._pickles[settings] = dumps_function(function, what)
         return settings
 
     def close(self) -> list[str]:
