@@ -349,6 +349,30 @@ def test_a_rebuilt_wheel_is_installed_again(tmp_path, monkeypatch, requirement, 
     assert call(image, lambda: __import__("added").value) == 7
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("line", ["local @ file://${WHEELS}/local-1-py3-none-any.whl", "--find-links ${WHEELS}\nlocal==1", "local==1"])
+def test_a_rebuilt_wheel_is_found_through_variables(tmp_path, monkeypatch, line):
+    monkeypatch.delenv("PIP_FIND_LINKS")
+    path = wheel(tmp_path, "local", "1")
+    (tmp_path / "requirements.txt").write_text(line)
+    variables = {"WHEELS" if "$" in line else "PIP_FIND_LINKS": str(tmp_path)}
+    image = BASE.env(variables).pip_install_from_requirements(tmp_path / "requirements.txt")
+    call(image)
+    with zipfile.ZipFile(path, "a") as archive:
+        archive.writestr("added.py", "value = 7")
+    assert call(image, lambda: __import__("added").value) == 7
+
+
+def test_an_imported_environ_is_that_of_the_worker(tmp_path):
+    environ, result = os.environ, tmp_path / "result"
+
+    def store():
+        result.write_text(environ.get("MODEL", "default"))
+
+    assert call(BASE.env({"MODEL": "large"}).run_function(store), lambda: environ.get("MODEL")) == "large"
+    assert result.read_text() == "large"
+
+
 def test_a_step_runs_again_after_its_forced_build_has_failed(tmp_path):
     def download(outage):
         with open("/models/weights", "w") as file:

@@ -40,8 +40,11 @@ class Installation:
         self.lines = [*step.packages, *(line for file in step.requirement_files for line in Path(file).read_text().splitlines())]
         if step.pyproject is not None:
             self.lines += _dependencies(step.pyproject, step.extras)
-        named = [path for text in (*self.lines, *step.options) for path in _named_paths(text)]
-        wheels = [file for folder in _link_folders(step, self.lines) for file in _archives(folder)]
+        own = {**environment.variables, **step.variables}
+        expanded = [re.sub(r"\$\{(\w+)\}", lambda name: (os.environ | own).get(name[1], name[0]), line) for line in self.lines]
+        expanded += [f"--find-links {place}" for place in own.get("PIP_FIND_LINKS", "").split()]
+        named = [path for text in (*expanded, *step.options) for path in _named_paths(text)]
+        wheels = [file for folder in _link_folders(step, expanded) for file in _archives(folder)]
         local = {**environment.files, **{path: os.path.realpath(path) for path in (*named, *wheels) if os.path.isfile(path)}}
         contents = sorted((path, files.content_digest(source)) for path, source in local.items())
         # A relative path means something else in another directory.
