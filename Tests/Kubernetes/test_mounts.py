@@ -1,5 +1,6 @@
 """Unprivileged pods mount both kinds through the CSI driver."""
 
+import hashlib
 import json
 import os
 import re
@@ -125,6 +126,26 @@ def test_pods_share_the_disk_cache(apps, nodes):
         apps.run_job(name, inline("cached", readOnly="true"), "cksum /data/file")
         wait_for(lambda: cached_bytes() - before >= size)
     assert cached_bytes() - before < 2 * size
+
+
+def test_a_release_is_in_the_cache_when_the_pods_move_to_it(apps, nodes):
+    def release():
+        model = os.urandom(2 << 20).hex()
+        nodes.cli("volume", "put", "warmed", "-", "/model", "--force", input=model)
+        nodes.cli("volume", "tag", "warmed", "production", "--wait=followers")
+        return hashlib.sha256(model.encode()).hexdigest()
+
+    nodes.cli("volume", "create", "warmed")
+    release()
+    for pod in ["one", "two"]:
+        apps.start(pod, inline("warmed", follow="production", warm="true", passthrough="true"))
+    digest = release()
+    cached = on_machine("sh", "-c", "find /var/lib/atoll-cache -path '*/files-1/*' -type f -exec sha256sum {} +").stdout
+    assert cached.count(digest) == 1
+    for pod in ["one", "two"]:
+        assert apps.shell(pod, "sha256sum /data/model").stdout.split()[0] == digest
+        statistics = json.loads(apps.shell(pod, "atoll mount stats /data --total --json").stdout)
+        assert statistics["passthrough"]["active"], statistics
 
 
 def test_kubelet_reports_statistics(apps):

@@ -185,6 +185,19 @@ def test_moving_the_tag_ends_the_warming_of_the_version_that_it_leaves(cluster, 
         assert files_in(point) == {"model": b"better"}
 
 
+def test_warming_a_mount_obeys_the_timeout(cluster, volume, mount, cache):
+    volume.put({"model": random.randbytes(2 * MIB)})
+    point = mount()
+    cluster.cli("volume", "warm", point)
+    (cached,) = whole_files(cache)
+    cached.unlink()
+    with open(f"{cached}.partial", "wb") as partial:
+        fcntl.flock(partial, fcntl.LOCK_EX)
+        assert_refused(cluster.cli("volume", "warm", point, "--timeout", 1, check=False), "--timeout")
+    cluster.cli("volume", "warm", point)
+    assert whole_files(cache) == [cached]
+
+
 def test_a_version_that_exceeds_the_cache_still_arrives(cluster, volume, cache, mount):
     mount()
     volume.put({"a": b""})
@@ -316,6 +329,7 @@ def test_a_revoked_token_opens_no_cached_file(cluster, volume, mount, tmp_path):
         return True
 
     wait_for(is_refused)
+    assert_refused(cluster.cli("volume", "warm", point, check=False), "token")
 
 
 def test_a_full_disk_fails_the_warming_and_no_read(cluster, volume, mount, cache):

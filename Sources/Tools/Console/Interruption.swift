@@ -35,6 +35,14 @@ package enum Interruption {
 
     package static func end(part: String) { state.withLock { _ = $0.parts.remove(part) } }
 
+    /// Ends the program after `delay`, unless the returned function is called first. `limit` is the command's `--timeout`.
+    /// It is no task, because a blocked command can occupy the only thread that runs tasks.
+    package static func enforce(_ limit: Duration, after delay: Duration, _ operation: String) -> () -> Void {
+        let timer = DispatchWorkItem { end(operation, "not done within \(Show.figure(limit / .seconds(1))) s (--timeout)") }
+        DispatchQueue.global().asyncAfter(deadline: .now() + delay / .seconds(1), execute: timer)
+        return timer.cancel
+    }
+
     /// Ends the program at once with a line of its own, exit code 1; nothing half-written is left.
     package static func end(_ operation: String, _ cause: String) -> Never {
         state.withLock { state in

@@ -122,13 +122,8 @@ package struct Connection: Sendable {
     ) async throws -> Result {
         let connection = try await open(options, choice, limit: limit, operation)
         // Bytes that flow are bounded by no request: what is not over then is ended.
-        let watch = connection.end.map { end in
-            Task.detached {
-                try await Task.sleep(until: end + .milliseconds(500), clock: .continuous)
-                Interruption.end(operation, "not done within \(Show.figure((limit ?? .zero) / .seconds(1))) s (--timeout)")
-            }
-        }
-        defer { watch?.cancel() }
+        let cancelTimer = connection.end.map { Interruption.enforce(limit ?? .zero, after: $0 - .now + .milliseconds(500), operation) }
+        defer { cancelTimer?() }
         do {
             let remote = try RemoteEndpoint.named(by: options, operation)
             let result = try await telling(operation, to: remote, in: connection.directory) { try await body(connection) }

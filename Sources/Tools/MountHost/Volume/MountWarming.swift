@@ -10,7 +10,9 @@ import Primitives
 package enum MountWarming {
     private static let operation = "volume warm"
 
-    package static func run(_ text: String, below path: String) async throws -> WarmReport {
+    package static func run(_ text: String, below path: String, within limit: Duration?) async throws -> WarmReport {
+        let cancelTimer = limit.map { Interruption.enforce($0, after: $0, operation) }
+        defer { cancelTimer?() }
         let point = MountPoint(text)
         guard let reply = try point.request(.sessionStatus, for: operation), case .session(let status) = try await reply.value(operation)
         else {
@@ -26,10 +28,10 @@ package enum MountWarming {
         var buffer = [UInt8](repeating: 0, count: 4 << 20)
         var (root, seen) = (stat(), Set<ino_t>())
         var (cached, refusals) = ([String](), [String]())
-        guard stat(point.path, &root) == 0 else { throw LocalFiles.failure("read", point.path) }
+        guard stat(point.path, &root) == 0 else { throw readFailure(point.path) }
         while let next = pending.popLast() {
             var found = stat()
-            guard lstat(next, &found) == 0 else { throw LocalFiles.failure("read", next) }
+            guard lstat(next, &found) == 0 else { throw readFailure(next) }
             if found.st_mode & S_IFMT == S_IFLNK {
                 guard let target = try target(of: next), stat(target, &found) == 0, found.st_dev == root.st_dev else {
                     report.brokenLinks += 1
@@ -69,10 +71,18 @@ package enum MountWarming {
         return report
     }
 
+    /// A mount reports a refused token as EACCES.
+    private static func readFailure(_ path: String) -> CommandFailure {
+        let isRefused = errno == EACCES
+        var failure = LocalFiles.failure("read", path)
+        if isRefused { failure.hint += ", and that the mount's token has not expired or been revoked" }
+        return failure
+    }
+
     /// The path without links. Nil if the link leads to nothing.
     private static func target(of link: String) throws -> String? {
         guard let resolved = realpath(link, nil) else {
-            guard [ENOENT, ENOTDIR, ELOOP, ENAMETOOLONG].contains(errno) else { throw LocalFiles.failure("read", link) }
+            guard [ENOENT, ENOTDIR, ELOOP, ENAMETOOLONG].contains(errno) else { throw readFailure(link) }
             return nil
         }
         defer { free(resolved) }
@@ -83,23 +93,23 @@ package enum MountWarming {
     private static func ask(_ attribute: String, of path: String) throws -> String? {
         // While it is open, the mount keeps the file even if it moves to another version.
         let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { throw LocalFiles.failure("read", path) }
+        guard file >= 0 else { throw readFailure(path) }
         defer { close(file) }
         var value = [UInt8](repeating: 0, count: 8_192)
         let count = fgetxattr(file, attribute, &value, value.count)
         guard count < 0 else { return String(decoding: value[..<count], as: UTF8.self) }
-        guard errno == ENODATA || errno == EOPNOTSUPP else { throw LocalFiles.failure("read", path) }
+        guard errno == ENODATA || errno == EOPNOTSUPP else { throw readFailure(path) }
         return nil
     }
 
     private static func readWhole(_ path: String, into buffer: inout [UInt8], _ progress: ProgressLine) throws {
         let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { throw LocalFiles.failure("read", path) }
+        guard file >= 0 else { throw readFailure(path) }
         defer { close(file) }
         // Pages that the kernel has would not reach the mount.
         posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED)
         while case let count = read(file, &buffer, buffer.count), count != 0 {
-            if count > 0 { progress.add(count) } else if errno != EINTR { throw LocalFiles.failure("read", path) }
+            if count > 0 { progress.add(count) } else if errno != EINTR { throw readFailure(path) }
         }
     }
 }

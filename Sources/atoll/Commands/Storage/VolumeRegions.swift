@@ -63,7 +63,7 @@ struct VolumeWarm: AsyncParsableCommand {
 
     func run() async throws {
         guard !name.contains("/") else {
-            return try FilesystemVerb.show(await MountWarming.run(name, below: path), of: path, json: output.json)
+            return try FilesystemVerb.show(await MountWarming.run(name, below: path, within: target.limit), of: path, json: output.json)
         }
         let verb = target.subcommand(.volume, "warm")
         try await verb.warm(name, path, version: try at.map { try VersionText.reference($0, verb.operation) }, json: output.json)
