@@ -1,5 +1,6 @@
 """`atoll mount --passthrough` and `--warm`."""
 
+import concurrent.futures
 import contextlib
 import errno
 import fcntl
@@ -196,6 +197,37 @@ def test_warming_a_mount_obeys_the_timeout(cluster, volume, mount, cache):
         assert_refused(cluster.cli("volume", "warm", point, "--timeout", 1, check=False), "--timeout")
     cluster.cli("volume", "warm", point)
     assert whole_files(cache) == [cached]
+
+
+def test_warming_a_follower_starts_again_when_it_moves(cluster, volume, mount, cache):
+    models = [random.randbytes(2 * MIB) for _ in range(2)]
+    versions = [volume.put({"model": model}) for model in models]
+    volume.tag("prod", versions[0])
+    point = mount("--follow", "prod")
+    cluster.cli("volume", "warm", point)
+    (cached,) = whole_files(cache)
+    cached.unlink()
+    with concurrent.futures.ThreadPoolExecutor() as pool, open(f"{cached}.partial", "wb") as partial:
+        fcntl.flock(partial, fcntl.LOCK_EX)
+        opens = report(point)["requests"]["open"]["count"]
+        warming = pool.submit(cluster.cli, "volume", "warm", point, "--json")
+        wait_for(lambda: report(point)["requests"]["open"]["count"] > opens)
+        cluster.cli("volume", "tag", volume.name, "prod", "--at", versions[1], "--wait", "followers")
+        fcntl.flock(partial, fcntl.LOCK_UN)
+        assert json.loads(warming.result().stdout)["version"] == versions[1]
+    assert models[1] in [path.read_bytes() for path in whole_files(cache)]
+
+
+def test_warming_takes_any_name_and_warns_of_a_file_that_the_chunk_cache_skips(cluster, volume, cache):
+    point = volume.mount("--cache-dir", cache)
+    (point / os.fsdecode(b"caf\xe9")).write_bytes(random.randbytes(4 * MIB))
+    cluster.cli("volume", "commit", point)
+    assert not cluster.cli("volume", "warm", point).stderr
+    with open(next(point.iterdir()), "r+b", buffering=0) as file:
+        for offset in range(0, 4 * MIB, 8192):
+            os.pwrite(file.fileno(), random.randbytes(4096), offset)
+    cluster.cli("volume", "commit", point)
+    assert "too fragmented" in cluster.cli("volume", "warm", point).stderr
 
 
 def test_a_version_that_exceeds_the_cache_still_arrives(cluster, volume, cache, mount):

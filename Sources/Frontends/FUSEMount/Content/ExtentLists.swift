@@ -40,6 +40,9 @@ final class ExtentLists: Sendable {
     }
     private let state = Mutex(State())
 
+    /// Whether a file with such a list is read from the node, past the chunk cache.
+    static func isTooFine(extents: Int, bytes: UInt64) -> Bool { extents >= few && bytes / UInt64(extents) < finest }
+
     /// A list that covers `range` of a file as it was after `change`; `node` is the mount's number of the file.
     func find(_ node: UInt64, change: UInt64, _ range: Range<UInt64>, _ question: @escaping Question) async -> FileExtents? {
         while !Task.isCancelled {
@@ -131,7 +134,7 @@ extension ExtentLists.State {
         // The file has changed since it was opened.
         if let wanted, wanted != list.change { entry.lacking = wanted }
         let found = list.extents.count
-        if found >= ExtentLists.few, (list.end - min(offset, list.end)) / UInt64(found) < ExtentLists.finest {
+        if ExtentLists.isTooFine(extents: found, bytes: list.end - min(offset, list.end)) {
             entry.lacking = list.change
         } else {
             entry.parts.removeAll { $0.from == offset }

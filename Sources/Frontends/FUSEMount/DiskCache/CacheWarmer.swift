@@ -38,7 +38,7 @@ package struct CacheWarmer: Sendable {
 
     /// Caches one file, or without `fills` requires it to be there. Throws a `MountFailure` if the cache does not have it.
     func add(_ source: some FileSource, fills: Bool) async throws {
-        guard let manifest = try await FileManifest.load(from: source) else { throw MountFailure(FileManifest.fragmented) }
+        guard let manifest = try await cacheableManifest(of: source) else { throw MountFailure(FileManifest.fragmented) }
         if fills { return try await fill(manifest, from: source) }
         guard await contains(manifest) else { throw MountFailure(FileCache.evicted) }
     }
@@ -64,7 +64,7 @@ package struct CacheWarmer: Sendable {
         // The unchanged files come first, so that the new ones do not evict them.
         try await forEachLargeFile(in: session, below: root) { file in
             let source = SessionSource(session: session, inode: file.inode)
-            guard let manifest = try await FileManifest.load(from: source) else { return shortfall.add(file.size, FileManifest.fragmented) }
+            guard let manifest = try await cacheableManifest(of: source) else { return shortfall.add(file.size, FileManifest.fragmented) }
             guard wanted[manifest.key] == nil else { return }
             guard manifest.size <= room else { return shortfall.add(manifest.size, "the cache is too small") }
             (room, wanted[manifest.key]) = (room - manifest.size, manifest)
@@ -81,6 +81,11 @@ package struct CacheWarmer: Sendable {
         }
         for manifest in wanted.values where await !contains(manifest) { shortfall.add(manifest.size, FileCache.evicted) }
         return withExtendedLifetime(pins) { shortfall }
+    }
+
+    /// Nil if the file is too fragmented for this cache.
+    private func cacheableManifest(of source: some FileSource) async throws -> FileManifest? {
+        try await FileManifest.load(from: source).flatMap { files != nil || $0.suitsChunkCache ? $0 : nil }
     }
 
     private func contains(_ manifest: FileManifest) async -> Bool {

@@ -92,6 +92,16 @@ struct FileManifest: Sendable {
         return FileManifest(size: end, extents: extents, head: head)
     }
 
+    /// False if reads would bypass the chunk cache, or get over an eighth of the content from parts of chunks, which it does not store.
+    var suitsChunkCache: Bool {
+        let pages = stride(from: 0, to: extents.count, by: Int(ExtentLists.asked)).map {
+            Array(extents[$0...].prefix(Int(ExtentLists.asked)))
+        }
+        let skipped = extents.reduce(0) { $0 + (ChunkCache.keeps($1) ? 0 : $1.length) }
+        return skipped <= max(size / 8, Self.sizeThreshold)
+            && !pages.contains { ExtentLists.isTooFine(extents: $0.count, bytes: UInt64($0.range.count)) }
+    }
+
     /// Splits extents into runs without holes. A run takes one request, unless it is a single extent that is longer.
     static func runs(of extents: [Extent]) -> [[Extent]] {
         var runs: [[Extent]] = []
