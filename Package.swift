@@ -120,6 +120,7 @@ let package = Package(
         core(.base, "Primitives", ["COpenSSL", deque]),
         core(.base, "Chunks", ["CISAL", "CVector", "Primitives"]),
         module(.base, "Framing", [nioCore]),
+        module(.base, "Encryption", ["COpenSSL", "Primitives"]),
 
         core(.api, "FileAPI", ["Primitives"]),
         core(.api, "APISchema", ["Primitives", "FileAPI"]),
@@ -136,15 +137,15 @@ let package = Package(
         core(.core, "NodeCore", ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"]),
 
         module(.node, "NodeAPI", ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog", nioCore]),
-        core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks"]),
+        core(.node, "Storage", ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption"]),
         core(.node, "ReplicaStorage", ["Primitives", "Consensus", "NodeCore", "Storage"]),
         module(.node, "Transport", ["COpenSSL", "Primitives", "Framing", logging, nioCore, nioPosix, nioSSL, nioTLS]),
         module(
             .node, "NodeRuntime",
             [
                 "Primitives", "Chunks", "FileAPI", "APISchema", "FileService", "Catalog", "Consensus", "Namespace", "FileServer",
-                "Membership", "Placement", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport", deque, logging, nioCore,
-                nioPosix,
+                "Membership", "Placement", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport", "Encryption", deque, logging,
+                nioCore, nioPosix,
             ]),
 
         module(
@@ -192,7 +193,7 @@ let package = Package(
             ]),
         core(
             .lab, "StorageSimulation",
-            ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
+            ["CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"]),
 
         tool("Console", ["CLinux", "Primitives", "FileAPI", "APISchema"]),
         module(.tools, "PacketRouter", ["CLinux", "Primitives", "Transport"]),
@@ -200,7 +201,7 @@ let package = Package(
             "LocalCluster",
             [
                 "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console",
-                "PacketRouter", "S3Client", yams,
+                "PacketRouter", "S3Client", "Encryption", yams,
             ]),
         tool(
             "FileCommands",
@@ -209,7 +210,7 @@ let package = Package(
             "Backup",
             [
                 "Primitives", "FileAPI", "APISchema", "FileService", "Catalog", "APIClient", "S3Client", "Console", "LocalCluster", nioCore,
-                nioPosix,
+                nioPosix, "Encryption",
             ]),
         tool(
             "MountHost",
@@ -279,7 +280,8 @@ let package = Package(
                 "Simulation", "APISchema", "FileService", "AtollClient", "FUSEMount", nioCore,
             ]),
         tests("S3Protocol", ["Primitives"]),
-        tests("Storage", ["Primitives", "Chunks", "S3Client", "StorageSimulation"]),
+        tests("Encryption", ["Primitives"]),
+        tests("Storage", ["Primitives", "Chunks", "Encryption", "S3Client", "StorageSimulation"]),
         tests("Transport", ["Primitives", "Framing", logging, nioCore, nioPosix, nioSSL]),
         tests(
             "NodeRuntime",

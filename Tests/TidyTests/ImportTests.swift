@@ -9,6 +9,7 @@ import Testing
         "Primitives": ["COpenSSL"],
         "Chunks": ["CISAL", "CVector", "Primitives"],
         "Framing": [],
+        "Encryption": ["COpenSSL", "Primitives"],
         "FileAPI": ["Primitives"],
         "APISchema": ["Primitives", "FileAPI"],
         "FileService": ["Primitives", "FileAPI"],
@@ -22,12 +23,12 @@ import Testing
         "Placement": ["Primitives", "Catalog"],
         "NodeCore": ["Primitives", "FileAPI", "Catalog", "Consensus", "Namespace", "FileServer", "Membership", "Placement"],
         "NodeAPI": ["Primitives", "FileAPI", "APISchema", "FileService", "Catalog"],
-        "Storage": ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks"],
+        "Storage": ["COpenSSL", "CSQLite", "CZstd", "CLinux", "Primitives", "Chunks", "Encryption"],
         "ReplicaStorage": ["Primitives", "Consensus", "NodeCore", "Storage"],
         "Transport": ["COpenSSL", "Primitives", "Framing"],
         "NodeRuntime": [
             "Primitives", "Chunks", "FileAPI", "APISchema", "FileService", "Catalog", "Consensus", "Namespace", "FileServer", "Membership",
-            "Placement", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport",
+            "Placement", "NodeCore", "NodeAPI", "Storage", "ReplicaStorage", "Transport", "Encryption",
         ],
         "APIClient": ["Primitives", "Framing", "FileAPI", "APISchema", "FileService"],
         "AtollClient": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient"],
@@ -50,12 +51,14 @@ import Testing
             "NFSProtocol", "Workloads",
         ],
         "Comparison": ["Primitives", "FileAPI", "FileService", "FileTrace", "Catalog", "Placement", "Workloads", "Reports", "Simulation"],
-        "StorageSimulation": ["CSQLite", "Primitives", "Chunks", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation"],
+        "StorageSimulation": [
+            "CSQLite", "Primitives", "Chunks", "Encryption", "Consensus", "NodeCore", "Storage", "ReplicaStorage", "Simulation",
+        ],
         "Console": ["CLinux", "Primitives", "FileAPI", "APISchema"],
         "PacketRouter": ["CLinux", "Primitives", "Transport"],
         "LocalCluster": [
             "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "APIClient", "Workloads", "Comparison", "Console", "PacketRouter",
-            "S3Client",
+            "S3Client", "Encryption",
         ],
         "FileCommands": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster"],
         "MountHost": [
@@ -72,7 +75,10 @@ import Testing
             "CZstd", "CLinux", "Primitives", "Chunks", "FileAPI", "APISchema", "Namespace", "NodeAPI", "Storage", "NodeRuntime",
             "APIClient", "FUSEMount", "Workloads", "Simulation", "Console", "LocalCluster", "MountHost", "Experiments",
         ],
-        "Backup": ["APIClient", "APISchema", "Catalog", "Console", "FileAPI", "FileService", "LocalCluster", "Primitives", "S3Client"],
+        "Backup": [
+            "APIClient", "APISchema", "Catalog", "Console", "Encryption", "FileAPI", "FileService", "LocalCluster", "Primitives",
+            "S3Client",
+        ],
         "NodeServer": [
             "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
             "Storage", "S3Client", "S3Gateway", "Workloads", "Comparison", "Console", "LocalCluster",
