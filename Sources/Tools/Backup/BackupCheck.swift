@@ -72,8 +72,8 @@ package enum BackupInspection {
     private static let operation = "backup"
 
     /// Lists the readable backups, and then fails if a manifest is damaged.
-    package static func list(_ directory: String, json: Bool) async throws {
-        let store = try await openStore(directory, operation)
+    package static func list(_ place: BackupPlace, json: Bool) async throws {
+        let store = try await place.open(operation)
         var manifests: [Manifest] = []
         var failure: (any Error)?
         for id in try await store.backups() {
@@ -92,10 +92,14 @@ package enum BackupInspection {
     }
 
     /// Verifies one backup, by default all from the newest to the oldest.
-    package static func verify(_ directory: String, backup: UInt64?, json: Bool) async throws {
-        let store = try await openStore(directory, operation)
+    package static func verify(_ place: BackupPlace, backup: UInt64?, json: Bool) async throws {
+        let store = try await place.open(operation)
         let first = try await Manifest.load(backup, from: store, operation).id
         let ids = backup == nil ? Array(try await store.backups().reversed()) : [first]
+        if let base = (store as? EncryptedStore)?.base, try await base.read(.markerCopy) != base.read(.marker) {
+            throw CommandFailure(
+                operation, store.location, "\(StoreMarker.copyName) is missing or outdated", hint: "the next backup writes it again")
+        }
         var check = BackupCheck(store, operation)
         for id in ids {
             try await check.verify(try await Manifest.load(id, from: store, operation).filesystems, of: id)

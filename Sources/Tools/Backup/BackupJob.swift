@@ -43,13 +43,14 @@ package struct BackupJob: Sendable {
     private static let largeClone: (files: UInt64, bytes: UInt64) = (100_000, 100 << 30)
 
     private let operation = "backup"
-    let directory: String
+    let place: BackupPlace
+    var directory: String { place.location }
     let selection: BackupSelection
     let mayClone: Bool
     let json: Bool
 
-    package init(directory: String, selection: BackupSelection, mayClone: Bool, json: Bool) {
-        self.directory = directory
+    package init(_ place: BackupPlace, selection: BackupSelection, mayClone: Bool, json: Bool) {
+        self.place = place
         self.selection = selection
         self.mayClone = mayClone
         self.json = json
@@ -64,7 +65,7 @@ package struct BackupJob: Sendable {
     private func run(_ client: APIClient) async throws {
         let sources = try await sources(client)
         let cluster = try await client.status().cluster
-        let store = try await openStore(directory, writing: true, operation)
+        let store = try await place.open(writing: true, operation)
         let notice = try await DeletionNotice.beforeBackup(store, operation)
         let id = ((try await store.backups() + store.unfinishedDeletions()).max() ?? 0) + 1
         let now = WallTime(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e9))
@@ -105,8 +106,8 @@ package struct BackupJob: Sendable {
         guard try await DeletionNotice.read(store) == notice else {
             throw CommandFailure(operation, directory, cause, hint: "no backup was recorded; run the same command again")
         }
-        if manifest.filesystems.contains(where: { !$0.tagged.isEmpty || $0.settings.hasRegions }) {
-            try await store.write(StoreMarker.make(version: StoreMarker.version, id: store.id), to: .marker)
+        if place.key == nil, manifest.filesystems.contains(where: { !$0.tagged.isEmpty || $0.settings.hasRegions }) {
+            try await store.write(StoreMarker(version: StoreMarker.taggedVersion, id: store.id).bytes, to: .marker)
         }
         try await store.write(manifest.encoded, to: .manifest(manifest.id))
         guard try await DeletionNotice.read(store) != notice else { return }

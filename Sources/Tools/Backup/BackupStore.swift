@@ -1,6 +1,5 @@
 import Console
 import Primitives
-import S3Client
 
 /// Where backups are kept: content-addressed objects and numbered manifests (docs/formats/backup.md).
 protocol BackupStore: Sendable {
@@ -8,7 +7,12 @@ protocol BackupStore: Sendable {
     var location: String { get }
     /// Random, and constant for the life of the store.
     var id: String { get }
+    /// A bucket has no lock across machines, and reading from it is expensive.
+    var isBucket: Bool { get }
 
+    /// The name and the size that an object has in `contents` and for `delete`. They differ from its own in an encrypted store.
+    func stored(_ key: StoreKey) -> StoreKey
+    func storedSize(_ size: UInt64) -> UInt64
     /// Nil if there is no such key.
     func read(_ key: StoreKey) async throws -> [UInt8]?
     /// Atomic. Writing a manifest first makes all earlier writes durable.
@@ -25,12 +29,6 @@ protocol BackupStore: Sendable {
     func lockForRestore(_ backup: UInt64) throws
 }
 
-/// Opens the store in a directory or at an `s3://` URL.
-func openStore(_ location: String, writing: Bool = false, _ operation: String) async throws -> any BackupStore {
-    if location.hasPrefix(BucketAddress.scheme) { return try await BucketStore(location, writing: writing, operation) }
-    return try writing ? DirectoryStore.writing(location, operation) : DirectoryStore(reading: location, operation)
-}
-
 enum StoreKey: Hashable, Sendable {
     /// Content, named by its SHA-256.
     case object(Digest)
@@ -42,6 +40,7 @@ enum StoreKey: Hashable, Sendable {
     /// The numbers that an unfinished run is deleting.
     case unfinishedDeletion
     case marker
+    case markerCopy
 
     /// Parses the path of an object or a slice index.
     init?(path: String) {
@@ -59,6 +58,7 @@ enum StoreKey: Hashable, Sendable {
         case .deletionNotice: "deletion.json"
         case .unfinishedDeletion: "deleting.json"
         case .marker: StoreMarker.name
+        case .markerCopy: StoreMarker.copyName
         }
     }
 }
@@ -75,6 +75,9 @@ struct Damage: Error {
 }
 
 extension BackupStore {
+    func stored(_ key: StoreKey) -> StoreKey { key }
+    func storedSize(_ size: UInt64) -> UInt64 { size }
+
     /// The backups that an interrupted run had begun to delete. Their numbers stay valid for `--forget`, and are not reused.
     func unfinishedDeletions() async throws -> [UInt64] {
         guard let bytes = try await read(.unfinishedDeletion) else { return [] }
@@ -84,13 +87,13 @@ extension BackupStore {
     /// Reads an object and checks its SHA-256.
     func object(_ digest: Digest) async throws -> [UInt8] {
         let key = StoreKey.object(digest)
-        guard let bytes = try await read(key) else { throw Damage(cause: "\(key.path) is missing") }
-        guard SHA256.hash(bytes) == digest else { throw Damage(cause: "\(key.path) does not match its SHA-256") }
+        guard let bytes = try await read(key) else { throw Damage(cause: "\(stored(key).path) is missing") }
+        guard SHA256.hash(bytes) == digest else { throw Damage(cause: "\(stored(key).path) does not match its SHA-256") }
         return bytes
     }
 
     /// Whether the object is present and intact. A new backup therefore never depends on a corrupt object, but replaces it.
-    func holds(_ digest: Digest, size: UInt64) async throws -> Bool { try await read(.object(digest)).map { SHA256.hash($0) } == digest }
+    func isIntact(_ digest: Digest) async throws -> Bool { try await read(.object(digest)).map { SHA256.hash($0) } == digest }
 
     /// Reads an object that is an XDR array.
     func list<Element: XDRCodable>(_ digest: Digest, of type: Element.Type) async throws -> [Element] {
@@ -100,7 +103,7 @@ extension BackupStore {
             try reader.finish()
             return elements
         } catch {
-            throw Damage(cause: "\(StoreKey.object(digest).path) cannot be decoded: \(error)")
+            throw Damage(cause: "\(stored(.object(digest)).path) cannot be decoded: \(error)")
         }
     }
 }

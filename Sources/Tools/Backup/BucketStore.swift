@@ -19,6 +19,7 @@ struct BucketStore: BackupStore {
 
     let location: String
     private(set) var id = ""
+    let isBucket = true
     private let operation: String
     private var client: BucketClient
     /// The sizes of the objects that `holds` may rely on. One listing replaces a request for each object.
@@ -29,22 +30,23 @@ struct BucketStore: BackupStore {
         let sizes = Mutex<[Digest: UInt64]>([:])
     }
 
-    /// With `writing`, an empty prefix becomes a new store.
-    init(_ url: String, writing: Bool, _ operation: String) async throws {
+    /// With a marker, it opens the store for writing, and an empty prefix becomes a new store.
+    init(_ url: String, creating new: StoreMarker?, _ operation: String) async throws {
+        let writing = new != nil
         (location, self.operation) = (url, operation)
         // A wrong endpoint fails soon. Once the server has responded, outages are retried for longer.
         do { client = try BucketClient(BucketAddress(url: url), retry: .brief) } catch {
             throw CommandFailure.usage(operation, url, error.description)
         }
-        if writing, try await call({ try $0.list(prefix: "", limit: 2).allSatisfy { $0.key.isEmpty } }) {
-            _ = try await call { try $0.create(StoreMarker.make(), at: StoreMarker.name) }
+        if let bytes = new?.bytes, try await call({ try $0.list(prefix: "", limit: 2).allSatisfy { $0.key.isEmpty } }) {
+            _ = try await call { try $0.create(bytes, at: StoreMarker.name) }
         }
         guard let marker = try await call({ try $0.get(StoreMarker.name) }) else {
             throw writing
                 ? CommandFailure(operation, url, "it is neither empty nor an Atoll backup", hint: "choose a new prefix")
                 : CommandFailure(operation, url, "it is not an Atoll backup", hint: "name a prefix that `atoll backup` wrote")
         }
-        id = try StoreMarker.id(in: Array(buffer: marker), of: url, operation)
+        id = try StoreMarker(Array(buffer: marker), of: url, operation).id
         client = try BucketClient(client.address, retry: .persistent)
         if writing { try lock("write", otherwise: "another backup is writing to it") }
     }

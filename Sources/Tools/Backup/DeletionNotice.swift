@@ -22,7 +22,7 @@ struct DeletionNotice: Equatable, Sendable {
 
     /// Nil if nothing was ever deleted, or the store has a lock.
     static func read(_ store: any BackupStore) async throws -> DeletionNotice? {
-        guard store is BucketStore, let bytes = try await store.read(.deletionNotice) else { return nil }
+        guard store.isBucket, let bytes = try await store.read(.deletionNotice) else { return nil }
         let json = try? JSONParser.parse(bytes)
         return DeletionNotice(
             run: json?["run"]?.text ?? "", machine: json?["machine"]?.text ?? "", isFinished: json?["finished"]?.flag == true)
@@ -40,7 +40,7 @@ struct DeletionNotice: Equatable, Sendable {
     }
 
     static func begin(in store: any BackupStore) async throws -> DeletionNotice? {
-        guard store is BucketStore else { return nil }
+        guard store.isBucket else { return nil }
         let notice = DeletionNotice(run: DirectoryStore.randomName(), machine: thisMachine, isFinished: false)
         try await notice.write(to: store)
         return notice

@@ -8,6 +8,7 @@ struct DirectoryStore: BackupStore {
 
     let location: String
     let id: String
+    let isBucket = false
     private let operation: String
 
     /// Opens an existing store.
@@ -20,12 +21,12 @@ struct DirectoryStore: BackupStore {
                 operation, path, "it is not an Atoll backup: \(Self.marker) is missing", hint: "name a directory that `atoll backup` wrote")
         }
         location = path
-        id = try StoreMarker.id(in: bytes, of: path, operation)
+        id = try StoreMarker(bytes, of: path, operation).id
         self.operation = operation
     }
 
     /// Opens a store as its only writer. A missing or empty directory becomes a new store.
-    static func writing(_ path: String, _ operation: String) throws -> DirectoryStore {
+    static func writing(_ path: String, creating new: StoreMarker, _ operation: String) throws -> DirectoryStore {
         try LocalFiles.makeDirectory(path, mode: 0o700)
         let names = try LocalFiles.names(path, operation)
         if names.contains(marker) {
@@ -42,7 +43,7 @@ struct DirectoryStore: BackupStore {
         try LocalFiles.makeDirectory("\(path)/incoming", mode: 0o700)
         for name in try LocalFiles.names("\(path)/incoming", operation) where name.hasSuffix(".part") { unlink("\(path)/incoming/\(name)") }
         if !LocalFiles.exists("\(path)/\(marker)") {
-            try replace(marker, in: path, with: StoreMarker.make())
+            try replace(marker, in: path, with: new.bytes)
             try sync(path)
             // The parent may be unreadable; its entry then becomes durable with the file system's next commit.
             try? sync("\(path)/..")
@@ -59,7 +60,14 @@ struct DirectoryStore: BackupStore {
 
     func read(_ key: StoreKey) throws -> [UInt8]? { try Self.contents("\(location)/\(key.path)") }
 
+    func holds(_ digest: Digest, size: UInt64) async throws -> Bool { try await isIntact(digest) }
+
     func write(_ bytes: [UInt8], to key: StoreKey) throws {
+        // A user who has replaced the key may destroy the old one at once.
+        if key == .marker || key == .markerCopy {
+            try Self.replace(key.path, in: location, with: bytes)
+            return try Self.sync(location)
+        }
         guard case .manifest = key else { return try Self.replace(key.path, in: location, with: bytes) }
         for folder in ["\(location)/objects", "\(location)/slices"] where LocalFiles.exists(folder) {
             for name in try LocalFiles.names(folder, operation) { try Self.sync("\(folder)/\(name)") }

@@ -6,21 +6,22 @@ import Primitives
 /// `atoll backup --keep` and `--forget`: deletes backups, and then the objects that no remaining backup needs.
 package struct ForgetJob: Sendable {
     private let operation = "backup"
-    private let directory: String
+    private let place: BackupPlace
+    private var directory: String { place.location }
     /// A backup stays while it is among this many newest ones of any file system in it.
     private let keep: Int?
     private let named: [UInt64]
     private let isConfirmed: Bool
     private let json: Bool
 
-    package init(directory: String, keep: Int?, named: [UInt64], isConfirmed: Bool, json: Bool) {
-        (self.directory, self.keep, self.named, self.isConfirmed, self.json) = (directory, keep, named, isConfirmed, json)
+    package init(_ place: BackupPlace, keep: Int?, named: [UInt64], isConfirmed: Bool, json: Bool) {
+        (self.place, self.keep, self.named, self.isConfirmed, self.json) = (place, keep, named, isConfirmed, json)
     }
 
     package func run() async throws {
         // Opening for writing would create a store in a mistyped place.
-        _ = try await openStore(directory, operation)
-        let store = try await openStore(directory, writing: true, operation)
+        _ = try await place.open(operation)
+        let store = try await place.open(writing: true, operation)
         let forgotten = try await choose(in: store)
         if !forgotten.isEmpty {
             let question = "Delete \(Self.listed(forgotten)) from \(directory)?"
@@ -62,7 +63,7 @@ package struct ForgetJob: Sendable {
     private func delete(_ forgotten: [UInt64], from store: any BackupStore, _ notice: DeletionNotice?) async throws -> UInt64 {
         // The manifests are listed first, so the contents include the objects of each.
         let (ids, contents) = (try await store.backups(), try await store.contents())
-        var needed = NeededKeys(store: store, sizes: Dictionary(contents.map { ($0.key, $0.size) }) { first, _ in first })
+        var needed = NeededKeys(store: store, contents: contents)
         for id in ids where !forgotten.contains(id) {
             try await reading(id, store) { try await needed.add($0) }
         }
@@ -73,7 +74,8 @@ package struct ForgetJob: Sendable {
         let isRecorded = forgotten.isEmpty ? true : (try? await store.write(record, to: .unfinishedDeletion)) != nil
         for id in forgotten { try await store.delete(.manifest(id)) }
         if !isRecorded { try? await store.write(record, to: .unfinishedDeletion) }
-        let unused = contents.filter { !needed.keys.contains($0.key) }
+        let kept = Set(needed.keys.map(store.stored))
+        let unused = contents.filter { !kept.contains($0.key) }
         for start in stride(from: 0, to: unused.count, by: 256) {
             try Task.checkCancellation()
             try await notice?.requireCurrent(in: store, operation)
@@ -105,36 +107,5 @@ package struct ForgetJob: Sendable {
 
     private static func listed(_ ids: [UInt64]) -> String {
         ids.isEmpty ? "no backup" : "backup\(ids.count == 1 ? "" : "s") " + ids.map(String.init).joined(separator: ", ")
-    }
-}
-
-/// The keys that some backups refer to.
-private struct NeededKeys {
-    let store: any BackupStore
-    let sizes: [StoreKey: UInt64]
-    private(set) var keys: Set<StoreKey> = []
-    /// Kept apart from `keys`: a file's content may equal a page, as in a backup of a backup, and the page must still be read.
-    private var visited: Set<Digest> = []
-
-    init(store: any BackupStore, sizes: [StoreKey: UInt64]) { (self.store, self.sizes) = (store, sizes) }
-
-    mutating func add(_ manifest: Manifest) async throws {
-        for saved in manifest.filesystems {
-            keys.insert(SliceIndex.key(of: saved.name))
-            for page in saved.trees.flatMap(\.pages) where visited.insert(page).inserted {
-                keys.insert(.object(page))
-                for entry in try await store.list(page, of: Entry.self) {
-                    keys.formUnion(entry.extentPages.map(StoreKey.object))
-                    try await entry.forEachExtentPage(in: store) { extents in
-                        for chunk in extents.map(\.chunk) {
-                            let key = StoreKey.object(chunk.id)
-                            guard let size = sizes[key] else { throw Damage(cause: "\(key.path) is missing") }
-                            guard size == chunk.length else { throw Damage(cause: "\(key.path) has \(size) bytes, not \(chunk.length)") }
-                            keys.insert(key)
-                        }
-                    }
-                }
-            }
-        }
     }
 }

@@ -12,7 +12,8 @@ package struct RestoreJob: Sendable {
     private static let omissionWarningLimit = 10
 
     private let operation = "restore"
-    let directory: String
+    let place: BackupPlace
+    var directory: String { place.location }
     let selection: BackupSelection
     let backup: UInt64?
     let newName: String?
@@ -21,8 +22,8 @@ package struct RestoreJob: Sendable {
     package var replicateTo: [String]?
     package var onDemand: [String]?
 
-    package init(directory: String, selection: BackupSelection, backup: UInt64?, newName: String?, json: Bool) {
-        self.directory = directory
+    package init(_ place: BackupPlace, selection: BackupSelection, backup: UInt64?, newName: String?, json: Bool) {
+        self.place = place
         self.selection = selection
         self.backup = backup
         self.newName = newName
@@ -38,7 +39,7 @@ package struct RestoreJob: Sendable {
     }
 
     package func run(on cluster: any ClusterSelection, region: String?) async throws {
-        let store = try await openStore(directory, operation)
+        let store = try await place.open(operation)
         let manifest = try await Manifest.load(backup, from: store, operation)
         let items = try plan(manifest)
         try store.lockForRestore(manifest.id)
@@ -70,7 +71,8 @@ package struct RestoreJob: Sendable {
         }
         for (name, id) in omitted.prefix(Self.omissionWarningLimit) {
             Terminal.error(
-                "warning: '\(name)' is not in backup \(newest.id); to restore it, run `atoll restore \(directory) \(name) --from \(id)`")
+                "warning: '\(name)' is not in backup \(newest.id); to restore it, run `atoll restore \(directory) \(name) --from \(id)`"
+                    + (place.key == nil ? "" : " with --key-file"))
         }
         let rest = omitted.count - Self.omissionWarningLimit
         if rest > 0 { Terminal.error("warning: earlier backups hold \(rest) more; see `atoll backup \(directory) --list`") }

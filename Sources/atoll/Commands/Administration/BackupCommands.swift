@@ -16,6 +16,9 @@ struct BackupOptions: ParsableArguments {
     @Option(help: "Client region; requests go to a node in this region.")
     var region: String?
 
+    @Option(help: ArgumentHelp("The key of an encrypted backup directory: 32 random bytes. It encrypts a new one.", valueName: "file"))
+    var keyFile: String?
+
     @Flag(help: "Print the result as JSON.")
     var json = false
 
@@ -57,11 +60,23 @@ struct BackupCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Delete this backup and free its space; repeatable. Needs no cluster.", valueName: "id"))
     var forget: [UInt64] = []
 
+    @Option(help: ArgumentHelp("Replace the key with this one; with --copy-to, the key of the copy. Needs no cluster.", valueName: "file"))
+    var newKeyFile: String?
+
+    @Option(help: ArgumentHelp("Copy all backups to this directory or bucket, encrypted with --new-key-file.", valueName: "dir"))
+    var copyTo: String?
+
     @OptionGroup var confirm: ConfirmOptions
 
     private var deletes: Bool { keep != nil || !forget.isEmpty }
 
     func validate() throws {
+        guard copyTo == nil || newKeyFile != nil && copyTo != "" else {
+            throw ValidationError("--copy-to needs a place, and --new-key-file")
+        }
+        guard newKeyFile == nil || !(deletes || list || verify || noClone || !options.names.isEmpty || options.scope.env != nil) else {
+            throw ValidationError("--new-key-file takes no names, --env, --list, --verify, --no-clone, --keep or --forget")
+        }
         guard keep ?? 1 >= 1 else { throw ValidationError("--keep must be at least 1") }
         guard !deletes || !(list || verify || noClone || !options.names.isEmpty || options.scope.env != nil) else {
             throw ValidationError("--keep and --forget only delete backups; they take no names, --env, --list, --verify or --no-clone")
@@ -73,14 +88,16 @@ struct BackupCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if deletes {
-            return try await ForgetJob(
-                directory: options.directory, keep: keep, named: forget, isConfirmed: confirm.yes, json: options.json
-            ).run()
+        let place = try BackupPlace(options.directory, keyFile: options.keyFile, "backup")
+        if let newKeyFile {
+            let new = try BackupPlace(copyTo ?? options.directory, keyFile: newKeyFile, "backup")
+            guard copyTo == nil else { return try await KeyJobs.copy(place, to: new, json: options.json) }
+            return try await KeyJobs.replaceKey(of: place, with: new, json: options.json)
         }
-        if list { return try await BackupInspection.list(options.directory, json: options.json) }
-        if verify { return try await BackupInspection.verify(options.directory, backup: from, json: options.json) }
-        try await BackupJob(directory: options.directory, selection: options.selection, mayClone: !noClone, json: options.json)
+        if deletes { return try await ForgetJob(place, keep: keep, named: forget, isConfirmed: confirm.yes, json: options.json).run() }
+        if list { return try await BackupInspection.list(place, json: options.json) }
+        if verify { return try await BackupInspection.verify(place, backup: from, json: options.json) }
+        try await BackupJob(place, selection: options.selection, mayClone: !noClone, json: options.json)
             .run(on: options.cluster, region: options.region)
     }
 }
@@ -104,7 +121,8 @@ struct RestoreCommand: AsyncParsableCommand {
     @OptionGroup var regions: RegionOptions
 
     func run() async throws {
-        var job = RestoreJob(directory: options.directory, selection: options.selection, backup: from, newName: newName, json: options.json)
+        let place = try BackupPlace(options.directory, keyFile: options.keyFile, "restore")
+        var job = RestoreJob(place, selection: options.selection, backup: from, newName: newName, json: options.json)
         (job.replicateTo, job.onDemand) = (regions.stored, regions.cached)
         try await job.run(on: options.cluster, region: options.region)
     }

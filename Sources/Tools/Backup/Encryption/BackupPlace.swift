@@ -1,0 +1,37 @@
+import Console
+import Encryption
+import S3Client
+
+/// A directory or an `s3://` URL, and the key that the user gave for it.
+package struct BackupPlace: Sendable {
+    let location: String
+    let key: EncryptionKey?
+
+    package init(_ location: String, keyFile: String?, _ operation: String) throws {
+        self.location = location
+        do throws(KeyError) { key = try keyFile.map { path throws(KeyError) in try EncryptionKey(file: path) } } catch {
+            throw CommandFailure.usage(operation, location, error.description)
+        }
+    }
+
+    /// With `writing`, an empty place becomes a new store, which is encrypted if there is a key.
+    /// A key for an unencrypted store is an error: its provider must not be able to turn encryption off.
+    func open(writing: Bool = false, _ operation: String) async throws -> any BackupStore {
+        let base = try await openBase(writing: writing, operation)
+        let marker = try await StoreMarker(in: base, operation)
+        guard let dataKey = try marker.dataKey(with: key.map { [$0] } ?? [], of: location, operation) else {
+            guard key == nil else { throw StoreMarker.notEncrypted(location, operation) }
+            return base
+        }
+        if writing, try await base.read(.markerCopy) != marker.bytes { try await base.write(marker.bytes, to: .markerCopy) }
+        return EncryptedStore(base: base, dataKey: dataKey, operation: operation)
+    }
+
+    /// The stored bytes, without decryption.
+    func openBase(writing: Bool, _ operation: String) async throws -> any BackupStore {
+        let marker = writing ? StoreMarker(encryptedWith: key) : nil
+        if location.hasPrefix(BucketAddress.scheme) { return try await BucketStore(location, creating: marker, operation) }
+        guard let marker else { return try DirectoryStore(reading: location, operation) }
+        return try DirectoryStore.writing(location, creating: marker, operation)
+    }
+}
