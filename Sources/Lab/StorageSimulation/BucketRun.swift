@@ -1,13 +1,14 @@
 import Chunks
+import Encryption
 import Primitives
 import Storage
 
 /// A chunk store with a bucket, under outages, throttling, timeouts, crashes at any disk call, a corrupt cache, lost disks, and starts
-/// on a wrong data directory.
+/// on a wrong data directory. In most runs the operator turns encryption on, replaces the key, and starts with a wrong key.
 ///
 /// It checks that an acknowledged chunk is never lost with a crash, and never with the disk once it was uploaded; that cached reads
 /// and writes continue during faults; that the cache is bounded; and that a wrong directory is refused and changes nothing;
-/// and that no pack remains when all chunks are deleted.
+/// that no plaintext remains once a key is set; and that no pack remains when all chunks are deleted.
 struct BucketRun {
     private static let directory = "/node/chunks"
     private static let cacheBytes: UInt64 = 32 << 10
@@ -27,6 +28,10 @@ struct BucketRun {
     /// A copy of the node's disk. It is old once a chunk that was put after it has been uploaded.
     private var copy: (disk: SimulatedFileSystem, laterChunks: [ChunkID], isOld: Bool)?
 
+    /// The configured key and its predecessors, and all that have ever been configured.
+    private var keys: [EncryptionKey] = []
+    private var allKeys: [EncryptionKey] = []
+
     private var prefix: String { "node-\(node)/" }
 
     init(seed: UInt64, mutant: StorageMutant?) {
@@ -37,6 +42,7 @@ struct BucketRun {
     }
 
     mutating func run(_ record: inout RunRecorder) {
+        if random.below(3) == 0 { addKey() }
         for _ in 0..<40 + random.below(160) where record.violations.isEmpty {
             record.operations += 1
             do throws(StorageError) { try step(&record) } catch {
@@ -79,6 +85,12 @@ struct BucketRun {
         case 42..<56: if !held.isEmpty { try store.delete([held.remove(at: random.below(held.count)).id]) }
         case 56..<58: copy = (try disk.copy(["/node", Self.directory, Self.directory + "/packs"], seed: random.next()), [], false)
         case 58..<60: try startWrongDirectory(&record)
+        case 70..<72:
+            record.line("the operator sets a new key", 25)
+            addKey()
+            crash(&record)
+        case 72: try retirePreviousKeys(&record)
+        case 73: startWithWrongKey(&record)
         case 60..<70: if !held.isEmpty { try read(random.below(held.count), store, &record) }
         default:
             let bytes = (0...random.below(Self.largestChunk / 8)).flatMap { _ in withUnsafeBytes(of: random.next()) { Array($0) } }
@@ -92,20 +104,60 @@ struct BucketRun {
 
     private mutating func open() throws(StorageError) -> ChunkStore {
         if let store { return store }
-        let opened = try open(disk, owner: UInt64(node))
+        let opened = try open(disk, owner: UInt64(node), keys: keys)
         store = opened
         return opened
     }
 
-    private func open(_ disk: SimulatedFileSystem, owner: UInt64) throws(StorageError) -> ChunkStore {
+    private func open(_ disk: SimulatedFileSystem, owner: UInt64, keys: [EncryptionKey]) throws(StorageError) -> ChunkStore {
         var settings = BucketOptions(store: bucket, prefix: prefix, owner: owner, cacheBytes: Self.cacheBytes)
         (settings.blockBytes, settings.readaheadBlocks, settings.backlogTimeout, settings.readBackoff) = (2_048, 0, .zero, .zero)
         (settings.nonce, settings.smallPacks.count) = (bucket.nonce, 3)
+        (settings.keys, settings.newKey) = (keys, bucket.newKey)
         var options = ChunkStoreOptions()
         (options.packSize, options.cacheBytes, options.workers, options.reserveBytes, options.hollowBytes) = (6_144, 0, 1, 0, 1)
         (options.bucket, options.mutant, options.fragmentationThreshold) = (settings, mutant, 0.7)
         options.now = { Instant(nanoseconds: 1) }
         return try ChunkStore(Self.directory, options: options, system: disk)
+    }
+
+    private mutating func addKey() {
+        keys.insert(bucket.newKey(), at: 0)
+        allKeys.insert(keys[0], at: 0)
+    }
+
+    /// As the manual says: only after the node has confirmed the new key, and has adopted the packs of its predecessors.
+    private mutating func retirePreviousKeys(_ record: inout RunRecorder) throws(StorageError) {
+        guard keys.count > 1 else { return }
+        bucket.heal()
+        try recover(&record)
+        try drain(try open())
+        if store?.bucketStatistics?.areKeysPublished != true, mutant == nil { record.violate("the new key is not confirmed") }
+        record.line("the operator destroys the previous keys", 26)
+        keys = [keys[0]]
+        crash(&record)
+    }
+
+    private mutating func startWithWrongKey(_ record: inout RunRecorder) {
+        guard !keys.isEmpty else { return }
+        record.line("the node starts with a wrong key or none", 27)
+        crash(&record)
+        let wrong = random.below(2) == 0 ? [] : [bucket.newKey()]
+        let failure = RunRecorder.failure { () throws(StorageError) in _ = try open(disk, owner: UInt64(node), keys: wrong) }
+        if case .key = failure {} else { record.violate("a start with a wrong key ended in: \(failure?.description ?? "success")") }
+        crash(&record)
+    }
+
+    /// Converts the packs that predate the key, and looks for any chunk's bytes or hash in the bucket.
+    private mutating func requireEncryption(_ store: ChunkStore, _ record: inout RunRecorder) throws(StorageError) {
+        while try !store.compact(budget: 4 << 10).isIdle { try drain(store) }
+        try drain(store)
+        for index in held.indices { try read(index, store, &record) }
+        for (key, object) in bucket.objects.sorted(by: { $0.key < $1.key }) {
+            let samples = held.suffix(3).flatMap { [$0.id.bytes, Array($0.bytes.prefix(8))] }
+            if samples.contains(where: { object.firstRange(of: $0) != nil }) { record.violate("\(key) is not encrypted") }
+        }
+        if let bytes = store.bucketStatistics?.unencryptedBytes, bytes > 0 { record.violate("\(bytes) bytes count as unencrypted") }
     }
 
     /// Starts the old copy if there is one, and otherwise an empty directory.
@@ -122,7 +174,7 @@ struct BucketRun {
         crash(&record)
         bucket.heal()
         let before = bucket.objects
-        let isRefused = wrong.run(try open(wrong.disk, owner: wrong.owner), prefix: prefix)
+        let isRefused = wrong.run(try open(wrong.disk, owner: wrong.owner, keys: allKeys), prefix: prefix)
         let deleted = before.keys.count { $0.hasSuffix(".pack") && bucket.objects[$0] == nil }
         if !isRefused || bucket.objects != before { record.violate("the node ran on \(kind), and deleted \(deleted) packs") }
     }
@@ -204,6 +256,7 @@ struct BucketRun {
         try recover(&record)
         let store = try open()
         try drain(store)
+        if !keys.isEmpty { try requireEncryption(store, &record) }
         try store.delete(store.list(after: nil, limit: 100_000).map(\.id))
         _ = try store.compact(budget: .max)
         try drain(store)

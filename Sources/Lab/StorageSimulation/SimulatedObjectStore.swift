@@ -1,3 +1,4 @@
+import Encryption
 import Primitives
 package import Storage
 import Synchronization
@@ -38,6 +39,8 @@ package final class SimulatedObjectStore: ObjectStore {
     }
 
     func nonce() -> UInt64 { state.withLock { $0.random.next() } }
+
+    func newKey() -> EncryptionKey { EncryptionKey(Digest(words: (nonce(), nonce(), nonce(), nonce()))) }
 
     /// Ends all faults and applies the delayed changes.
     func heal() {

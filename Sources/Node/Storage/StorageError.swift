@@ -34,12 +34,14 @@ package enum StorageError: Error, Hashable, Sendable {
     case backlogFull(cause: String)
     /// The bucket prefix belongs to another data directory, or to a later state of this one. `object` shows that.
     case foreignPrefix(location: String, object: String, isOldCopy: Bool)
+    /// The configured keys do not open the store's packs in the bucket. Nothing was changed.
+    case key(location: String, cause: String)
 
     /// Whether the same call may succeed later without anybody changing it.
     package var isRetryable: Bool {
         switch self {
         case .noSpace, .lostBeforeSync, .locked, .objectStore, .backlogFull: true
-        case .foreignPrefix: false
+        case .foreignPrefix, .key: false
         case .io, .corrupt, .corruptChunk, .missingChunk, .newerFormat, .foreign, .index, .tooLarge, .invalid, .closed, .failed: false
         }
     }
@@ -75,6 +77,9 @@ extension StorageError: CustomStringConvertible {
         case .foreignPrefix(let location, let object, isOldCopy: false):
             "\(location) belongs to another data directory, which has written \(object) there; "
                 + "check that the node's data disk is mounted, or replace the node"
+        case .key(let location, let cause):
+            "cannot open \(location): \(cause); set object_store.key_file to its key, "
+                + "or list that in object_store.previous_key_files to replace it"
         case .closed(let path): "\(path) is closed"
         case .failed(let path, let cause): "\(path) is unusable after an earlier failure (\(cause)); restart the node"
         }

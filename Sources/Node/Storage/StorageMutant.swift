@@ -31,4 +31,6 @@ package enum StorageMutant: String, CaseIterable, Sendable {
     case prefixNotChecked = "prefix-not-checked"
     /// A store claims its prefix once per start, so a copy of the running directory passes for the original.
     case claimNotRenewed = "claim-not-renewed"
+    /// Encrypted packs are uploaded while their data key is only on the node's disk.
+    case dataKeyNotPublished = "data-key-not-published"
 }

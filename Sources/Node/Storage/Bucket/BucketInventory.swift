@@ -19,7 +19,11 @@ package struct BucketInventory: Sendable {
     }
 
     /// Claims the store's prefix, so that every earlier copy of the directory is refused. Throws `.foreignPrefix` if it is another's.
-    package func claim() throws(StorageError) { try bucket.claim.renew(store) }
+    /// It also restores the prefix's data keys if they are missing or outdated.
+    package func claim() throws(StorageError) {
+        try bucket.claim.renew(store)
+        try bucket.keys?.publish(store, verifying: true)
+    }
 
     /// As `claim`, but makes no first claim: the cluster may yet refuse the directory.
     package func confirmClaim() throws(StorageError) {
@@ -35,7 +39,7 @@ package struct BucketInventory: Sendable {
         let expected = bucket.uploaded.values.sorted { $0.number < $1.number }
         let listed = Set(try objects.list(prefix: bucket.options.prefix))
         var findings: [StorageFinding] = []
-        for pack in expected where !listed.contains(StoredObject(key: bucket.key(pack), size: pack.size)) {
+        for pack in expected where !listed.contains(bucket.object(pack)) {
             // Some stores list new objects late.
             guard try objects.get(bucket.key(pack), range: pack.size - 1..<pack.size)?.count != 1, let what = try drop(pack) else {
                 continue
@@ -91,13 +95,17 @@ package struct BucketInventory: Sendable {
         guard needed.isEmpty else { throw .objectStore("\(objects.location)\(orphan.key) competes with other packs for its chunks") }
         // The rows that make the orphan redundant must survive a crash.
         try store.index.checkpoint()
-        bucket.schedule(.init(key: orphan.key, barrier: store.newestPack))
+        bucket.schedule(.init(orphan, barrier: store.newestPack))
     }
 
     /// Makes a copy of the object a pack of this store, and returns its number. Nil if the object is gone.
     private func copy(_ orphan: StoredObject, footer: [UInt8], _ entries: [PackEntry]) throws(StorageError) -> UInt64? {
         let number = try store.writer.withLock { () throws(StorageError) in try store.takePackNumber() }
-        let copy = try bucket.create(number, size: orphan.size) { key throws(StorageError) in try objects.copy(orphan.key, to: key) }
+        // Reading the footer has made the orphan's data key known.
+        try bucket.keys?.publish(store)
+        let copy = try bucket.create(number, size: orphan.size, keyID: RemotePack.keyID(inName: orphan.key)) { key throws(StorageError) in
+            try objects.copy(orphan.key, to: key)
+        }
         guard let copy else { return nil }
         store.touch(entries.map(\.id))
         try bucket.ledger.withLock { () throws(StorageError) in

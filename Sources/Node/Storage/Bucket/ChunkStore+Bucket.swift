@@ -72,7 +72,7 @@ extension ChunkStore {
         try bucket.remove(number)
         try files.remove(number)
         bucket.cache.forget(number)
-        if let uploaded { bucket.schedule(.init(key: bucket.key(uploaded), barrier: barrier)) }
+        if let uploaded { bucket.schedule(.init(bucket.object(uploaded), barrier: barrier)) }
     }
 
     func addToIndex(_ pack: RemotePack, _ entries: [PackEntry], replacing: Bool) throws(StorageError) {
@@ -90,6 +90,10 @@ extension ChunkStore {
                     operation: "open \(directory)", what: "its packs are in a bucket; restore object_store in the node's configuration")
             }
             if let stub = try stubs.read(number) {
+                guard stub.pack.keyID == nil || bucket.keys != nil else {
+                    throw .key(
+                        location: bucket.options.store.location + bucket.options.prefix, cause: "it is encrypted, and no key was given")
+                }
                 bucket.insert(stub.pack)
             } else {
                 openFindings.append(StorageFinding(path: stubs.path(number), offset: 0, what: "the stub is corrupt"))

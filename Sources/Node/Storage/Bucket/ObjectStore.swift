@@ -1,3 +1,6 @@
+package import Encryption
+import Primitives
+
 /// A bucket, as the chunk store uses it. Calls block for a bounded time and throw `.objectStore`.
 ///
 /// A change that returns is durable. One that throws may have taken effect, or may take effect later.
@@ -29,7 +32,7 @@ package struct StoredObject: Hashable, Sendable {
 
 /// Settings of a chunk store that keeps its sealed packs in a bucket.
 package struct BucketOptions: Sendable {
-    package let store: any ObjectStore
+    package internal(set) var store: any ObjectStore
     /// Starts the key of every pack. It belongs to one data directory (`PrefixClaim`).
     package let prefix: String
     /// The id of that data directory.
@@ -50,6 +53,10 @@ package struct BucketOptions: Sendable {
     package var backlogTimeout: Duration = .seconds(20)
     /// How long cold reads fail without a request after one has failed.
     package var readBackoff: Duration = .seconds(2)
+    /// The operator's key, and then the keys that it replaces. Empty if packs are not encrypted.
+    package var keys: [EncryptionKey] = []
+    /// Makes a data key. The simulator seeds it.
+    package var newKey: @Sendable () -> EncryptionKey = { .random() }
     /// Makes keys unique. The simulator seeds it.
     package var nonce: @Sendable () -> UInt64 = { SystemCall.random() }
 
@@ -64,6 +71,10 @@ package struct BucketOptions: Sendable {
 package struct BucketStatistics: Hashable, Sendable {
     /// Bytes of the packs in the bucket.
     package var storedBytes: UInt64 = 0
+    /// The part of those that is not encrypted, with the packs that are waiting to be deleted.
+    package var unencryptedBytes: UInt64 = 0
+    /// Whether the bucket holds the data keys, wrapped by the operator's current key. Nil without a key.
+    package var areKeysPublished: Bool?
     /// Bytes on the local disk, including the backlog.
     package var localBytes: UInt64 = 0
     /// Bytes of the packs that are not uploaded yet, and the value at which writes stop.

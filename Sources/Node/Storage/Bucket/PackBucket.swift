@@ -10,9 +10,17 @@ final class PackBucket: @unchecked Sendable {
         let key: String
         /// The object's live chunks may have moved to any pack up to this one. It is deleted when those are in the bucket.
         var barrier: UInt64
+        let unencryptedBytes: UInt64
+
+        init(_ object: StoredObject, barrier: UInt64) {
+            (key, self.barrier) = (object.key, barrier)
+            unencryptedBytes = RemotePack.keyID(inName: key) == nil ? object.size : 0
+        }
     }
 
     let options: BucketOptions
+    /// Nil if no key is configured.
+    let keys: PackKeys?
     let claim: PrefixClaim
     let stubs: PackStubs
     let cache: DiskCache
@@ -29,8 +37,14 @@ final class PackBucket: @unchecked Sendable {
     private var counters = BucketStatistics()
     private var hasNewWork = false
 
-    init(_ directory: String, _ options: BucketOptions, store: ChunkStoreOptions, files: PackFiles, system: any FileSystem) {
+    init(_ directory: String, _ settings: BucketOptions, store: ChunkStoreOptions, files: PackFiles, system: any FileSystem)
+        throws(StorageError)
+    {
+        let keys = try PackKeys.open(directory, settings, system: system)
+        var options = settings
+        options.store = EncryptedObjectStore(base: settings.store, keys: keys)
         self.options = options
+        self.keys = keys
         claim = PrefixClaim(directory, options)
         stubs = PackStubs(directory: directory + "/packs", system: system)
         cache = DiskCache(directory + "/cache", options: options, files: files, system: system)
@@ -42,6 +56,7 @@ final class PackBucket: @unchecked Sendable {
         (statistics.localBytes, statistics.backlogBytes) = cache.usage
         if statistics.backlogBytes == 0 { statistics.uploadFailure = nil }
         statistics.backlogLimit = cache.backlogLimit
+        statistics.areKeysPublished = keys?.isPublished
         (statistics.downloadedBytes, statistics.readFailure) = reader.status
         return statistics
     }
@@ -53,12 +68,18 @@ final class PackBucket: @unchecked Sendable {
     var uploaded: [UInt64: RemotePack] { monitor.withLock { packs } }
     subscript(number: UInt64) -> RemotePack? { monitor.withLock { packs[number] } }
     func key(_ pack: RemotePack) -> String { pack.key(in: options.prefix) }
+    func object(_ pack: RemotePack) -> StoredObject { StoredObject(key: key(pack), size: pack.size) }
+    /// Whether the pack is in the bucket without encryption, or with another store's data key, although a key is configured.
+    func needsEncryption(_ number: UInt64) -> Bool { keys != nil && self[number].map { $0.keyID != keys?.currentID } == true }
     func knows(_ key: String) -> Bool { monitor.withLock { knownKeys.contains(key) } }
 
     /// Registers a pack whose stub is durable.
     func insert(_ pack: RemotePack) {
         monitor.withLock {
-            if packs.updateValue(pack, forKey: pack.number) == nil { counters.storedBytes += pack.size }
+            if packs.updateValue(pack, forKey: pack.number) == nil {
+                counters.storedBytes += pack.size
+                if pack.keyID == nil { counters.unencryptedBytes += pack.size }
+            }
             knownKeys.insert(key(pack))
         }
     }
@@ -67,13 +88,18 @@ final class PackBucket: @unchecked Sendable {
     func remove(_ number: UInt64) throws(StorageError) {
         try stubs.remove(number)
         guard let pack = monitor.withLock({ packs.removeValue(forKey: number) }) else { return }
-        count { $0.storedBytes -= pack.size }
+        count {
+            $0.storedBytes -= pack.size
+            if pack.keyID == nil { $0.unencryptedBytes -= pack.size }
+        }
         cache.evict(pack)
     }
 
     /// Chooses a new key and lets `write` create its object. Returns nil if `write` returns false.
-    func create(_ number: UInt64, size: UInt64, _ write: (String) throws(StorageError) -> Bool) throws(StorageError) -> RemotePack? {
-        let pack = RemotePack(number: number, nonce: options.nonce(), size: size)
+    func create(_ number: UInt64, size: UInt64, keyID: String?, _ write: (String) throws(StorageError) -> Bool) throws(StorageError)
+        -> RemotePack?
+    {
+        let pack = RemotePack(number: number, nonce: options.nonce(), size: size, keyID: keyID)
         monitor.withLock { _ = knownKeys.insert(key(pack)) }
         var isCreated = false
         defer { if !isCreated { forget(key(pack)) } }
@@ -94,6 +120,7 @@ final class PackBucket: @unchecked Sendable {
             knownKeys.insert(deletion.key)
             deletions.append(deletion)
             counters.pendingDeletions += 1
+            counters.unencryptedBytes += deletion.unencryptedBytes
         }
         notify()
     }
@@ -122,7 +149,10 @@ final class PackBucket: @unchecked Sendable {
             throw error
         }
         forget(due.key)
-        count { $0.pendingDeletions -= 1 }
+        count {
+            $0.pendingDeletions -= 1
+            $0.unencryptedBytes -= due.unencryptedBytes
+        }
         return true
     }
 

@@ -50,9 +50,10 @@ package struct PackUploader: Sendable {
         if store.state.withLock({ store.unindexed.contains { $0.location.pack == number } }) { try store.flush() }
         guard let file = try store.files.reader(number) else { return bucket.cache.forget(number) }
         try bucket.claim.renew(store)
+        try bucket.keys?.publish(store)
         let size = try file.size()
         let (bytes, footer) = try Self.content(of: file, size: size)
-        let created = try bucket.create(number, size: UInt64(bytes.count)) { key throws(StorageError) in
+        let created = try bucket.create(number, size: UInt64(bytes.count), keyID: bucket.keys?.currentID) { key throws(StorageError) in
             do throws(StorageError) { try bucket.options.store.put(bytes, to: key) } catch {
                 guard store.options.mutant == .uploadNotConfirmed else { throw error }
             }
@@ -68,7 +69,7 @@ package struct PackUploader: Sendable {
         defer { bucket.ledger.unlock() }
         try store.requireOpen()
         // Compaction may have retired the pack meanwhile.
-        guard bucket.cache.isInBacklog(number) else { return bucket.schedule(.init(key: bucket.key(pack), barrier: newest)) }
+        guard bucket.cache.isInBacklog(number) else { return bucket.schedule(.init(bucket.object(pack), barrier: newest)) }
         try store.index.add([], lengths: [number: size])
         try store.index.seal(number, length: size)
         try store.index.checkpoint()

@@ -35,7 +35,7 @@ extension ChunkStore {
     /// can spare. Only packs below `fragmentationThreshold` are touched, so a byte is copied a bounded number of times.
     ///
     /// With `thoroughUpTo`, every pack up to that number is rewritten if 5% of it is dead. The bound lets the work end beside writers.
-    /// With `erases` too, one dead chunk is enough.
+    /// With `erases` too, one dead chunk is enough. A pack in the bucket that lacks the store's encryption is always rewritten.
     ///
     /// A pack with a quarantined chunk stays until that chunk is stored again or swept: the fault may be transient, and the copy the last.
     ///
@@ -93,7 +93,8 @@ extension ChunkStore {
             // A pack that was shrunk has no footer, so it can be shorter than needed and still hold a dead chunk.
             let hasDead = erases ? row.length != Self.neededLength(row) : Self.hasDeadBytes(row, length: row.length)
             if let thoroughUpTo { isFragmented = row.number <= thoroughUpTo && hasDead }
-            if row.liveBytes == 0 || isFragmented, share < best?.share ?? .infinity { best = (row.number, share) }
+            let needsEncryption = row.number <= thoroughUpTo ?? .max && bucket?.needsEncryption(row.number) == true
+            if row.liveBytes == 0 || isFragmented || needsEncryption, share < best?.share ?? .infinity { best = (row.number, share) }
         }
         return best?.number ?? (thoroughUpTo == nil ? smallPackToMerge(among: sealed) : nil)
     }

@@ -31,9 +31,9 @@ import Primitives
 /// Locks, in the order in which they are taken: `compactor`, `writer` (the active pack's tail), `touchGuard`,
 /// `state` (everything else here), then the locks inside the index, the cache and the file table.
 package final class ChunkStore: @unchecked Sendable {
-    /// Format 2 adds stubs of packs that are in a bucket, and format 3 the claim of its prefix.
-    /// A store stays at format 1 until it is opened with a bucket.
-    package static let format: UInt64 = 3
+    /// Format 2 adds stubs of packs that are in a bucket, format 3 the claim of its prefix, and format 4 encrypted packs.
+    /// A store stays at format 1 until it is opened with a bucket, and at format 3 until it is opened with a key.
+    package static let format: UInt64 = 4
     /// Rows that may wait for a failing index before puts are refused.
     static let unindexedLimit = 65_536
     /// Rows from which on whoever syncs writes them too, and does not leave that to others.
@@ -125,10 +125,13 @@ package final class ChunkStore: @unchecked Sendable {
         touches = RecentTouches(span: options.touchSpan, now: options.now())
         try system.makeDirectories(directory + "/packs")
         lock = try system.lock(directory)
-        identity = try Self.openIdentity(directory, minimumFormat: options.bucket == nil ? 1 : Self.format, system: system)
+        let minimumFormat: UInt64 = options.bucket.map { $0.keys.isEmpty ? 3 : 4 } ?? 1
+        identity = try Self.openIdentity(directory, minimumFormat: minimumFormat, system: system)
         let files = PackFiles(directory + "/packs", system: system, mutant: options.mutant)
         self.files = files
-        bucket = options.bucket.map { PackBucket(directory, $0, store: options, files: files, system: system) }
+        bucket = try options.bucket.map { settings throws(StorageError) in
+            try PackBucket(directory, settings, store: options, files: files, system: system)
+        }
         var findings: [StorageFinding] = []
         index = try Self.openIndex(directory, identity: identity, findings: &findings, system: system)
         cache = ChunkCache(capacity: options.cacheBytes)
