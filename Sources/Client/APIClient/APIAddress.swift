@@ -21,10 +21,11 @@ package enum APIAddress {
     /// The scheme and authority of the address's URLs.
     package static func origin(_ address: String) -> String { isSecure(address) ? address : "http://\(address)" }
 
-    /// The address of another node, for a client that was given `address`. A client of HTTPS never falls back to plain HTTP.
+    /// The address of another node, for a client that was given `address`. Plain HTTP is only for a node without HTTPS, and never for a
+    /// client that was given HTTPS.
     package static func choose(from endpoints: [Endpoint], like address: String) -> String? {
         let https = endpoints.first { $0.name == "https" }.map { secure($0.address) }
-        return isSecure(address) ? https : endpoints.first { $0.name == "http" }?.address ?? https
+        return https ?? (isSecure(address) ? nil : endpoints.first { $0.name == "http" }?.address)
     }
 
     /// Whether `address` is one of these endpoints.

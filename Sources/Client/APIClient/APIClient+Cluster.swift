@@ -11,9 +11,19 @@ extension APIClient {
     }
 
     package func members() async throws(FileFailure) -> [MemberReport] {
-        try await json(Call(.GET, "/v1/members", object: "members")).rows("members") { json throws(FileFailure) in
-            try MemberReport(json: json)
+        let view = try await json(Call(.GET, "/v1/members", object: "members"))
+        let members = try view.rows("members") { json throws(FileFailure) in try MemberReport(json: json) }
+        if let pem = view["ca"]?.text, trust.learnsAuthorities(from: address) {
+            ClientTrust.learn(pem, for: members.compactMap { APIAddress.choose(from: $0.endpoints, like: address) })
         }
+        return members
+    }
+
+    /// The certificates that `node` uses, through this client's node. With `update`, it installs that first.
+    package func certificate(of node: NodeID, update: CertificateDocument? = nil) async throws(FileFailure) -> CertificateDocument {
+        var call = Call(update == nil ? .GET : .POST, "/v1/certificate", object: "certificate", isRepeatable: true)
+        call.headers = [(APIHeader.node, String(node.rawValue))]
+        return try CertificateDocument(json: try await json(update.map { call.with(json: $0.write) } ?? call))
     }
 
     /// What requests of this node wait for.

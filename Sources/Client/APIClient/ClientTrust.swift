@@ -7,6 +7,9 @@ internal import Synchronization
 /// The certificate authorities that a client trusts for HTTPS: the system's, and those in one more file.
 ///
 /// The file is first read when an HTTPS request needs it. It is reread while in use, so that mounts and nodes follow a change of CA.
+///
+/// A client without a file that was given a plain address, usually on its own machine, takes the cluster's CA from that node. It has
+/// trusted that connection with its token, and can then reach the other nodes over HTTPS. That CA is valid only for their addresses.
 package final class ClientTrust: Sendable {
     package static let variable = "ATOLL_CA_FILE"
     private static let rereadInterval = Duration.seconds(1)
@@ -18,13 +21,40 @@ package final class ClientTrust: Sendable {
         var readAt: ContinuousClock.Instant
     }
 
-    let caFile: String?
+    private static let learnedLimit = 4_096
+    private static let learned = Mutex<[String: (pem: String, configuration: TLSConfiguration)]>([:])
+
+    private let path: @Sendable () -> String?
     private let loaded = Mutex<Loaded?>(nil)
 
-    /// `caFile` holds certificates in PEM format. Nil stands for the file that `ATOLL_CA_FILE` names, if any.
-    package init(caFile: String? = nil) { self.caFile = caFile ?? Self.defaultFile }
+    var caFile: String? { path() }
 
-    package static var defaultFile: String? { path(in: variable) }
+    /// `caFile` holds certificates in PEM format. Nil stands for the file that `ATOLL_CA_FILE` names, if any.
+    package init(caFile: String? = nil) {
+        let file = caFile ?? Self.defaultFile
+        path = { file }
+    }
+
+    /// For a file whose path can change.
+    package init(following path: @escaping @Sendable () -> String?) { self.path = path }
+
+    package static func learn(_ pem: String, for addresses: [String]) {
+        let new = addresses.filter { APIAddress.isSecure($0) && learnedAuthorities(for: $0) != pem }
+        guard !new.isEmpty, !pem.isEmpty, let authorities = try? NIOSSLCertificate.fromPEMBytes(Array(pem.utf8)) else { return }
+        var configuration = systemConfiguration
+        configuration.additionalTrustRoots = [.certificates(authorities)]
+        learned.withLock { [configuration] learned in
+            for address in new where learned.count < learnedLimit || learned[address] != nil { learned[address] = (pem, configuration) }
+        }
+    }
+
+    package static func learnedAuthorities(for address: String) -> String? { learned.withLock { $0[address]?.pem } }
+
+    func learnsAuthorities(from address: String) -> Bool {
+        caFile == nil && (!APIAddress.isSecure(address) || Self.learnedAuthorities(for: address) != nil)
+    }
+
+    package static var defaultFile: String? { file(in: variable) }
 
     /// Makes `path` the default for this process and its children. Call it before any client is created.
     package static func setDefaultFile(_ path: String) {
@@ -34,6 +64,7 @@ package final class ClientTrust: Sendable {
     /// Nil for a plain HTTP address. Once the file has been read, a version that is missing or invalid is ignored.
     func configuration(for address: String) throws(FileFailure) -> TLSConfiguration? {
         guard APIAddress.isSecure(address) else { return nil }
+        if let taken = Self.learned.withLock({ $0[address]?.configuration }), caFile == nil { return taken }
         let known = loaded.withLock { $0 }
         if let known, ContinuousClock.now < known.readAt + Self.rereadInterval { return known.configuration }
         var current: Loaded
@@ -46,11 +77,16 @@ package final class ClientTrust: Sendable {
         return current.configuration
     }
 
-    private func load(_ known: Loaded?) throws(FileFailure) -> Loaded {
+    private static var systemConfiguration: TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
         configuration.shutdownTimeout = .seconds(1)
-        configuration.trustRoots = Self.systemRoots
+        configuration.trustRoots = systemRoots
+        return configuration
+    }
+
+    private func load(_ known: Loaded?) throws(FileFailure) -> Loaded {
+        var configuration = Self.systemConfiguration
         guard let caFile else { return Loaded(pem: [], configuration: configuration, readAt: .now) }
         func failure(_ reason: String) -> FileFailure {
             FileFailure(
@@ -73,14 +109,14 @@ package final class ClientTrust: Sendable {
     /// A directory of hashed names is preferred to a bundle, because it is read on demand. A minimal container has neither.
     private static let systemRoots: NIOSSLTrustRoots = {
         let files = FileManager.default
-        if let bundle = path(in: "SSL_CERT_FILE"), files.isReadableFile(atPath: bundle) { return .file(bundle) }
+        if let bundle = file(in: "SSL_CERT_FILE"), files.isReadableFile(atPath: bundle) { return .file(bundle) }
         let directory = "/etc/ssl/certs"
         if (try? files.contentsOfDirectory(atPath: directory))?.contains(where: { $0.hasSuffix(".0") }) == true { return .file(directory) }
         let bundles = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"]
         return bundles.first { files.isReadableFile(atPath: $0) }.map { .file($0) } ?? .certificates([])
     }()
 
-    private static func path(in variable: String) -> String? {
+    private static func file(in variable: String) -> String? {
         ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
     }
 }

@@ -26,6 +26,7 @@ class Cluster:
     token: str = field(repr=False)
     directory: str | None = None
     ca_file: str | None = None
+    learned_ca: str | None = field(default=None, repr=False)
 
 
 def find(ca_file: str | None = None) -> Cluster:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from . import _discovery, _fork, _names, _unsupported
 from ._aio import Blocking
+from ._api import tls
 from ._api.nodes import Nodes
 from ._api.transport import Transport
 from .exception import InvalidError, ServiceError
@@ -86,7 +87,7 @@ class Client:
         """The cluster with every node known by now, so that a copy of this client can fail over from its first request."""
         if self._found is None or self._connection is None:
             return self._found
-        return dataclasses.replace(self._found, nodes=self._connection.nodes.known())
+        return dataclasses.replace(self._found, nodes=self._connection.nodes.known(), learned_ca=self._connection.nodes.authorities)
 
     def _has_cluster(self) -> bool:
         return self._found is not None or self._directory is not None or _discovery.is_configured()
@@ -103,7 +104,8 @@ class Client:
         cluster = self._cluster
         with self._lock.get():
             if self._connection is None:
-                self._connection = Transport(Nodes(cluster.nodes, self._region), cluster.token, self._retry_for, cluster.ca_file)
+                nodes = Nodes(cluster.nodes, self._region, cluster.learned_ca)
+                self._connection = Transport(nodes, cluster.token, self._retry_for, cluster.ca_file)
             return self._connection
 
     def _resolve_environment(self, name: str | None) -> str:
@@ -123,7 +125,7 @@ class Client:
         """A copy for another process. It knows every node, so it can fail over from its first request."""
         cluster = self._cluster
         child = Client(region=region or self._region, environment=environment, workspace="default", retry_for=self._retry_for)
-        child._found = dataclasses.replace(cluster, nodes=self._transport.nodes.known())
+        child._found = dataclasses.replace(cluster, nodes=self._transport.nodes.known(), learned_ca=self._transport.nodes.authorities)
         return child
 
     def _child_variables(self, region: str | None) -> dict[str, str]:
@@ -139,4 +141,6 @@ class Client:
         if region is not None and not addresses:
             raise ServiceError(f"no node of {region} is running; see `atoll status`")
         endpoint = addresses[0] if addresses else self._transport.nodes.best()
+        if cluster.ca_file is None and (learned := self._transport.nodes.authorities):
+            variables["ATOLL_CA_FILE"] = tls.temporary_file(learned).name
         return {**variables, "ATOLL_ENDPOINT": endpoint, "ATOLL_TOKEN": cluster.token}

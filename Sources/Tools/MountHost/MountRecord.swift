@@ -1,3 +1,4 @@
+import APIClient
 import APISchema
 import Console
 import Foundation
@@ -52,11 +53,20 @@ package struct MountRecord: Codable, Sendable {
     var neighbours: [String]?
     /// See `MountSettings.clientName`.
     var clientName: String?
+    /// The cluster's CA, if the mount has no CA file and has taken it from its first node.
+    var authorities: String?
 
     package var process: NodeProcess { NodeProcess(pid: owner.pid, startTime: owner.startTime, boot: owner.boot) }
 
     /// Whether a recovery may find staged changes once its process has ended.
     var mayHaveChanges: Bool { source.hasPrefix("volume/") && readOnly != true && isFinal != true }
+
+    /// Makes this process trust the mount's nodes as the mount did.
+    func restoreTrust() {
+        if ClientTrust.defaultFile == nil, let caFile { ClientTrust.setDefaultFile(caFile) }
+        guard let authorities else { return }
+        ClientTrust.learn(authorities, for: ([address] + (neighbours ?? [])).filter { ClientTrust.learnedAuthorities(for: $0) == nil })
+    }
 
     static func own() -> Owner {
         let process = NodeProcess.current()
@@ -145,7 +155,9 @@ package struct MountRecord: Codable, Sendable {
     func encoded() throws -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys]
-        return Array(try encoder.encode(self))
+        var record = self
+        record.authorities = ([address] + (neighbours ?? [])).lazy.compactMap(ClientTrust.learnedAuthorities).first ?? authorities
+        return Array(try encoder.encode(record))
     }
 
     /// Where it is once another mount has taken the mount point.

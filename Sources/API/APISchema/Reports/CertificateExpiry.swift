@@ -36,7 +36,7 @@ package struct CertificateExpiry: Sendable, Hashable, JSONEncodable {
             return Warning(subject: subject, event: event, isExpired: end < now, remedy: remedy)
         }
         return [
-            warning("certificate", node, "with `atoll ca renew AUTHORITY TLS_DIR`"),
+            warning("certificate", node, "with `atoll ca renew AUTHORITY --all`, or `atoll ca renew AUTHORITY TLS_DIR`"),
             warning("CA certificate", authority, "with `atoll ca renew AUTHORITY AUTHORITY`"),
             warning("HTTPS certificate", https, "with its issuer and overwrite `http.certificate_file`"),
         ].compactMap { $0 }

@@ -23,9 +23,9 @@ class Connections:
         self._idle: collections.deque[httpx.Client] = collections.deque()
 
     @contextlib.contextmanager
-    def take(self, is_secure: bool) -> Iterator[httpx.Client]:
+    def take(self, is_secure: bool, learned_ca: str | None) -> Iterator[httpx.Client]:
         if is_secure:
-            self._trust.load()
+            self._trust.load(learned_ca)
         try:
             client = self._idle.pop()
         except IndexError:

@@ -30,12 +30,14 @@ class Member:
 class Nodes:
     """Prefers the client's region, then the order in which nodes became known. A node that failed is avoided for a minute."""
 
-    def __init__(self, seeds: Iterable[Node], region: str | None) -> None:
+    def __init__(self, seeds: Iterable[Node], region: str | None, authorities: str | None = None) -> None:
         self._nodes = {node.address: node for node in seeds}
         self._failed_at: dict[str, float] = {}
         self._lock = _fork.lock()
         self.region = region
         self.learned_at: float | None = None
+        # The cluster's CA in PEM format, for a client that was given a plain address.
+        self.authorities = authorities
         self._home = region or next(iter(self._nodes.values())).region
 
     @property

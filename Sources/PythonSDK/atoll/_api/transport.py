@@ -102,7 +102,7 @@ class Transport:
         is_secure = node.startswith(tls.SCHEME)
         try:
             with (
-                self._connections.get().take(is_secure) as http,
+                self._connections.get().take(is_secure, self.nodes.authorities) as http,
                 http.stream(
                     request.method,
                     f"{'' if is_secure else 'http://'}{node}/v1{request.url}",
@@ -147,6 +147,8 @@ class Transport:
             for entry in entries
             if (address := tls.choose_address(entry["endpoints"], self._needs_tls))
         ]
+        if not self._needs_tls:
+            self.nodes.authorities = view.get("ca")
         regions = list(dict.fromkeys(entry["region"] for entry in view["members"]))
         if self.nodes.region is not None and self.nodes.region not in regions:
             raise InvalidError(f"unknown region {self.nodes.region!r}; the cluster has {', '.join(regions)}")

@@ -20,7 +20,7 @@ struct DeadMount {
     /// Returns what has been lost, if anything.
     func publish() async throws -> String? {
         let (record, earlierLoss) = (left.record, left.unreportedLoss)
-        if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
+        record.restoreTrust()
         let tokenFile = record.tokenFile.flatMap { MountedVolume.isReadableFile($0) ? $0 : nil }
         var (outcome, failure) = (Outcome?.none, CommandFailure?.none)
         for address in [record.address] + (record.neighbours ?? []).filter({ $0 != record.address }) where outcome == nil {

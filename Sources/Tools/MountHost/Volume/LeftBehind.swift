@@ -123,8 +123,8 @@ extension MountRun {
     /// The address of the previous mount's node. Nil if this mount uses HTTPS and that node has no known HTTPS address.
     private func address(of left: MountRecord, _ connection: Connection) async throws -> String? {
         let own = connection.client.address
-        guard APIAddress.isSecure(own), !APIAddress.isSecure(left.address) else { return left.address }
+        guard own != left.address, !APIAddress.isSecure(own) || !APIAddress.isSecure(left.address) else { return left.address }
         let member = try await connection.client.members().first { APIAddress.isAmong($0.endpoints, left.address) }
-        return member.flatMap { APIAddress.choose(from: $0.endpoints, like: own) }
+        return member.flatMap { APIAddress.choose(from: $0.endpoints, like: own) } ?? (APIAddress.isSecure(own) ? nil : left.address)
     }
 }

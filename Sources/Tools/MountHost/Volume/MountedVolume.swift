@@ -44,7 +44,7 @@ struct MountedVolume {
                 hint: "remount it, or pass --endpoint \(record.address) to send the token unencrypted")
         }
         let directory = ClusterDirectory(cluster.dataDirectory)
-        if ClientTrust.defaultFile == nil, let file = record.caFile { ClientTrust.setDefaultFile(file) }
+        record.restoreTrust()
         var node = Node(endpoint: record.address, tokenFile: cluster.tokenFile)
         if let file = record.tokenFile, Self.isReadableFile(file) {
             node.tokenFile = cluster.tokenFile ?? file
