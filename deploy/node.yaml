@@ -37,6 +37,7 @@ limits:
 #   url: s3://BUCKET/PREFIX
 #   region: eu-central-1
 #   credentials_file: /etc/atoll/object-store.credentials
+#   key_file: /etc/atoll/object-store.key
 #   cache_bytes: 107374182400
 # NFS for kernels, from the networks that the rules name (docs/guides/nfs.md).
 # nfs:

@@ -200,13 +200,13 @@ def test_a_listener_is_announced_at_its_own_address_unless_the_node_has_a_name(d
     assert announced == f"{'localhost' if is_name else other_host(node)}:{HTTPS_PORT}"
 
 
-def test_a_joining_node_serves_plain_http_unless_told_otherwise(tmp_path):
+def test_a_joining_node_confines_plain_http_unless_told_otherwise(tmp_path):
     authority = tmp_path / "authority"
     atoll("ca", "init", authority)
     joining = ["--node", 4, "--host", "127.0.0.4", "--name", "d", "--region", "east", "--seed", f"127.0.0.1:{PEER_PORT}"]
-    for name, flags in (("open", []), ("confined", ["--https-only"])):
+    for name, flags in (("open", ["--plain-http"]), ("default", []), ("confined", ["--https-only"])):
         atoll("ca", "issue", authority, tmp_path / name, *joining, *flags)
         text = (tmp_path / name / "node.yaml").read_text()
-        assert "https: 7443" in text and ("http_host: 127.0.0.1" in text) == bool(flags)
+        assert "https: 7443" in text and ("http_host: 127.0.0.1" in text) == (name != "open")
     assert_one_line(atoll("ca", "issue", authority, tmp_path / "new", "--node", 5, "--https-only", check=False), "only to node.yaml")
     assert not (tmp_path / "new").exists()

@@ -56,7 +56,9 @@ import Testing
 
     @Test func anotherCluster() async throws {
         // The same authority has certified a node of another cluster.
-        let sibling = ClusterAuthority(clusterID: "other", certificatePEM: testAuthority.certificatePEM, keyPEM: testAuthority.keyPEM)
+        let sibling = ClusterAuthority(
+            clusterID: "other", certificatePEM: testAuthority.certificatePEM, signingPEM: testAuthority.certificatePEM,
+            retired: TrustBundle(""), keyPEM: testAuthority.keyPEM)
         let identity = try sibling.issue(node: NodeID(2))
         let a = try await makePeer(1, quiet)
         let b = try await makePeer(2) { $0.identity = identity }

@@ -283,6 +283,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'atoll_audit_failing{job="atoll", instance="a"}'
+        values: 0x9 1x90
+      - series: 'atoll_audit_lost_lines_total{job="atoll", instance="b"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: AtollAuditLogFailing, eval_time: 9m, exp_alerts: []}
+      - alertname: AtollAuditLogFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: atoll, instance: a}
+            exp_annotations: {summary: "a cannot write its audit log."}
+          - exp_labels: {severity: critical, job: atoll, instance: b}
+            exp_annotations: {summary: "b cannot write its audit log."}
+
+  - interval: 1m
+    input_series:
       - series: 'atoll_object_store_failing{job="atoll", instance="a"}'
         values: 0x9 1x90
       - series: 'atoll_object_store_failing{job="atoll", instance="b"}'

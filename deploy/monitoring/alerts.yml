@@ -156,6 +156,13 @@ groups:
         annotations:
           summary: "More than 1% of metadata operations on {{ $labels.instance }} take over 2.5 s."
 
+      - alert: AtollAuditLogFailing
+        expr: atoll_audit_failing == 1 or increase(atoll_audit_lost_lines_total[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log."
+
       - alert: AtollObjectStoreFailing
         expr: atoll_object_store_failing == 1
         for: 2m

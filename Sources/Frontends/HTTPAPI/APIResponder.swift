@@ -8,7 +8,7 @@ internal import Primitives
 
 /// Matches, bounds and authenticates a request, calls its handler, and turns every error into JSON.
 struct APIResponder: HTTPResponder {
-    typealias Context = BasicRequestContext
+    typealias Context = PeerRequestContext
 
     private let service: any NodeService
     private let table: RouteTable
@@ -43,6 +43,7 @@ struct APIResponder: HTTPResponder {
         routes +=
             SurveyRoutes(service: service, configuration: configuration, authenticator: authenticator, connections: forwarder.client).all
         routes += MonitoringRoutes(service: service, http: metrics).all
+        routes += CertificateRoutes(service: service).all
         routes += FaultRoutes(service: service, injector: configuration.faults).all
         routes.append(ProbeRoute(service: service, connections: forwarder.client).route)
         table = RouteTable(APIRoutes(service: service, configuration: configuration, forwarder: forwarder).all(with: routes))
@@ -51,8 +52,14 @@ struct APIResponder: HTTPResponder {
 
     /// An answer to HEAD has no content, whatever it says (RFC 9110 §9.3.2): bytes after its head would be taken
     /// for the beginning of the connection's next answer.
-    func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
-        var response = try await answer(to: request)
+    func respond(to request: Request, context: PeerRequestContext) async throws -> Response {
+        let audit = RequestAudit(request, service: service)
+        var response: Response
+        do { response = try await RequestAudit.$current.withValue(audit) { try await answer(to: request) } } catch {
+            await audit.finish(status: nil, error: "the connection broke")
+            throw error
+        }
+        await audit.finish(status: response.status.code, error: response.headers[.atollError])
         metrics.count(response, to: request)
         if request.headers.contains(.cookie), !response.headers.contains(.contentSecurityPolicy) { BrowserPolicy.protectData(&response) }
         return request.method == .head ? response.createHeadResponse() : response
@@ -106,12 +113,16 @@ struct APIResponder: HTTPResponder {
         case .found(let route, let parameters):
             let started = ContinuousClock.now
             defer { route.latency.record(ContinuousClock.now - started) }
-            let request = route.access == .open ? request : try withCookieAsBearer(request)
-            guard let principal = await admit(request, to: route) else { return Self.unauthorized(request) }
+            let admitted = Result { route.access == .open ? request : try withCookieAsBearer(request) }
+            var principal: Principal?
+            if let request = try? admitted.get() { principal = await admit(request, to: route) }
+            await RequestAudit.current?.matched(route, parameters, by: principal)
+            let request = try admitted.get()
+            guard let principal else { return Self.unauthorized(request) }
             if route.access == .admin, !principal.isAdmin { throw Principal.denied(request.method.rawValue, String(path.prefix(200))) }
             let matched = APIRequest(
                 request: request, principal: principal, parameters: parameters, query: query, within: try Self.timeout(of: request))
-            return try await forwarder.serve(matched, route, on: service)
+            return try await forwarder.serve(matched, route, on: service, audit: RequestAudit.current)
         }
     }
 

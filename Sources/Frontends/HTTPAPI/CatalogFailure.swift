@@ -29,6 +29,7 @@ extension FileFailure {
 extension APIRoutes {
     /// Proposes a change in the name of the caller and waits until it is applied here.
     func change(_ action: CatalogAction, _ request: APIRequest) async throws(FileFailure) -> CatalogOutcome {
+        RequestAudit.current?.note(action)
         let command = CatalogCommand(at: WallTime.now(), by: request.principal.label, action: action)
         let result = try await service.change(command, within: request.within)
         do throws(CatalogError) {

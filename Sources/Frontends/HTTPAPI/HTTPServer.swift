@@ -3,20 +3,20 @@ package import Logging
 package import NodeAPI
 internal import Primitives
 
-/// The HTTP server of a node: API v1, `/healthz` and `/metrics`, by Hummingbird, on a plain port and optionally an HTTPS port.
+/// The HTTP server of a node: API v1, `/healthz` and `/metrics`, by Hummingbird, on a plain port, an HTTPS port, or both.
 ///
 /// `start` returns when the ports are bound, `stop` when the requests in progress are answered or the
 /// bound has passed. Routes are data (`APIRoute`); the served OpenAPI document is made from the same table.
 package final class HTTPServer: Sendable {
-    private let plain: APIListener
+    private let plain: APIListener?
     private let secure: APIListener?
     private let forwarder: RequestForwarder
 
-    /// The plain HTTP port.
-    package var port: Int { plain.port }
+    /// The plain HTTP port; 0 if it is off.
+    package var port: Int { plain?.port ?? 0 }
     package var httpsPort: Int? { secure?.port }
 
-    private init(plain: APIListener, secure: APIListener?, forwarder: RequestForwarder) {
+    private init(plain: APIListener?, secure: APIListener?, forwarder: RequestForwarder) {
         self.plain = plain
         self.secure = secure
         self.forwarder = forwarder
@@ -32,8 +32,11 @@ package final class HTTPServer: Sendable {
                 secure = try await APIListener.start(
                     at: https.address, certificate: https.certificate, responder: responder, logger: logger)
             }
-            let address = HostPort(host: configuration.host, port: configuration.port)
-            let plain = try await APIListener.start(at: address, certificate: nil, responder: responder, logger: logger)
+            var plain: APIListener?
+            if let port = configuration.port {
+                let address = HostPort(host: configuration.host, port: port)
+                plain = try await APIListener.start(at: address, certificate: nil, responder: responder, logger: logger)
+            }
             return HTTPServer(plain: plain, secure: secure, forwarder: responder.forwarder)
         } catch {
             await secure?.stop(within: .milliseconds(100))

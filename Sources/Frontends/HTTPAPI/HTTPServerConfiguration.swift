@@ -16,8 +16,8 @@ package struct HTTPServerConfiguration: Sendable {
 
     /// Address to listen on; loopback unless the node's configuration says otherwise.
     package var host: String
-    /// 0 takes a free port.
-    package var port: Int
+    /// 0 takes a free port. With nil, only HTTPS is served.
+    package var port: Int?
     /// SHA-256 of the tokens that may do everything. The tokens themselves are not kept.
     package var adminTokens: AdminTokens
     /// Whether `/metrics` answers without a token. Default no; a local cluster says yes.
@@ -41,10 +41,10 @@ package struct HTTPServerConfiguration: Sendable {
     /// Nil: HTTPS is not served.
     package var https: HTTPS?
     /// The cluster's CA, trusted along with the system's in requests to other nodes.
-    package var caFile: String?
+    package var caFile: @Sendable () -> String? = { nil }
 
     package init(
-        host: String = "127.0.0.1", port: Int = 0, adminTokenHash: Digest, openMetrics: Bool = false, allowFaults: Bool = false,
+        host: String = "127.0.0.1", port: Int? = 0, adminTokenHash: Digest, openMetrics: Bool = false, allowFaults: Bool = false,
         requestLimit: Int = 1_024, windowBytes: Int = 1 << 20, windowsInFlight: Int = 4, idleSeconds: Int = 120
     ) {
         precondition((1 << 16...4 << 20).contains(windowBytes), "a window has 64 KiB to 4 MiB, not \(windowBytes) bytes")

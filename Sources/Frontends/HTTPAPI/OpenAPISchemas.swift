@@ -44,7 +44,9 @@ enum OpenAPISchemas {
             "filesystem": {"type": ["string", "null"]}, "session": {"type": ["string", "null"]},
             "waits_for": {"type": "string", "description": "human-readable; do not parse"}, "waited_s": {"type": "number"},
             "left_s": {"type": "number", "description": "until the deadline of the request"}}}}}},
-        "Members": {"type": "object", "properties": {"node": {"type": "integer"}, "members": {"type": "array", "items": {
+        "Certificate": {"type": "object", "properties": {"certificate": {"type": "string"}, "ca": {"type": "string"},
+            "signature": {"type": "string"}}},
+        "Members": {"type": "object", "properties": {"node": {"type": "integer"}, "ca": {"type": "string"}, "members": {"type": "array", "items": {
             "type": "object", "properties": {"id": {"type": "integer"}, "region": {"type": "string"}, "status": {"type": "string"},
             "incarnation": {"type": "integer"}, "rtt_ms": {"type": ["number", "null"]}, "endpoints": {"$ref": "#/components/schemas/Endpoints"},
             "disk_bytes": {"type": "integer"}, "free_bytes": {"type": "integer"}}}}}},

@@ -15,6 +15,8 @@ final class NFSConnection: ChannelInboundHandler {
     private static let requestLimit = 128
     private static let replyLimit = 16 << 20
     private static let ownRequests = 2
+    /// The size of a reply that denies a call for its authentication (RFC 5531 §9). All accepted replies are longer.
+    private static let denialBytes = 20
 
     private(set) var address = ""
     /// When it was made, or its last whole record came.
@@ -36,6 +38,7 @@ final class NFSConnection: ChannelInboundHandler {
     private var isShakingHands = false
     /// Set if the client presented a node's certificate. It is checked at every read, because the node may be removed later.
     private var certifiedNode: NodeID?
+    private var certificate: WatchedCertificate?
     /// Set once the client sends nothing more: the end of the connection, where its answers take too long.
     private var end: Scheduled<Void>?
     private let halfClosedLimit: Duration
@@ -66,6 +69,10 @@ final class NFSConnection: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard let id, !isClosing else { return }
         if let certifiedNode, !owner.accepts(certifiedNode, address: address) { return close() }
+        if let reason = certificate?.refusal() {
+            owner.refusedCertificate(address, reason)
+            return close()
+        }
         do throws(RecordError) {
             for record in try take(unwrapInboundIn(data)) {
                 lastHeard = .now()
@@ -120,6 +127,7 @@ final class NFSConnection: ChannelInboundHandler {
             isShakingHands = false
             let client = StreamTLS.client(context.pipeline.syncOperations)
             certifiedNode = client.flatMap { PeerName(uri: $0) }?.node
+            certificate = owner.revocations?.watch(context.pipeline.syncOperations)
             owner.secured(id, address: address, by: client)
         }
         // The client has closed its side (shutdown(2)), and waits for the answers to what it has sent.
@@ -160,6 +168,7 @@ final class NFSConnection: ChannelInboundHandler {
     func send(_ parts: [any OpaqueBytes]) {
         guard let context else { return }
         let length = parts.reduce(0) { $0 + $1.count }
+        if length == Self.denialBytes { owner.auditIfDenied(parts.flatMap { $0.array }, address: address) }
         replyBytes += length
         owner.replyBytes += length
         let promise = context.eventLoop.makePromise(of: Void.self)

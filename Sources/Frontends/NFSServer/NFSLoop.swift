@@ -4,6 +4,7 @@ import Logging
 package import NFSProtocol
 import NIOCore
 import NIOPosix
+import NodeAPI
 import Primitives
 import Synchronization
 import Transport
@@ -41,7 +42,8 @@ final class NFSLoop: @unchecked Sendable {
 
     let loop: any EventLoop
     let tls: StreamTLS?
-    private let revocations: RevocationList?
+    let revocations: RevocationList?
+    private let auditLog: AuditLog?
     /// Nil where the loop shall sleep whenever it can.
     let poller: Poller?
     private let seam: SeamSessions
@@ -58,6 +60,7 @@ final class NFSLoop: @unchecked Sendable {
         self.loop = loop
         tls = configuration.tls
         revocations = configuration.revocations
+        auditLog = configuration.audit
         poller = configuration.pollWindow > .zero ? Poller(window: configuration.pollWindow) : nil
         limit = configuration.connections
         replyLimit = configuration.replyBytes
@@ -114,10 +117,11 @@ final class NFSLoop: @unchecked Sendable {
 
     /// The client sees only AUTH_TOOWEAK, so the log names the setting. At most one line in 10 seconds.
     private func logRefusal(of address: String, port: Int) {
-        guard NIODeadline.now() >= nextRefusalLog else { return }
-        nextRefusalLog = .now() + .seconds(10)
         let cause =
             state.admits(address) ? "nfs.privileged_ports requires a source port below 1024" : "nfs.rules or nfs.default_access denies it"
+        audit(address, cause)
+        guard NIODeadline.now() >= nextRefusalLog else { return }
+        nextRefusalLog = .now() + .seconds(10)
         logger.notice("refused an NFS client", metadata: ["address": "\(address)", "port": "\(port)", "cause": "\(cause)"])
     }
 
@@ -162,11 +166,30 @@ final class NFSLoop: @unchecked Sendable {
     func accepts(_ node: NodeID, address: String) -> Bool {
         guard revocations?.contains(node) == true else { return true }
         logger.info("refused an NFS client with a removed node's certificate", metadata: ["address": "\(address)", "peer": "\(node)"])
+        audit(address, "\(node) has been removed")
         return false
+    }
+
+    func refusedCertificate(_ address: String, _ reason: String) {
+        logger.info("refused an NFS client's certificate", metadata: ["address": "\(address)", "cause": "\(reason)"])
+        audit(address, reason)
+    }
+
+    /// Audits a reply of AUTH_TOOWEAK to a host that the rules admit, which therefore lacks TLS or a usable credential.
+    func auditIfDenied(_ reply: [UInt8], address: String) {
+        guard reply.suffix(16) == [0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 5], state.admits(address) else { return }
+        audit(address, "the call lacks TLS, a privileged port or AUTH_SYS")
+    }
+
+    private func audit(_ address: String, _ reason: String) {
+        var event = AuditEvent(.refusal, .nfs, action: "connect", address: address)
+        event.error = reason
+        auditLog?.recordLimited(event)
     }
 
     func refused(_ address: String, _ error: any Error) {
         logger.info("an NFS client's TLS handshake failed", metadata: ["address": "\(address)", "cause": "\(error)"])
+        audit(address, "the TLS handshake failed")
     }
 
     /// What the node knows at once goes on at once, without another turn of the loop. Of many requests that have come together each but the last

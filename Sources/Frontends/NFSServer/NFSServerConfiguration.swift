@@ -19,8 +19,9 @@ package struct NFSServerConfiguration: Sendable {
     package let security: NFSTransportSecurity
     /// Nil where there is none.
     package let tls: StreamTLS?
-    /// The nodes whose certificates are refused.
+    /// The certificates that are refused.
     package var revocations: RevocationList?
+    package var audit: AuditLog?
     /// Connections at once; more are closed as they come.
     package var connections: Int
     package var limits = NFSLimits()

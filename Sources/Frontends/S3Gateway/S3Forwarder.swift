@@ -25,7 +25,7 @@ final class S3Forwarder: Sendable {
     private let service: any NodeService
     private let node: NodeID
     private let region: RegionID
-    private let scheme: String
+    private let requiresTLS: Bool
     private let client: APIClient
     private let shaper: LinkShaper
     /// Whether nodes in a primary region take relayed requests, and until when that answer is used.
@@ -35,10 +35,11 @@ final class S3Forwarder: Sendable {
         (self.service, self.shaper) = (service, shaper)
         node = NodeID(config.node.id)
         region = RegionID(config.node.region)
-        scheme = config.s3?.tls == true ? "https://" : "http://"
+        requiresTLS = config.s3?.tls == true
         var options = APIClientOptions(connectTimeout: .seconds(2), retryFor: .zero, connectionLimit: config.http.requestLimit)
         options.writeTimeout = Duration(S3Server.idleTimeout)
-        let trust = ClientTrust(caFile: "\(config.tlsDirectory)/\(TLSIdentity.authorityFile)")
+        let files = CertificateFiles(directory: config.tlsDirectory, dataDirectory: config.dataDirectory)
+        let trust = ClientTrust(following: { files.authorityPath })
         client = APIClient(address: "", token: "", options: options, trust: trust)
     }
 
@@ -119,6 +120,8 @@ final class S3Forwarder: Sendable {
         guard let address = member.endpoints.first(where: { $0.name == "s3" })?.address,
             let delays = shaper.delays(to: LinkEnd(node: member.id, region: member.region))
         else { return nil }
+        let acceptsTLS = await service.catalog().nodes[member.id]?.endpoints.contains { $0.key == S3Settings.tlsEndpointKey } == true
+        let scheme = requiresTLS || acceptsTLS ? "https://" : "http://"
         var request = HTTPClientRequest(url: scheme + address + path)
         fill(&request)
         if delays.out > .zero { try await Task.sleep(for: delays.out) }
@@ -136,6 +139,7 @@ final class S3Forwarder: Sendable {
             for field in request.http.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.text)
             }
+            if let client = request.address { copy.headers.replaceOrAdd(name: S3Audit.forwardedForHeader, value: client) }
             if let bucket = request.virtualHost { copy.headers.replaceOrAdd(name: Self.virtualHostHeader, value: bucket) }
         }
         guard let response else { return nil }

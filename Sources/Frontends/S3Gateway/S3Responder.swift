@@ -36,15 +36,20 @@ struct S3Responder: Sendable {
         let id = String(UInt64.random(in: 1 << 60 ... .max), radix: 16, uppercase: true)
         var awaitsContinue = http.headers[.expect]?.lowercased() == "100-continue"
         var reply: Reply
+        var audit: S3Audit?
         do {
             try load.begin()
-            let handler = try await admit(S3Request(http, hosts: hosts))
+            var request = try S3Request(http, hosts: hosts)
+            request.address = channel.remoteAddress?.ipAddress
+            audit = S3Audit(service: service, request: request)
+            let handler = try await admit(request)
             if awaitsContinue { try await output.writeInformationalHead(HTTPResponse(status: .continue)) }
             awaitsContinue = false
             reply = try await handler()
         } catch {
             let failure = S3Error(error)
             if failure.code == .internalError { logger.warning("an S3 request failed", metadata: ["id": "\(id)", "error": "\(error)"]) }
+            await audit?.refusal(failure)
             reply = Reply(failure, requestID: id)
         }
         defer { load.end(status: reply.status) }
@@ -61,7 +66,7 @@ struct S3Responder: Sendable {
         var request = unsigned
         guard request.http.method != .options else { return { try cors.preflight(request.http) } }
         let token = try await Authenticator(service: service).authenticate(&request)
-        let buckets = Buckets(service: service, token: token)
+        let buckets = Buckets(service: service, token: token, audit: S3Audit(service: service, request: request))
         try await buckets.checkAddressing(of: request)
         let operation = try S3Operation(request)
         switch operation {

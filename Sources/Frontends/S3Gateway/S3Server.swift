@@ -25,7 +25,7 @@ package final class S3Server: Sendable {
         self.expiry = Task { await expiry.run() }
     }
 
-    /// Returns when the port is bound. With a `certificate` it serves HTTPS.
+    /// Returns when the port is bound. With a `certificate` it serves HTTPS, and with `settings.tls` nothing else.
     package static func start(
         service: any NodeService, config: NodeConfig, settings: S3Settings, certificate: ServerCertificate?, shaper: LinkShaper,
         logger: Logger
@@ -36,7 +36,9 @@ package final class S3Server: Sendable {
         quiet.logLevel = max(logger.logLevel, .warning)
         let (ports, announce) = AsyncStream.makeStream(of: Int.self, bufferingPolicy: .bufferingNewest(1))
         let builder = HTTPServerBuilder {
-            S3Channel(http: HTTP1Channel(responder: $0, configuration: .init(idleTimeout: idleTimeout)), certificate: certificate)
+            S3Channel(
+                http: HTTP1Channel(responder: $0, configuration: .init(idleTimeout: idleTimeout)), certificate: certificate,
+                requiresTLS: settings.tls)
         }
         let server = try builder.buildServer(
             configuration: .init(address: .hostname(host, port: settings.port), backlog: 1_024),
@@ -69,12 +71,14 @@ package final class S3Server: Sendable {
 private struct S3Channel: ServerChildChannel {
     let http: HTTP1Channel
     let certificate: ServerCertificate?
+    let requiresTLS: Bool
 
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
         channel.eventLoop.makeCompletedFuture {
             let buffers = AdaptiveRecvByteBufferAllocator(minimum: 2_048, initial: 4_096, maximum: 512 << 10)
             try channel.syncOptions?.setOption(.recvAllocator, value: buffers)
-            try certificate?.begin(channel.pipeline.syncOperations)
+            let pipeline = channel.pipeline.syncOperations
+            if requiresTLS { try certificate?.begin(pipeline) } else { try certificate?.offer(pipeline) }
         }.flatMap { http.setup(channel: channel, logger: logger) }
     }
 

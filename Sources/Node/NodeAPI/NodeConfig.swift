@@ -54,7 +54,8 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         package var peer: Int = 7400
         /// UDP between nodes.
         package var gossip: Int = 7400
-        package var http: Int = 7480
+        /// Nil, written `off`: plain HTTP is not served.
+        package var http: Int? = 7480
         /// Nil: HTTPS is not served.
         package var https: Int?
         /// Overrides of `host` for one listener.
@@ -115,6 +116,8 @@ package struct NodeConfig: Sendable, Hashable, Codable {
     /// Nil: all packs stay on the local disk.
     package var objectStore: ObjectStoreSettings?
     package var limits = NodeLimits()
+    /// Nil: `audit/audit.log` in the data directory.
+    package var auditFile: String?
 
     package init(
         node: Identity, cluster: Cluster, dataDirectory: String, tlsDirectory: String, gossipKeyFile: String, adminTokenFile: String
@@ -140,6 +143,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         case adminTokenFile = "admin_token_file"
         case linkRulesFile = "link_rules_file"
         case leaseReads = "lease_reads"
+        case auditFile = "audit_file"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -156,6 +160,7 @@ package struct NodeConfig: Sendable, Hashable, Codable {
         bootstrap = try values.decodeIfPresent([Member].self, forKey: .bootstrap) ?? []
         linkRulesFile = try values.decodeIfPresent(String.self, forKey: .linkRulesFile)
         leaseReads = try values.decodeIfPresent(Bool.self, forKey: .leaseReads)
+        auditFile = try values.decodeIfPresent(String.self, forKey: .auditFile)
         http = try values.decodeIfPresent(HTTPSettings.self, forKey: .http) ?? HTTPSettings()
         nfs = try values.decodeIfPresent(NFSSettings.self, forKey: .nfs)
         s3 = try values.decodeIfPresent(S3Settings.self, forKey: .s3)
@@ -179,7 +184,8 @@ extension NodeConfig.Listen {
         host = try values.decodeIfPresent(String.self, forKey: .host) ?? host
         peer = try values.decodeIfPresent(Int.self, forKey: .peer) ?? peer
         gossip = try values.decodeIfPresent(Int.self, forKey: .gossip) ?? gossip
-        http = try values.decodeIfPresent(Int.self, forKey: .http) ?? http
+        let isOff = ["off", "false"].contains(try? values.decode(String.self, forKey: .http))
+        http = isOff ? nil : try values.decodeIfPresent(Int.self, forKey: .http) ?? http
         https = try values.decodeIfPresent(Int.self, forKey: .https)
         peerHost = try values.decodeIfPresent(String.self, forKey: .peerHost)
         gossipHost = try values.decodeIfPresent(String.self, forKey: .gossipHost)

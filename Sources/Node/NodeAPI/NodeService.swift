@@ -40,6 +40,9 @@ package protocol NodeService: SessionServer, VolumeUsageService {
     /// (docs/formats/snapshots.md). Nil where it has no replica of the group, or has applied nothing yet.
     func snapshot(of group: GroupID) async -> (metadata: [UInt8], content: [UInt8])?
 
+    /// Nil if the node keeps no audit log.
+    var audit: AuditLog? { get }
+
     /// What this node knows now, without digests or metrics. Cheap, and answers while everything else hangs.
     func status() async -> NodeStatus
     /// The same with a part that is expensive to collect. It too answers while the disk hangs.
@@ -68,6 +71,7 @@ package protocol NodeService: SessionServer, VolumeUsageService {
 extension NodeService {
     package var eventLoop: (any EventLoop)? { nil }
     package var catalogFailure: FileFailure? { nil }
+    package var audit: AuditLog? { nil }
 
     package func recover(_ step: [UInt8]) async throws(FileFailure) -> [UInt8] {
         throw FileFailure(.notSupported, operation: "recover", object: "node", cause: "it holds no replicas")

@@ -20,6 +20,10 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
     package var backlogTimeoutSeconds: Int?
     /// The object that a refusal to start named. The node then takes the prefix from the directory that wrote it.
     package var takeOver: String?
+    /// A file of 32 random bytes (mode 0600) that encrypts the packs. Nil for no encryption.
+    package var keyFile: String?
+    /// The keys that `keyFile` replaces.
+    package var previousKeyFiles: [String]?
 
     package init(url: String) { self.url = url }
 
@@ -31,6 +35,8 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
         case uploadAfterSeconds = "upload_after_s"
         case backlogTimeoutSeconds = "backlog_timeout_s"
         case takeOver = "take_over"
+        case keyFile = "key_file"
+        case previousKeyFiles = "previous_key_files"
     }
 
     package init(from decoder: any Decoder) throws {
@@ -44,5 +50,7 @@ package struct ObjectStoreSettings: Sendable, Hashable, Codable {
         uploadAfterSeconds = try values.decodeIfPresent(Int.self, forKey: .uploadAfterSeconds) ?? uploadAfterSeconds
         backlogTimeoutSeconds = try values.decodeIfPresent(Int.self, forKey: .backlogTimeoutSeconds)
         takeOver = try values.decodeIfPresent(String.self, forKey: .takeOver)
+        keyFile = try values.decodeIfPresent(String.self, forKey: .keyFile)
+        previousKeyFiles = try values.decodeIfPresent([String].self, forKey: .previousKeyFiles)
     }
 }

@@ -1,10 +1,13 @@
 /// Settings of the S3 API.
 package struct S3Settings: Sendable, Hashable, Codable {
+    /// The key of an endpoint in the catalog that marks a node whose S3 port accepts TLS. Older versions never declare it.
+    package static let tlsEndpointKey = "s3-tls"
+
     /// Default 7,490. With 0 the node takes a free port at each start, and other nodes cannot forward requests to it.
     package var port = 7_490
     /// Overrides `listen.host`.
     package var host: String?
-    /// Serve HTTPS, with the certificate of the HTTPS API. All nodes must agree.
+    /// Refuse plain HTTP. With `listen.https`, the port serves HTTPS in any case, with the certificate of the HTTPS API.
     package var tls = false
     /// Seconds without a new part after which a multipart upload is aborted. Default one day, at most 365 days.
     package var uploadExpirySeconds = 86_400

@@ -41,6 +41,7 @@ package final class LiveNode: Sendable {
     let group: MultiThreadedEventLoopGroup
     let storageSampler: BlockingSampler<StorageSample>
     let certificates: CertificateMonitor
+    package let audit: AuditLog?
     private let removedPeers = RemovedPeers()
     private let maintenance: Maintenance
     private let bucket: BucketMaintenance?
@@ -97,7 +98,10 @@ package final class LiveNode: Sendable {
             [log = parts.log, store = parts.data.store] in
             StorageSample(log: log.statistics(), chunks: try? store.statistics(), disk: try? store.space(), bucket: bucket?.metrics ?? [])
         }
-        certificates = CertificateMonitor(directory: config.tlsDirectory, network: parts.network, clock: parts.clock, logger: logger)
+        certificates = CertificateMonitor(files: config.certificateFiles, network: parts.network, clock: parts.clock, logger: logger)
+        audit = AuditLog(config) { cause, line in
+            logger.error("cannot write the audit log", metadata: ["cause": "\(cause)", "event": "\(line)"])
+        }
         maintenance = Maintenance(
             store: parts.data.store, scrubBytesPerSecond: config.limits.scrubBytesPerSecond,
             scrubPause: .seconds(config.limits.upkeepIntervalSeconds), touchSpan: config.limits.touchSpan,
@@ -107,6 +111,11 @@ package final class LiveNode: Sendable {
     }
 
     private func begin(_ parts: NodeParts) async throws {
+        network.onRefusal { [audit] address, reason in
+            var event = AuditEvent(.refusal, .peer, action: "connect", address: address)
+            event.error = reason
+            audit?.recordLimited(event)
+        }
         // The ports are bound before the loop begins, so that nothing is sent that cannot be answered.
         let listen = config.listen
         let peerPort = try await network.start(host: listen.peerHost ?? listen.host, port: listen.peer, delegate: receiver)
@@ -139,6 +148,13 @@ package final class LiveNode: Sendable {
         removedPeers.start(loop: loop, network: network, directories: directories, clock: clock, logger: logger)
         bucket?.start(directory: directory.store) { [weak self] in self?.failed($0) }
         addMetrics { [certificates] in certificates.metrics }
+        addMetrics { [audit] in audit?.metrics ?? [] }
+        let plain = config.plainListeners.map {
+            NodeStatus.Metric(
+                name: "atoll_plain_listener", help: "1 for each listener that accepts clear text from other machines.", kind: .gauge,
+                labels: [("listener", $0)], value: 1)
+        }
+        addMetrics { plain }
     }
 
     /// Waits until this node knows the cluster (its catalog has been applied here), within a bound: a
@@ -210,6 +226,7 @@ package final class LiveNode: Sendable {
         await removedPeers.stop()
         await bucket?.stop()
         certificates.stop()
+        await audit?.close()
         maintenance.stop()
         log.close()
         do throws(StorageError) { try data.store.close() } catch {

@@ -37,7 +37,7 @@ struct NodeParts {
         let id = NodeID(config.node.id)
         let region = RegionID(config.node.region)
         let identity = StorageIdentity(cluster: ClusterID(high: bits.high, low: bits.low), node: id)
-        let tls = try TLSIdentity.load(from: config.tlsDirectory)
+        let tls = try TLSIdentity.load(from: config.certificateFiles)
         guard tls.node == id, tls.clusterID == config.cluster.id else {
             throw NodeStartError(
                 "certificate in \(config.tlsDirectory): it is for \(tls.name), not for node \(id) of cluster \(config.cluster.id)")
@@ -50,7 +50,7 @@ struct NodeParts {
         if !config.limits.directWrites { options.directBytes = nil }
         options.readCache = try ReadCache(config.dataDirectory + "/read-cache", capacity: config.limits.readCacheBytes)
         options.touchSpan = config.limits.touchSpan
-        if let objects { BucketMaintenance.configure(&options, config, objects: objects, directory: directory.store) }
+        if let objects { try BucketMaintenance.configure(&options, config, objects: objects, directory: directory.store) }
         let store = try ChunkStore(directory.chunks, options: options)
         try BucketMaintenance.requireOwnPrefix(store)
         let snapshotStore = try SnapshotStore(directory.snapshots)
@@ -81,9 +81,12 @@ struct NodeParts {
             ).declaring(.newest)
         }
         var nodeSettings = coreSettings(config)
+        var announced = member.endpoints.map { NodeEndpoint(key: $0.name, host: $0.endpoint.host, port: $0.endpoint.port) }
+        if config.acceptsS3OverTLS, let s3 = announced.first(where: { $0.key == "s3" }) {
+            announced.append(NodeEndpoint(key: S3Settings.tlsEndpointKey, host: s3.host, port: s3.port))
+        }
         nodeSettings.introduction = NodeIntroduction(
-            region: region, name: config.node.name,
-            endpoints: member.endpoints.map { NodeEndpoint(key: $0.name, host: $0.endpoint.host, port: $0.endpoint.port) },
+            region: region, name: config.node.name, endpoints: announced,
             weight: config.limits.weight, store: directory.store, beginsRegion: config.node.newRegion
         ).declaring(.newest).inZone(config.node.zone)
         let state = NodeState(
@@ -149,7 +152,7 @@ struct NodeParts {
             throw NodeStartError("node \(id): cannot advertise its endpoints; set listen.peer and listen.gossip")
         }
         var named = [NamedEndpoint(NamedEndpoint.gossip, gossip), NamedEndpoint(NamedEndpoint.peer, peer)]
-        if config.advertisesHTTP, let http = endpoint(mine?.http, listen.httpHost, listen.http), http.port != 0 {
+        if config.advertisesHTTP, let http = endpoint(mine?.http, listen.httpHost, listen.http ?? 0), http.port != 0 {
             named.append(NamedEndpoint("http", http))
         }
         if let port = listen.https, port != 0, let https = endpoint(nil, listen.httpsHost, port) {

@@ -14,7 +14,8 @@ struct CertificateExamination {
         if let local = cluster.local {
             for node in local.file.nodes {
                 do {
-                    let identity = try TLSIdentity.load(from: local.directory.tls(node.name))
+                    let files = CertificateFiles(directory: local.directory.tls(node.name), dataDirectory: local.directory.data(node.name))
+                    let identity = try TLSIdentity.load(from: files)
                     known[node.name] = CertificateExpiry(node: identity.expires, authority: identity.authorityExpires)
                 } catch {
                     found.append(Finding(.wrong, "certificate of \(node.name)", "cannot load the certificate: \(error)"))

@@ -14,7 +14,7 @@ package enum Examination {
                 let members = try await ClusterNodes.find(cluster, "doctor")
                 reached = members
                 findings += await ClusterExamination(cluster: members).findings()
-                findings += await ExportExamination(cluster: members).findings()
+                findings += await SecurityExamination(cluster: members).findings()
                 findings += await WorkingCopyExamination(cluster: members).findings()
                 findings += await BucketExamination(cluster: members).findings()
             } catch let failure as CommandFailure where isRemote {

@@ -68,7 +68,7 @@ package enum Certificates {
         }
     }
 
-    private static func check(days: Int, _ operation: String) throws {
+    static func check(days: Int, _ operation: String) throws {
         guard (1...3_650).contains(days) else {
             throw CommandFailure.usage(operation, "--days \(days)", "out of range", hint: "specify 1 to 3650 days")
         }

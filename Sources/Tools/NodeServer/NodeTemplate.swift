@@ -33,8 +33,8 @@ package struct NodeTemplate {
     private let seeds: [String]
     /// Where the certificates and secrets will be installed on the node.
     package var directory = "/etc/atoll"
-    /// Confines plain HTTP to loopback.
-    package var httpsOnly = false
+    /// Otherwise plain HTTP is confined to loopback.
+    package var opensPlainHTTP = false
     package var weight = 100
     package var beginsRegion = false
 
@@ -80,7 +80,7 @@ package struct NodeTemplate {
             tls_dir: \(Self.scalar(directory))
             gossip_key_file: \(Self.scalar(directory + "/gossip-keys"))
             admin_token_file: \(Self.scalar(directory + "/admin-token"))
-            listen: {host: 0.0.0.0, peer: 7400, gossip: 7400, https: 7443, http: 7480\(httpsOnly ? ", http_host: 127.0.0.1" : "")}
+            listen: {host: 0.0.0.0, peer: 7400, gossip: 7400, https: 7443, http: 7480\(opensPlainHTTP ? "" : ", http_host: 127.0.0.1")}
             advertise_host: \(Self.scalar(member.host))
             \(founders.isEmpty ? "" : "bootstrap:\n" + bootstrap.joined())seeds: [\(seeds.map(Self.quoted).joined(separator: ", "))]
             limits: {weight: \(weight)}

@@ -38,12 +38,15 @@ package enum ReadConfig {
         config.tlsDirectory = LocalFiles.absolute(config.tlsDirectory, from: base)
         config.gossipKeyFile = LocalFiles.absolute(config.gossipKeyFile, from: base)
         config.adminTokenFile = LocalFiles.absolute(config.adminTokenFile, from: base)
+        config.auditFile = config.auditFile.map { LocalFiles.absolute($0, from: base) }
         config.linkRulesFile = config.linkRulesFile.map { LocalFiles.absolute($0, from: base) }
         config.http.certificateFile = config.http.certificateFile.map { LocalFiles.absolute($0, from: base) }
         config.http.keyFile = config.http.keyFile.map { LocalFiles.absolute($0, from: base) }
         if var store = config.objectStore {
             store.credentialsFile = store.credentialsFile.map { LocalFiles.absolute($0, from: base) }
             store.caFile = store.caFile.map { LocalFiles.absolute($0, from: base) }
+            store.keyFile = store.keyFile.map { LocalFiles.absolute($0, from: base) }
+            store.previousKeyFiles = store.previousKeyFiles?.map { LocalFiles.absolute($0, from: base) }
             do { _ = try BucketAddress(store) } catch { throw ConfigError(file: path, key: "object_store", reason: error.description) }
             config.objectStore = store
         }

@@ -50,7 +50,8 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
         throw error
     }
     let listen = config.listen
-    var bound: Logger.Metadata = ["http": "\(HostPort(host: listen.httpHost ?? listen.host, port: server.port))"]
+    var bound: Logger.Metadata = [:]
+    if listen.http != nil { bound["http"] = "\(HostPort(host: listen.httpHost ?? listen.host, port: server.port))" }
     if let port = server.httpsPort {
         bound["https"] = "\(HostPort(host: listen.httpsHost ?? listen.host, port: port))"
         node.announce("https", address: HostPort(host: config.advertisedHost(for: listen.httpsHost), port: port).description)
@@ -71,7 +72,7 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     if let readyFile {
         var endpoints = node.endpoints.map { Endpoint(name: $0.name, address: $0.address) }.filter { $0.name != "http" }
         let host = config.advertisesHTTP ? config.advertisedHost(for: listen.httpHost) : listen.httpHost ?? listen.host
-        endpoints.append(Endpoint(name: "http", address: HostPort(host: host, port: server.port).description))
+        if listen.http != nil { endpoints.append(Endpoint(name: "http", address: HostPort(host: host, port: server.port).description)) }
         try ReadyFile(process: .current(), id: config.node.id, endpoints: endpoints).write(to: readyFile)
     }
     logger.notice("ready", metadata: bound)
@@ -112,8 +113,8 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
 private func httpsSettings(_ config: NodeConfig) throws -> HTTPServerConfiguration.HTTPS? {
     guard let port = config.listen.https else { return nil }
     let certificate = try ServerCertificate(
-        certificateFile: config.http.certificateFile ?? "\(config.tlsDirectory)/\(TLSIdentity.certificateFile)",
-        keyFile: config.http.keyFile ?? "\(config.tlsDirectory)/\(TLSIdentity.keyFile)")
+        certificateFile: config.http.certificateFile ?? config.certificateFiles.certificatePath,
+        keyFile: config.http.keyFile ?? config.certificateFiles.keyPath)
     let address = HostPort(host: config.listen.httpsHost ?? config.listen.host, port: port)
     return HTTPServerConfiguration.HTTPS(address: address, certificate: certificate)
 }
@@ -124,8 +125,8 @@ private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) 
     var configuration = try NFSServerConfiguration(
         host: settings.host ?? config.listen.host, settings: settings, node: NodeID(config.node.id), dataDirectory: config.dataDirectory,
         identity: "atoll \(config.cluster.id) n\(config.node.id)",
-        scope: "atoll \(config.cluster.id)", certificate: try TLSIdentity.load(from: config.tlsDirectory))
-    configuration.revocations = node.revocations
+        scope: "atoll \(config.cluster.id)", certificate: try TLSIdentity.load(from: config.certificateFiles))
+    (configuration.revocations, configuration.audit) = (node.revocations, node.audit)
     let server = try await NFSServer.start(service: node, configuration: configuration, logger: logger)
     node.addMetrics { server.metrics }
     if let tls = configuration.tls { try node.followCertificate { try tls.use($0) } }
@@ -137,8 +138,7 @@ private func startNFS(_ node: LiveNode, _ config: NodeConfig, _ logger: Logger) 
 private func startS3(_ node: LiveNode, _ config: NodeConfig, certificate: ServerCertificate?, _ logger: Logger) async throws -> S3Server? {
     guard let settings = config.s3 else { return nil }
     let server = try await S3Server.start(
-        service: node, config: config, settings: settings, certificate: settings.tls ? certificate : nil, shaper: node.shaper,
-        logger: logger)
+        service: node, config: config, settings: settings, certificate: certificate, shaper: node.shaper, logger: logger)
     node.addMetrics { server.metrics }
     node.announce("s3", address: HostPort(host: config.advertisedHost(for: settings.host), port: server.port).description)
     return server
@@ -151,7 +151,7 @@ private func serverSettings(_ config: NodeConfig, tokens: AdminTokens) -> HTTPSe
         allowFaults: config.http.allowFaults, requestLimit: config.http.requestLimit, windowBytes: config.http.windowBytes,
         windowsInFlight: config.http.windowsInFlight)
     settings.adminTokens = tokens
-    settings.caFile = "\(config.tlsDirectory)/\(TLSIdentity.authorityFile)"
+    settings.caFile = { config.certificateFiles.authorityPath }
     let faults = LocalFaults(config)
     settings.faults = faults
     settings.regionPlaces = RegionPlaces(faults?.directory).all

@@ -49,11 +49,12 @@ config:
     cache_bytes: 536870912
   # The S3 API. Set it to null to turn it off.
   s3: {port: 7490, tls: true}
-  # File content in a bucket. Add the file object-store.credentials to the Secret.
+  # File content in a bucket. Add the files object-store.credentials and object-store.key (32 random bytes) to the Secret.
   # object_store:
   #   url: s3://BUCKET/PREFIX
   #   region: eu-central-1
   #   credentials_file: /run/atoll/object-store.credentials
+  #   key_file: /run/atoll/object-store.key
   #   cache_bytes: 53687091200
 
 # The default file limit follows the memory limit, or else the request.

@@ -10,10 +10,11 @@ internal import Synchronization
 extension RequestForwarder {
     /// Serves a request here or on another node. A leader that runs an older version lacks the routes that prefer it, so a replica
     /// serves those itself, as it does while no leader is known.
-    func serve(_ request: APIRequest, _ route: APIRoute, on service: any NodeService) async throws -> Response {
+    func serve(_ request: APIRequest, _ route: APIRoute, on service: any NodeService, audit: RequestAudit? = nil) async throws -> Response {
         guard route.prefersLeader, request.request.headers[.atollNode] == nil else {
-            if let forwarded = try await response(to: request, route) { return forwarded }
-            return try await route.handler(request)
+            guard let forwarded = try await response(to: request, route) else { return try await route.handler(request) }
+            audit?.forwarded()
+            return forwarded
         }
         let body = try await request.body(limit: Int(APILimits.requestBytes))
         func copy() -> APIRequest {
@@ -22,7 +23,10 @@ extension RequestForwarder {
                 parameters: request.parameters, query: request.query, within: request.within)
         }
         if let forwarded = try await response(to: copy(), route) {
-            guard forwarded.status == .notFound, await service.quota(of: try request.filesystemID()) != nil else { return forwarded }
+            guard forwarded.status == .notFound, await service.quota(of: try request.filesystemID()) != nil else {
+                audit?.forwarded()
+                return forwarded
+            }
             // Reading the body frees the connection.
             try await forwarded.body.write(CollectedBody())
         }

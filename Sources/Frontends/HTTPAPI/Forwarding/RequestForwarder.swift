@@ -15,7 +15,8 @@ struct RequestForwarder: Sendable {
     /// Headers that describe one connection or one hop (RFC 9110 §7.6.1).
     private static let hopHeaders: Set<String> = [
         "connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade", "host", "expect", "content-length", APIHeader.node,
-        APIHeader.hops, HTTPField.Name.atollTLS.canonicalName,
+        APIHeader.hops, HTTPField.Name.atollTLS.canonicalName, HTTPField.Name.atollPeer.canonicalName,
+        HTTPField.Name.atollForwardedFor.canonicalName,
     ]
     /// Added to a request's timeout, so that the other node's own error arrives first.
     private static let slack = Duration.seconds(2)
@@ -33,7 +34,7 @@ struct RequestForwarder: Sendable {
         router = RequestRouter(service: service, sessions: sessions)
         var options = APIClientOptions(connectTimeout: .seconds(2), retryFor: .zero, connectionLimit: configuration.requestLimit)
         options.writeTimeout = .seconds(configuration.idleSeconds)
-        client = APIClient(address: "", token: "", options: options, trust: ClientTrust(caFile: configuration.caFile))
+        client = APIClient(address: "", token: "", options: options, trust: ClientTrust(following: configuration.caFile))
     }
 
     func shutdown() async { await client.shutdown() }
@@ -135,6 +136,10 @@ struct RequestForwarder: Sendable {
             copy.body = body
             for field in request.request.headers where !Self.hopHeaders.contains(field.name.canonicalName) {
                 copy.headers.add(name: field.name.canonicalName, value: field.value)
+            }
+            let headers = request.request.headers
+            if let client = (request.hops > 0 ? headers[.atollForwardedFor] : nil) ?? headers[.atollPeer] {
+                copy.headers.add(name: HTTPField.Name.atollForwardedFor.canonicalName, value: client)
             }
             copy.headers.add(name: APIHeader.via, value: await router.identity().region.name)
             copy.headers.add(name: APIHeader.hops, value: String(request.hops + 1))

@@ -74,16 +74,26 @@ private struct ListenerChannel: ServerChildChannel {
     func handle(value: HTTP1Channel.Value, logger: Logger) async { await api.handle(value: value, logger: logger) }
 }
 
-/// Marks requests that arrived over TLS, so that they are forwarded only over TLS and the login cookie gets the `Secure` attribute.
+struct PeerRequestContext: RequestContext {
+    var coreContext: CoreRequestContextStorage
+    let peer: String?
+
+    init(source: ApplicationRequestContextSource) {
+        coreContext = CoreRequestContextStorage(source: source)
+        peer = source.channel.remoteAddress?.ipAddress
+    }
+}
+
+/// Adds the peer's address. Marks requests that arrived over TLS, so that they are forwarded only over TLS and the login cookie gets the `Secure` attribute.
 private struct ListenerResponder: HTTPResponder {
-    typealias Context = BasicRequestContext
+    typealias Context = PeerRequestContext
 
     let api: APIResponder
     let isSecure: Bool
 
-    func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
-        guard isSecure || request.headers.contains(.atollTLS) else { return try await api.respond(to: request, context: context) }
+    func respond(to request: Request, context: PeerRequestContext) async throws -> Response {
         var head = request.head
+        head.headerFields[.atollPeer] = context.peer
         head.headerFields[.atollTLS] = isSecure ? "1" : nil
         if isSecure { head.headerFields[.forwardedProtocol] = "https" }
         return try await api.respond(to: Request(head: head, body: request.body), context: context)

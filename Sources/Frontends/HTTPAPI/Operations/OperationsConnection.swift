@@ -102,7 +102,9 @@ final class OperationsConnection: ChannelDuplexHandler {
         if pending.isEmpty, .now() - heard > .seconds(Int64(gate.idleSeconds)) { return context.close(promise: nil) }
         context.eventLoop.makeFutureWithTask { [gate, tokenHash] in await gate.authenticator.principal(tokenHash: tokenHash) }
             .assumeIsolated().whenSuccess { found in
-                if let found { self.principal = found } else { self.refuse(.permissionDenied, "the token is no longer valid") }
+                if let found { return self.principal = found }
+                self.auditRefusal(nil, Principal.denied("use", "connection"))
+                self.refuse(.permissionDenied, "the token is no longer valid")
             }
     }
 
@@ -176,15 +178,50 @@ final class OperationsConnection: ChannelDuplexHandler {
             try principal.requireOwnership(of: session)
             if operation.takesPayload { payload = content ?? ByteBuffer() }
             try admit(operation.contentBytes(payload: payload?.readableBytes ?? 0), number, operation)
-        } catch { return answer(number, .failed(error)) }
+        } catch {
+            if error.code == .permissionDenied { auditRefusal("session \(session.rawValue)", error) }
+            return answer(number, .failed(error))
+        }
         let within = Duration.milliseconds(min(max(Int64(milliseconds), 1), APILimits.timeoutMillisecondsMaximum))
         let (loop, connection) = (context.eventLoop, NIOLoopBound(self, eventLoop: context.eventLoop))
-        let finish: @Sendable (FileAnswer) -> Void = { answer in loop.execute { connection.value.ended(number, answer) } }
+        let respond: @Sendable (FileAnswer) -> Void = { answer in loop.execute { connection.value.ended(number, answer) } }
+        let finish = operation.rollbackTarget == nil ? respond : auditing(operation, in: session, then: respond)
         let giveUp =
             gate.forwarder.submit(
                 operation, session: session, payload: payload, within: within, token: token, isSecure: gate.isSecure, then: finish)
             ?? gate.service.submit(operation, session: session, payload: payload, within: within, then: finish)
         pending[number]?.giveUp = giveUp
+    }
+
+    private func auditEvent(_ kind: AuditEvent.Kind) -> AuditEvent {
+        var event = AuditEvent(kind, .api, action: "performOperation", address: context?.remoteAddress?.ipAddress)
+        principal.identify(in: &event)
+        return event
+    }
+
+    private func auditRefusal(_ object: String?, _ failure: FileFailure) {
+        var event = auditEvent(.refusal)
+        (event.object, event.status, event.error) = (object, failure.httpStatus, failure.code.word)
+        gate.service.audit?.recordLimited(event)
+    }
+
+    /// Records an administrative operation before `respond` is called. A forwarded one is recorded by the node that has its session.
+    private func auditing(_ operation: FileOperation, in session: SessionID, then respond: @escaping @Sendable (FileAnswer) -> Void)
+        -> @Sendable (FileAnswer) -> Void
+    {
+        let (service, base) = (gate.service, auditEvent(.change))
+        let change = Task { await service.auditedChange(operation, in: session) }
+        return { answer in
+            Task {
+                if let (object, detail) = await change.value {
+                    var event = base
+                    (event.object, event.detail, event.status) = (object, detail, 200)
+                    if case .failure(let failure) = answer { (event.status, event.error) = (failure.httpStatus, failure.code.word) }
+                    await service.audit?.record(event)
+                }
+                respond(answer)
+            }
+        }
     }
 
     /// Takes its place among those under way.

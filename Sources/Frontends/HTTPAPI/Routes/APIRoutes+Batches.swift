@@ -22,6 +22,7 @@ extension APIRoutes {
         guard operation.word == word else { throw JSON.invalid("op", "must be the same in the query and in the document") }
         if operation.returnsPayload { return try await readFiles(operation, json, session: session, within: request.within) }
         let payload = operation.takesPayload ? body.slice() : nil
+        await RequestAudit.current?.note(operation, in: session)
         return .json(try await service.perform(operation, session: session, payload: payload, within: request.within).0)
     }
 

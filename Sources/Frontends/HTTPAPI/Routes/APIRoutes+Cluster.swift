@@ -45,6 +45,9 @@ extension APIRoutes {
                     writer.object {
                         $0.field("node", status.node.rawValue)
                         $0.field("members", status.members.map(MemberReport.init))
+                        if status.members.contains(where: { $0.endpoint("https") != nil }), let node = service as? any CertificateService {
+                            $0.field("ca", node.certificatesInUse.authorities)
+                        }
                     }
                 }
             },

@@ -109,7 +109,9 @@ extension CatalogNodeReport {
     init(_ record: NodeRecord, _ catalog: CatalogState) {
         let plans = catalog.placements(on: record.id).map(\.plan)
         let votes = plans.count { $0.isVoter(record.id) }
-        let endpoints = record.endpoints.filter { $0.key != FeatureLevel.endpointKey && $0.key != NodeRecord.zoneKey }
+        let endpoints = record.endpoints.filter {
+            ![FeatureLevel.endpointKey, NodeRecord.zoneKey, S3Settings.tlsEndpointKey].contains($0.key)
+        }
         self.init(
             id: record.id, name: record.name, region: record.region, state: catalog.isDrained(record.id) ? "drained" : record.state.word,
             weight: record.weight, votes: votes, replicas: plans.count - votes,

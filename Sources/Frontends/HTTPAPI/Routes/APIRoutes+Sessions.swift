@@ -105,6 +105,7 @@ extension APIRoutes {
         }
         let json = try await request.json()
         let operation = try FileOperation(json: json)
+        await RequestAudit.current?.note(operation, in: session)
         if case .readFiles = operation { return try await readFiles(operation, json, session: session, within: request.within) }
         if case .write = operation {
             throw JSON.invalid("op", "a write sends its bytes as application/octet-stream, with op, handle and offset in the query")

@@ -15,6 +15,7 @@ struct Buckets: Sendable {
 
     let service: any NodeService
     let token: AccessToken
+    let audit: S3Audit
 
     /// A bucket's name has no environment, so the token's scopes are searched in order. An id needs no search.
     private func lookUp(_ name: String, in catalog: CatalogState) -> FilesystemRecord? {
@@ -130,7 +131,9 @@ struct Buckets: Sendable {
         let volume = FilesystemRequest(
             kind: .volume, name: name, environment: environment, mode: .createIfMissing, high: high, low: low, region: status.region,
             policy: policy, plan: plan)
-        try await change(.createFilesystem(volume))
+        try await audit.change("createBucket", of: AuditEvent.name(.volume, environment, name), by: token) {
+            try await change(.createFilesystem(volume))
+        }
         return reply
     }
 
@@ -142,7 +145,9 @@ struct Buckets: Sendable {
             return try await tree.holdsNoData()
         }
         guard isEmpty else { throw S3Error(.bucketNotEmpty, "The bucket has objects, or special files or names that S3 does not list.") }
-        try await change(.deleteFilesystem(.id(bucket.id), allowMissing: true))
+        try await audit.change("deleteBucket", of: AuditEvent.name(of: bucket), by: token) {
+            try await change(.deleteFilesystem(.id(bucket.id), allowMissing: true))
+        }
         return Reply(status: 204)
     }
 

@@ -15,6 +15,8 @@ struct S3Request: Sendable {
     /// Empty for a request to the bucket itself.
     let key: String
     let parameters: [(name: String, value: String)]
+    /// Of the connection's other end.
+    var address: String?
     /// Set by authentication, to verify the chunks of the body.
     var signature: (signer: SignatureV4, value: String)?
 

@@ -40,7 +40,7 @@ extension NodeConfig {
         ] where host == "" {
             throw fail(key, "must not be empty; 127.0.0.1 for this machine only, 0.0.0.0 for all interfaces")
         }
-        for (key, port) in [("listen.peer", listen.peer), ("listen.gossip", listen.gossip), ("listen.http", listen.http)] {
+        for (key, port) in [("listen.peer", listen.peer), ("listen.gossip", listen.gossip), ("listen.http", listen.http ?? 0)] {
             try range(key, port, 0...65_535)
         }
         guard listen.peer == 0 || listen.peer != listen.http else { throw fail("listen.http", "is the same port as listen.peer") }
@@ -79,6 +79,9 @@ extension NodeConfig {
         if let objectStore {
             try range("object_store.cache_bytes", objectStore.cacheBytes, ObjectStoreSettings.cacheRange)
             try range("object_store.upload_after_s", objectStore.uploadAfterSeconds, 1...86_400)
+            guard objectStore.keyFile != nil || objectStore.previousKeyFiles?.isEmpty != false else {
+                throw fail("object_store.previous_key_files", "needs object_store.key_file")
+            }
             // A longer wait would outlast the request's deadline, and the client would not learn the cause.
             if let seconds = objectStore.backlogTimeoutSeconds { try range("object_store.backlog_timeout_s", seconds, 1...20) }
         }
@@ -103,12 +106,13 @@ extension NodeConfig {
         func fail(_ key: String, _ reason: String) -> ConfigError { ConfigError(file: file, key: key, reason: reason) }
         let files = [("http.certificate_file", http.certificateFile), ("http.key_file", http.keyFile)]
         guard let port = listen.https else {
+            guard listen.http != nil else { throw fail("listen.http", "can be off only with listen.https") }
             for (key, value) in files + [("listen.https_host", listen.httpsHost)] where value != nil {
                 throw fail(key, "has no effect without listen.https; set that to a port, such as 7443")
             }
             return
         }
-        for (key, other) in [("listen.http", listen.http), ("listen.peer", listen.peer), ("nfs.port", nfs?.port ?? 0)] {
+        for (key, other) in [("listen.http", listen.http ?? 0), ("listen.peer", listen.peer), ("nfs.port", nfs?.port ?? 0)] {
             guard port == 0 || port != other else { throw fail("listen.https", "is the same port as \(key)") }
         }
         for (key, value) in files where value == nil && files.contains(where: { $0.1 != nil }) {

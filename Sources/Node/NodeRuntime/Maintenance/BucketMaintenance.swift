@@ -1,4 +1,5 @@
 import Catalog
+import Encryption
 import Foundation
 import Logging
 import NodeAPI
@@ -35,11 +36,16 @@ final class BucketMaintenance: Sendable {
     private let state = Mutex(State())
 
     /// Sizes packs and ranged reads so that many of each fit in the cache.
-    static func configure(_ options: inout ChunkStoreOptions, _ config: NodeConfig, objects: any ObjectStore, directory: UInt64) {
+    static func configure(_ options: inout ChunkStoreOptions, _ config: NodeConfig, objects: any ObjectStore, directory: UInt64)
+        throws(KeyError)
+    {
         guard let settings = config.objectStore else { return }
         var bucket = BucketOptions(
             store: objects, prefix: prefix(NodeID(config.node.id), config), owner: directory, cacheBytes: settings.cacheBytes)
         bucket.takeOver = settings.takeOver
+        for file in (settings.keyFile.map { [$0] } ?? []) + (settings.previousKeyFiles ?? []) {
+            bucket.keys.append(try EncryptionKey(file: file, mustBePrivate: true))
+        }
         bucket.sealAfter = .seconds(settings.uploadAfterSeconds)
         if let seconds = settings.backlogTimeoutSeconds { bucket.backlogTimeout = .seconds(seconds) }
         if settings.cacheBytes < 128 << 20 { bucket.blockBytes = 1 << 20 }
@@ -118,6 +124,22 @@ final class BucketMaintenance: Sendable {
             metric("uploaded_bytes_total", "Bytes uploaded.", usage.uploadedBytes),
             metric("downloaded_bytes_total", "Bytes fetched by cold reads and compaction.", usage.downloadedBytes),
             metric("adopted_packs_total", "Packs taken over from removed nodes or after a crash.", usage.adoptedPacks),
+            metric("unencrypted_bytes", "Bytes of this node's packs in the bucket that are not encrypted.", usage.unencryptedBytes),
+            metric("plain_http", "1 if the bucket's endpoint is plain HTTP on another machine.", usesPlainHTTP ? 1 : 0),
+        ] + keyMetrics(usage)
+    }
+
+    private var usesPlainHTTP: Bool {
+        guard let endpoint = config.objectStore?.endpoint.flatMap({ URLComponents(string: $0) }) else { return false }
+        return endpoint.scheme == "http" && !NodeConfig.isLoopback(endpoint.host ?? "")
+    }
+
+    private func keyMetrics(_ usage: BucketStatistics) -> [NodeStatus.Metric] {
+        guard let id = store.options.bucket?.keys.first?.id else { return [] }
+        return [
+            NodeStatus.Metric(
+                name: "atoll_object_store_key_confirmed", help: "1 once the bucket can be opened with this node's key.", kind: .gauge,
+                labels: [("key", id)], value: usage.areKeysPublished == true ? 1 : 0)
         ]
     }
 

@@ -1,12 +1,13 @@
-import APISchema
+package import APISchema
 import Dispatch
+package import FileAPI
 import Logging
-import NodeAPI
+package import NodeAPI
 import Primitives
 import Synchronization
 package import Transport
 
-/// Reloads the node's certificate when the files in `tls_dir` change, and warns before it expires.
+/// Reloads the node's certificate when the files in `tls_dir` change or an update arrives, and warns before it expires.
 /// It polls, because inotify misses the symbolic link swaps of Kubernetes secrets and changes on network file systems.
 final class CertificateMonitor: Sendable {
     typealias Listener = @Sendable (TLSIdentity) throws -> Void
@@ -21,19 +22,20 @@ final class CertificateMonitor: Sendable {
         var nextWarning = Instant(nanoseconds: 0)
     }
 
-    private let directory: String
+    private let files: CertificateFiles
+    private let queue = DispatchQueue(label: "atoll.certificates")
     private let network: PeerNetwork
     private let clock: NodeClock
     private let logger: Logger
     private let state = Mutex(State())
     private nonisolated(unsafe) let timer: any DispatchSourceTimer
 
-    init(directory: String, network: PeerNetwork, clock: NodeClock, logger: Logger) {
-        self.directory = directory
+    init(files: CertificateFiles, network: PeerNetwork, clock: NodeClock, logger: Logger) {
+        self.files = files
         self.network = network
         self.clock = clock
         self.logger = logger
-        timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "atoll.certificates"))
+        timer = DispatchSource.makeTimerSource(queue: queue)
         warnOfExpiry()
         timer.schedule(deadline: .now() + .seconds(1), repeating: .seconds(1), leeway: .milliseconds(200))
         timer.setEventHandler { [weak self] in
@@ -55,12 +57,16 @@ final class CertificateMonitor: Sendable {
     var metrics: [NodeStatus.Metric] {
         let current = expiry
         let times: [(String, WallTime?)] = [("node", current.node), ("ca", current.authority), ("https", current.https)]
-        return times.compactMap { name, time in
-            guard let time else { return nil }
-            return NodeStatus.Metric(
-                name: "atoll_certificate_expiry_timestamp_seconds", help: "Unix time at which the certificate in use expires.",
-                kind: .gauge, labels: [("certificate", name)], value: Double(time.seconds))
-        }
+        let trust = NodeStatus.Metric(
+            name: "atoll_certificate_trust_info", help: "Always 1. The label identifies the CA keys and the revocations in use.",
+            kind: .gauge, labels: [("fingerprint", network.identity.trust.fingerprint)], value: 1)
+        return [trust]
+            + times.compactMap { name, time in
+                guard let time else { return nil }
+                return NodeStatus.Metric(
+                    name: "atoll_certificate_expiry_timestamp_seconds", help: "Unix time at which the certificate in use expires.",
+                    kind: .gauge, labels: [("certificate", name)], value: Double(time.seconds))
+            }
     }
 
     func add(_ listener: @escaping Listener) throws {
@@ -72,9 +78,20 @@ final class CertificateMonitor: Sendable {
 
     func watch(https: ServerCertificate) { state.withLock { $0.https = https } }
 
+    func install(_ update: CertificateUpdate) async throws(TransportError) {
+        let result: Result<Void, TransportError> = await withCheckedContinuation { continuation in
+            queue.async { [self] in
+                let result = Result { () throws(TransportError) in try files.install(update, replacing: network.identity) }
+                reload()
+                continuation.resume(returning: result)
+            }
+        }
+        try result.get()
+    }
+
     private func reload() {
         do {
-            let next = try network.identity.replacement(in: directory)
+            let next = try network.identity.replacement(in: files)
             try state.withLock { state in
                 if let next {
                     try network.use(next)
@@ -119,13 +136,32 @@ final class CertificateMonitor: Sendable {
     }
 }
 
-extension LiveNode {
+extension NodeConfig {
+    package var certificateFiles: CertificateFiles { CertificateFiles(directory: tlsDirectory, dataDirectory: dataDirectory) }
+}
+
+extension LiveNode: CertificateService {
+    package var certificatesInUse: CertificateDocument {
+        let identity = network.identity
+        return CertificateDocument(certificate: identity.certificatePEM, authorities: identity.authorityPEM)
+    }
+
+    package func install(_ update: CertificateDocument) async throws(FileFailure) {
+        let signature = Hex.decode(update.signature ?? "") ?? []
+        do {
+            try await certificates.install(
+                CertificateUpdate(certificate: update.certificate, authorities: update.authorities, signature: signature))
+        } catch {
+            throw FileFailure(error.code == .file ? .ioError : .invalid, operation: "install", object: "certificate", cause: "\(error)")
+        }
+    }
+
     /// Calls `listener` with the identity in use, and again after each reload.
     package func followCertificate(_ listener: @escaping @Sendable (TLSIdentity) throws -> Void) throws { try certificates.add(listener) }
 
     /// Includes the HTTPS listener's own certificate in the status, the metrics and the warnings about expiry.
     package func reportExpiry(of certificate: ServerCertificate) { certificates.watch(https: certificate) }
 
-    /// The certificates that this node refuses because their nodes were removed.
+    /// The certificates that this node refuses because they are revoked, or their nodes were removed.
     package var revocations: RevocationList { network.revocations }
 }

@@ -11,7 +11,7 @@ package struct CertificateValidity: Hashable, Sendable {
         self.end = end
     }
     package static func days(_ count: Int) -> CertificateValidity { CertificateValidity(end: count * 86_400) }
-    /// Ten years, for the authority: replacing it means visiting every node.
+    /// Ten years, for the authority: every client needs a copy of its certificate.
     package static let authority = CertificateValidity.days(3_650)
     /// One year, for a node. Advice: renew at half of it (`atoll doctor` warns 30 days before the end).
     package static let node = CertificateValidity.days(365)
@@ -55,6 +55,15 @@ struct Certificate: ~Copyable {
             throw Libcrypto.failure("read certificate", object, advice: "restore the file from its backup")
         }
         handle = certificate
+    }
+
+    init(der: [UInt8]) throws(TransportError) {
+        let parsed = der.withUnsafeBufferPointer { bytes in
+            var start = bytes.baseAddress
+            return d2i_X509(nil, &start, bytes.count)
+        }
+        guard let parsed else { throw Libcrypto.failure("read certificate", "DER") }
+        handle = parsed
     }
 
     /// An unsigned version 3 certificate with a random serial number.
@@ -101,9 +110,10 @@ struct Certificate: ~Copyable {
         guard Self.stamp(handle, serial, validity) else { throw Libcrypto.failure("renew certificate", "X.509") }
     }
 
-    func isSigned(by key: borrowing KeyPair) -> Bool {
-        defer { ERR_clear_error() }
-        return X509_verify(handle, key.handle) == 1
+    /// Names the key of `issuer` in place of the one that signed it before. The certificate must be signed again.
+    func nameKey(of issuer: borrowing Certificate) throws(TransportError) {
+        X509_EXTENSION_free(X509_delete_ext(handle, X509_get_ext_by_NID(handle, NID_authority_key_identifier, -1)))
+        try add(NID_authority_key_identifier, "keyid:always", issuer: issuer)
     }
 
     /// Adds an extension in the notation of OpenSSL's configuration files (x509v3_config(5)).

@@ -10,24 +10,37 @@ package struct ClusterAuthority: Sendable {
     package static let keyFile = "ca-key.pem"
 
     package let clusterID: String
+    /// All of `ca.pem`.
     package let certificatePEM: String
+    /// The certificate in it that belongs to the key.
+    package let signingPEM: String
+    /// The authorities whose keys this one has replaced.
+    package let retired: TrustBundle
     let keyPEM: Secret
 
+    package var trust: TrustBundle { TrustBundle(certificatePEM) }
+
     /// Makes a new authority for `clusterID`.
-    package static func create(clusterID: String, validity: CertificateValidity = .authority) throws(TransportError) -> ClusterAuthority {
+    package static func create(clusterID: String, validity: CertificateValidity = .authority, isSuccessor: Bool = false)
+        throws(TransportError) -> ClusterAuthority
+    {
         guard PeerName.isClusterID(clusterID) else {
             throw TransportError(
                 .argument, "create authority for", "cluster \"\(clusterID.prefix(80))\"", cause: "not 1 to 64 of [A-Za-z0-9-_.]")
         }
         let key = try KeyPair()
-        let certificate = try Certificate(subject: [("O", "Atoll cluster authority"), ("CN", clusterID)], key: key, validity: validity)
+        // Some clients choose an issuer by its name alone, so two trusted authorities need different names.
+        let unit: [(String, String)] = isSuccessor ? [("OU", Hex.encode(try randomBytes(8)))] : []
+        let certificate = try Certificate(
+            subject: [("O", "Atoll cluster authority")] + unit + [("CN", clusterID)], key: key, validity: validity)
         try certificate.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0")
         try certificate.add(NID_key_usage, "critical,keyCertSign,cRLSign")
         try certificate.add(NID_subject_key_identifier, "hash")
         try certificate.add(NID_subject_alt_name, "URI:atoll://\(clusterID)/authority")
         try certificate.signSelf(key: key)
+        let pem = String(decoding: try certificate.pem(), as: UTF8.self)
         return ClusterAuthority(
-            clusterID: clusterID, certificatePEM: String(decoding: try certificate.pem(), as: UTF8.self), keyPEM: Secret(try key.pem()))
+            clusterID: clusterID, certificatePEM: pem, signingPEM: pem, retired: TrustBundle(""), keyPEM: Secret(try key.pem()))
     }
 
     /// Makes a key and a certificate for a node. `hosts` are the names and addresses under which it
@@ -47,6 +60,10 @@ package struct ClusterAuthority: Sendable {
             throw TransportError(
                 .argument, "issue certificate for", "client \"\(name.prefix(80))\"", cause: "not 1 to 64 of [A-Za-z0-9-_.]")
         }
+        guard !trust.revocations.contains("client \(name)") else {
+            throw TransportError(
+                .argument, "issue certificate for", "client \(name)", cause: "it is revoked", advice: "choose another name")
+        }
         let made = try certify(name, uri: "atoll://\(clusterID)/client/\(name)", hosts: [], use: "clientAuth", validity)
         return ClientIdentity(certificatePEM: made.certificate, authorityPEM: certificatePEM, keyPEM: made.key)
     }
@@ -54,7 +71,7 @@ package struct ClusterAuthority: Sendable {
     private func certify(
         _ name: String, uri: String, hosts: [String], use: String, _ validity: CertificateValidity
     ) throws(TransportError) -> (certificate: String, key: Secret) {
-        let authority = try Certificate(pem: Array(certificatePEM.utf8), object: Self.certificateFile)
+        let authority = try Certificate(pem: Array(signingPEM.utf8), object: Self.certificateFile)
         let authorityKey = try KeyPair(pem: keyPEM.bytes, object: Self.keyFile)
         let key = try KeyPair()
         let certificate = try Certificate(subject: [("O", clusterID), ("CN", name)], key: key, validity: validity)
@@ -97,23 +114,31 @@ package struct ClusterAuthority: Sendable {
         let certificatePath = "\(directory)/\(certificateFile)"
         let pem = try PrivateFile.read(certificatePath, secret: false)
         let keyPEM = try PrivateFile.read("\(directory)/\(keyFile)", secret: true)
-        let certificate = try Certificate(pem: pem, object: certificatePath)
+        _ = try Certificate(pem: pem, object: certificatePath)
         let key = try KeyPair(pem: keyPEM, object: "\(directory)/\(keyFile)")
-        guard certificate.belongs(to: key) else {
+        let text = String(decoding: pem, as: UTF8.self)
+        var signing: String?
+        for block in TrustBundle(text).authorities where signing == nil {
+            if try Certificate(pem: Array(block.utf8), object: certificatePath).belongs(to: key) { signing = block }
+        }
+        guard let signing else {
             throw TransportError(
                 .identity, "load authority from", directory, cause: "\(keyFile) is not the key of \(certificateFile)",
                 advice: "restore both from one backup")
         }
-        let text = String(decoding: pem, as: UTF8.self)
+        let retiredPath = "\(directory)/\(AuthorityDirectory.retiredFile)"
+        let retired = PrivateFile.exists(retiredPath) ? try PrivateFile.read(retiredPath, secret: false) : []
         guard
-            let clusterID = TLSIdentity.alternativeURIs(pem: text).first(where: { $0.hasPrefix("atoll://") && $0.hasSuffix("/authority") })
+            let clusterID = TLSIdentity.alternativeURIs(pem: signing).first(where: {
+                $0.hasPrefix("atoll://") && $0.hasSuffix("/authority")
+            })
         else {
             throw TransportError(
                 .identity, "load authority from", directory, cause: "\(certificateFile) is not the authority of an Atoll cluster")
         }
         return ClusterAuthority(
             clusterID: String(clusterID.dropFirst("atoll://".count).dropLast("/authority".count)), certificatePEM: text,
-            keyPEM: Secret(keyPEM))
+            signingPEM: signing, retired: TrustBundle(String(decoding: retired, as: UTF8.self)), keyPEM: Secret(keyPEM))
     }
 
     package static func exists(in directory: String) -> Bool { PrivateFile.exists("\(directory)/\(keyFile)") }

@@ -27,6 +27,15 @@ enum PrivateFile {
             throw problem
         }
         guard rename(temporary, path) == 0 else { throw failure("rename to", path) }
+        syncParent(of: path)
+    }
+
+    static func remove(_ path: String) throws(TransportError) {
+        guard unlink(path) == 0 || errno == ENOENT else { throw failure("remove", path) }
+        syncParent(of: path)
+    }
+
+    private static func syncParent(of path: String) {
         let directory = open(parent(of: path), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         if directory >= 0 {
             fsync(directory)
@@ -63,6 +72,7 @@ enum PrivateFile {
 
     static func makeDirectory(_ path: String) throws(TransportError) {
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw failure("create directory", path) }
+        syncParent(of: path)
     }
 
     static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }

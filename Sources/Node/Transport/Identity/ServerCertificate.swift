@@ -20,14 +20,15 @@ package final class ServerCertificate: Sendable {
         }
     }
 
-    private let certificateFile: String
+    private let certificatePath: @Sendable () -> String
+    private var certificateFile: String { certificatePath() }
     private let keyFile: String
     private let current: Mutex<Loaded>
 
-    /// Accepts an expired certificate: the node must still start and serve its replicas.
-    package init(certificateFile: String, keyFile: String) throws(TransportError) {
-        let loaded = try Self.load(certificateFile, keyFile)
-        self.certificateFile = certificateFile
+    /// Accepts an expired certificate: the node must still start and serve its replicas. `certificateFile` is evaluated at every check.
+    package init(certificateFile: @escaping @autoclosure @Sendable () -> String, keyFile: String) throws(TransportError) {
+        let loaded = try Self.load(certificateFile(), keyFile)
+        certificatePath = certificateFile
         self.keyFile = keyFile
         current = Mutex(loaded)
     }
@@ -41,6 +42,11 @@ package final class ServerCertificate: Sendable {
     /// Adds TLS to a new connection. Call it on the connection's event loop.
     package func begin(_ pipeline: ChannelPipeline.SynchronousOperations) throws {
         try pipeline.addHandler(NIOSSLServerHandler(context: current.withLock { $0.context }))
+    }
+
+    /// As `begin`, but the connection stays plain unless its first byte starts a TLS handshake.
+    package func offer(_ pipeline: ChannelPipeline.SynchronousOperations) throws {
+        try pipeline.addHandler(OptionalTLS(tls: current.withLock { $0.context }))
     }
 
     /// Checks the files every second until the task is cancelled. Each problem is logged once.
@@ -97,5 +103,28 @@ package final class ServerCertificate: Sendable {
         let context: NIOSSLContext
         do { context = try NIOSSLContext(configuration: configuration) } catch { throw invalid(certificateFile, describe(error)) }
         return Loaded(pem: pem, context: context, validity: (Int(leaf.notValidBefore), Int(leaf.notValidAfter)))
+    }
+}
+
+private final class OptionalTLS: ChannelInboundHandler, RemovableChannelHandler {
+    typealias InboundIn = ByteBuffer
+
+    /// The type of a handshake record (RFC 8446 §5.1). No HTTP method starts with it.
+    private static let handshake: UInt8 = 22
+
+    private let tls: NIOSSLContext
+
+    init(tls: NIOSSLContext) { self.tls = tls }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard let first = unwrapInboundIn(data).readableBytesView.first else { return }
+        let pipeline = context.pipeline.syncOperations
+        if first == Self.handshake {
+            do { try pipeline.addHandler(NIOSSLServerHandler(context: tls), position: .after(self)) } catch {
+                return context.close(promise: nil)
+            }
+        }
+        context.fireChannelRead(data)
+        pipeline.removeHandler(context: context, promise: nil)
     }
 }

@@ -15,6 +15,7 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
     package let certificatePEM: String
     /// One authority or, while the authority is being replaced, several.
     package let authorityPEM: String
+    package let trust: TrustBundle
     /// The end of the certificate's validity.
     package let expires: WallTime
     package let validFrom: WallTime
@@ -48,6 +49,7 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
         self.certificatePEM = certificatePEM
         self.keyPEM = keyPEM
         self.authorityPEM = authorityPEM
+        trust = TrustBundle(authorityPEM)
         expires = parsed.expires
         validFrom = WallTime(certificateSeconds: certificate.notValidBefore)
         authorityExpires = parsed.issuerExpiry(in: authorityPEM)
@@ -62,26 +64,28 @@ package struct TLSIdentity: Sendable, CustomStringConvertible {
     }
 
     package static func load(from directory: String) throws(TransportError) -> TLSIdentity {
-        try TLSIdentity(
-            certificatePEM: String(decoding: try PrivateFile.read("\(directory)/\(certificateFile)", secret: false), as: UTF8.self),
-            keyPEM: Secret(try PrivateFile.read("\(directory)/\(keyFile)", secret: true)),
-            authorityPEM: String(decoding: try PrivateFile.read("\(directory)/\(authorityFile)", secret: false), as: UTF8.self),
-            object: directory)
+        try load(from: CertificateFiles(directory: directory))
     }
 
-    /// Loads the identity in `directory` as a replacement for this one; nil if the files have not changed.
-    /// Throws unless it is of the same node and cluster, signed by its CA, and valid now.
-    package func replacement(in directory: String) throws(TransportError) -> TLSIdentity? {
-        let certificate = String(decoding: try PrivateFile.read("\(directory)/\(Self.certificateFile)", secret: false), as: UTF8.self)
-        let authority = String(decoding: try PrivateFile.read("\(directory)/\(Self.authorityFile)", secret: false), as: UTF8.self)
-        let key = try PrivateFile.read("\(directory)/\(Self.keyFile)", secret: true)
-        if certificate == certificatePEM, authority == authorityPEM, key == keyPEM.bytes { return nil }
-        let next = try TLSIdentity(certificatePEM: certificate, keyPEM: Secret(key), authorityPEM: authority, object: directory)
-        let parsed = try Certificate(pem: Array(certificate.utf8), object: directory)
-        let cause: String? =
-            next.name == name ? parsed.rejection(trusting: authority) : "\(Self.certificateFile) is for \(next.name), not for \(name)"
-        guard let cause else { return next }
-        throw TransportError(.identity, "read", directory, cause: cause, advice: "install a valid certificate of this node")
+    package static func load(from files: CertificateFiles) throws(TransportError) -> TLSIdentity {
+        let (certificate, key, authorities, object) = try files.read()
+        return try TLSIdentity(certificatePEM: certificate, keyPEM: key, authorityPEM: authorities, object: object)
+    }
+
+    /// Loads the identity in `files` as a replacement for this one; nil if they have not changed.
+    /// Throws unless it is of the same node and cluster, signed by its CA, not revoked, and valid now.
+    package func replacement(in files: CertificateFiles) throws(TransportError) -> TLSIdentity? {
+        let (certificate, key, authorities, object) = try files.read()
+        if certificate == certificatePEM, authorities == authorityPEM, key == keyPEM { return nil }
+        let next = try TLSIdentity(certificatePEM: certificate, keyPEM: key, authorityPEM: authorities, object: object)
+        guard let cause = try next.problem(replacing: self) else { return next }
+        throw TransportError(.identity, "read", object, cause: cause, advice: "install a valid certificate of this node")
+    }
+
+    func problem(replacing old: TLSIdentity) throws(TransportError) -> String? {
+        guard name == old.name else { return "\(Self.certificateFile) is for \(name), not for \(old.name)" }
+        guard CertificateFacts(pem: certificatePEM).map(trust.revokes) != true else { return "\(Self.certificateFile) is revoked" }
+        return try Certificate(pem: Array(certificatePEM.utf8), object: Self.certificateFile).rejection(trusting: authorityPEM)
     }
 
     package static func exists(in directory: String) -> Bool { PrivateFile.exists("\(directory)/\(keyFile)") }

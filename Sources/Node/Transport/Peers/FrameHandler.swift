@@ -29,7 +29,17 @@ final class FrameHandler: ChannelInboundHandler {
     /// The name in a certificate whose handshake failed. It is not authenticated, and serves only to classify the failure.
     private(set) var unverifiedName: PeerName?
 
-    init(endpoint: any FrameEndpoint) { self.endpoint = endpoint }
+    /// Whether this side has refused the peer's identity.
+    private(set) var hasRefusedPeer = false
+    private let revocations: RevocationList
+    private var certificate: WatchedCertificate?
+
+    init(endpoint: any FrameEndpoint, revocations: RevocationList) { (self.endpoint, self.revocations) = (endpoint, revocations) }
+
+    /// Closes the connection if the peer's certificate is no longer accepted.
+    func checkCertificate() {
+        if let reason = certificate?.refusal() { refuse(Refusal(.identity, reason)) }
+    }
 
     /// The hello has been agreed on: frames of full size may come.
     func open(limits: FrameLimits) { (decoder.limits, decoder.trustsLengths) = (limits, true) }
@@ -57,6 +67,7 @@ final class FrameHandler: ChannelInboundHandler {
 
     /// Tells the peer why, and closes.
     func refuse(_ refusal: Refusal) {
+        hasRefusedPeer = refusal.code == .identity || refusal.code == .cluster
         send(Frame(.fatal, header: refusal.xdrBytes))
         close(reason: "refused: \(refusal)")
     }
@@ -92,7 +103,9 @@ final class FrameHandler: ChannelInboundHandler {
             else {
                 return refuse(Refusal(.identity, "the certificate names no node (a URI atoll://<cluster>/node/<id>); issue a new one"))
             }
-            endpoint.secured(peer: name, by: self)
+            self.certificate = revocations.watch(context.pipeline.syncOperations)
+            checkCertificate()
+            if !isOver { endpoint.secured(peer: name, by: self) }
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -115,7 +128,7 @@ final class FrameHandler: ChannelInboundHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // The first error is the cause, what follows are its consequences.
         if reason == nil, !isSecured, let certificate = try? context.pipeline.syncOperations.nioSSL_peerCertificate() {
-            unverifiedName = PeerName(certificate: certificate)
+            (unverifiedName, hasRefusedPeer) = (PeerName(certificate: certificate), true)
             if certificate.notValidAfter < time(nil) {
                 reason = "the peer's certificate is not valid today: it has expired; renew it with `atoll ca renew`"
             }

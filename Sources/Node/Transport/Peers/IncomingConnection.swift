@@ -19,6 +19,7 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
     private let loop: any EventLoop
     private let channel: ObjectIdentifier
     private let address: String
+    private let host: String
     private let meters: PeerMeters
     private var phase = Phase.securing
     private var deadline: Scheduled<Void>?
@@ -30,6 +31,7 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
         self.channel = ObjectIdentifier(channel)
         loop = channel.eventLoop
         address = channel.remoteAddress?.description ?? "unknown address"
+        host = channel.remoteAddress?.ipAddress ?? ""
         meters = context.meters
     }
 
@@ -125,8 +127,8 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
         case .open(let hello, let lane, _):
             context.delegate?.disconnected(hello.node, lane: lane, direction: .incoming, reason: reason)
         case .securing, .greeting:
-            let host = address.prefix { $0 != ":" }
-            context.say(.info, "a connection was not accepted", about: "client at \(host)", reason: reason)
+            if handler.hasRefusedPeer { context.reportRefusal(of: host, reason: reason) }
+            context.say(.info, "a connection was not accepted", about: "client at \(address.prefix { $0 != ":" })", reason: reason)
         case .syncing, .closed: break
         }
         phase = .closed

@@ -20,6 +20,8 @@ final class PeerContext: Sendable {
     private struct State: Sendable {
         var identity: TLSIdentity
         var contexts: TLSContexts
+        var trustGeneration = 0
+        var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
         var delegate: (any PeerNetworkDelegate)?
         var channels: [ObjectIdentifier: any Channel] = [:]
         var accepted = 0
@@ -62,10 +64,20 @@ final class PeerContext: Sendable {
     func use(_ identity: TLSIdentity) throws(TransportError) {
         let contexts = try TLSContexts(identity)
         state.withLock { state in
+            if state.identity.trust != identity.trust { state.trustGeneration += 1 }
             state.identity = identity
             state.contexts = contexts
         }
+        for channel in openChannels {
+            channel.eventLoop.execute { (try? channel.pipeline.syncOperations.handler(type: FrameHandler.self))?.checkCertificate() }
+        }
     }
+
+    /// Counts the changes of `ca.pem`.
+    var trustGeneration: Int { state.withLock { $0.trustGeneration } }
+
+    func set(onRefusal: @escaping @Sendable (_ address: String, _ reason: String) -> Void) { state.withLock { $0.onRefusal = onRefusal } }
+    func reportRefusal(of address: String, reason: String) { state.withLock { $0.onRefusal }?(address, reason) }
 
     func hello(_ purpose: Purpose, flow: Int = 0, expects: NodeID? = nil, answering: NodeID? = nil) -> Hello {
         Hello(
@@ -177,7 +189,7 @@ final class PeerContext: Sendable {
         if let shaper { try pipeline.addHandler(ShaperHandler(accepting: shaper)) }
         try pipeline.addHandler(NIOSSLServerHandler(context: state.withLock { $0.contexts.server }))
         let connection = IncomingConnection(context: self, channel: channel)
-        let handler = FrameHandler(endpoint: connection)
+        let handler = FrameHandler(endpoint: connection, revocations: RevocationList(context: self))
         try pipeline.addHandler(handler)
         connection.start(handler)
     }
@@ -197,7 +209,7 @@ final class PeerContext: Sendable {
                     let pipeline = channel.pipeline.syncOperations
                     if let shaper { try pipeline.addHandler(ShaperHandler(shaper: shaper, dialling: peer)) }
                     try pipeline.addHandler(NIOSSLClientHandler(context: state.withLock { $0.contexts.client }, serverHostname: nil))
-                    try pipeline.addHandler(FrameHandler(endpoint: endpoint))
+                    try pipeline.addHandler(FrameHandler(endpoint: endpoint, revocations: RevocationList(context: self)))
                 }
             }
         let connected: EventLoopFuture<any Channel>

@@ -64,7 +64,10 @@ package final class PeerNetwork: Sendable {
     package var identity: TLSIdentity { context.identity }
     package var revocations: RevocationList { RevocationList(context: context) }
 
-    /// Another certificate, for connections from now on.
+    /// Calls `body` on an event loop for each incoming connection that is refused for its identity.
+    package func onRefusal(_ body: @escaping @Sendable (_ address: String, _ reason: String) -> Void) { context.set(onRefusal: body) }
+
+    /// Another certificate, for connections from now on. Closes those whose certificates the new `ca.pem` no longer accepts.
     package func use(_ identity: TLSIdentity) throws(TransportError) {
         guard identity.node == node, identity.clusterID == context.clusterID else {
             throw TransportError(.identity, "use", "\(identity)", cause: "this is \(node) of cluster \(context.clusterID)")

@@ -1,4 +1,5 @@
 import Console
+import Encryption
 import Foundation
 import NodeAPI
 import Primitives
@@ -15,7 +16,11 @@ package struct ObjectStoreRequest: Sendable {
     package init() {}
 
     /// Each argument is `[REGION=]s3://BUCKET[/PREFIX]`. Checks that each bucket is writable, with the settings of the AWS variables.
-    package init(_ arguments: [String], cache: String?) throws {
+    package init(_ arguments: [String], cache: String?, keyFile: String?) throws {
+        if let keyFile {
+            guard !arguments.isEmpty else { throw CommandFailure.usage("up", "--object-key-file", "it needs --object-store") }
+            do { _ = try EncryptionKey(file: keyFile, mustBePrivate: true) } catch { throw CommandFailure.usage("up", "", "\(error)") }
+        }
         let cacheBytes = try cache.map { text in
             guard !arguments.isEmpty else { throw CommandFailure.usage("up", "--object-cache", "it needs --object-store") }
             guard let bytes = try? SettingsNode(.scalar(text), file: "", line: 1, path: "").bytes(in: ObjectStoreSettings.cacheRange) else {
@@ -34,6 +39,7 @@ package struct ObjectStoreRequest: Sendable {
             settings.caFile = address.caFile.map { LocalFiles.absolute($0) }
             settings.credentialsFile = client.usesRole ? nil : "../../" + Self.credentialsName(region)
             settings.cacheBytes = cacheBytes ?? settings.cacheBytes
+            settings.keyFile = keyFile.map { LocalFiles.absolute($0) }
             wanted[region] = settings
         }
     }

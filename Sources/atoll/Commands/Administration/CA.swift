@@ -5,8 +5,8 @@ import NodeServer
 /// `atoll ca …`: the cluster's authority, for nodes on real machines.
 struct CA: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ca", abstract: "Create a cluster's certificate authority (CA) and issue and renew certificates.",
-        subcommands: [CAInit.self, CAIssue.self, CARenew.self])
+        commandName: "ca", abstract: "Create a cluster's certificate authority (CA) and issue, renew and revoke certificates.",
+        subcommands: [CAInit.self, CAIssue.self, CARenew.self, CARevoke.self, CARotate.self])
 }
 
 struct CAInit: AsyncParsableCommand {
@@ -23,20 +23,6 @@ struct CAInit: AsyncParsableCommand {
               admin-token          copy to every node and to cluster administrators
             Next: atoll ca issue \(directory) OUTPUT-DIRECTORY --node 1 --founder NAME,REGION,HOST --founder …
             """)
-    }
-}
-
-struct CARenew: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "renew", abstract: "Renew a certificate in place, keeping its key, identity and hosts.",
-        discussion: "A running node reloads its tls_dir within seconds. To renew the CA's own certificate, name the CA directory twice.")
-    @Argument(help: "CA directory.") var authority: String
-    @Argument(help: "Directory that contains node.pem or client.pem. The private key is not needed.") var directory: String
-    @Option(help: "Days from now until the certificate expires, 1 to 3650. (default: 365; for the CA, 3650)") var days: Int?
-    func run() async throws {
-        let renewed = try Certificates.renew(in: directory, days: days, from: authority)
-        Terminal.line("Renewed the certificate of \(renewed.holder) until \(renewed.expires).")
-        Terminal.line("  \(renewed.path): copy it to each host that uses it")
     }
 }
 
@@ -67,12 +53,14 @@ struct CAIssue: AsyncParsableCommand {
     @Flag(help: "With --seed: the node is the first of its region.") var newRegion = false
     @Option(help: "Directory where these files will be installed on the node.") var directory = "/etc/atoll"
     @Option(help: "Days until the certificate expires, 1 to 3650.") var days = 365
-    @Flag(help: "In node.yaml, serve plain HTTP on 127.0.0.1 only.") var httpsOnly = false
+    @Flag(help: "In node.yaml, serve plain HTTP on 127.0.0.1 only. This is the default.") var httpsOnly = false
+    @Flag(name: .customLong("plain-http"), help: "In node.yaml, serve plain HTTP to other machines too.") var plainHTTP = false
 
     func run() async throws {
-        guard !(httpsOnly || weight != nil) || !(seed + founder).isEmpty else {
+        guard !(httpsOnly && plainHTTP) else { throw ValidationError("--https-only and --plain-http are mutually exclusive") }
+        guard !(httpsOnly || plainHTTP || weight != nil) || !(seed + founder).isEmpty else {
             throw CommandFailure.usage(
-                "ca issue", output, "\(httpsOnly ? "--https-only" : "--weight") applies only to node.yaml",
+                "ca issue", output, "\(httpsOnly ? "--https-only" : plainHTTP ? "--plain-http" : "--weight") applies only to node.yaml",
                 hint: "add --name, --region, --host and --seed, or --founder")
         }
         guard !newRegion || !seed.isEmpty else { throw CommandFailure.usage("ca issue", output, "--new-region needs --seed") }
@@ -83,7 +71,7 @@ struct CAIssue: AsyncParsableCommand {
         guard node > 0 else { throw CommandFailure.usage("ca issue", "--node 0", "node ids start at 1") }
         var template = try template(node)
         template?.directory = directory
-        template?.httpsOnly = httpsOnly
+        template?.opensPlainHTTP = plainHTTP
         template?.beginsRegion = newRegion
         if let weight { template?.weight = weight }
         try template?.check()

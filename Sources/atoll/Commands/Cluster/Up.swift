@@ -39,6 +39,9 @@ struct Up: AsyncParsableCommand {
     @Option(help: ArgumentHelp("With --object-store: local cache per node, such as 512MiB (default 10GiB).", valueName: "size"))
     var objectCache: String?
 
+    @Option(help: ArgumentHelp("With --object-store: encrypt the bucket with this key (32 random bytes, mode 0600).", valueName: "file"))
+    var objectKeyFile: String?
+
     @OptionGroup var cluster: ClusterOptions
     @OptionGroup var output: OutputOptions
 
@@ -48,7 +51,7 @@ struct Up: AsyncParsableCommand {
     func run() async throws {
         let directory = ClusterDirectory(cluster.dataDirectory, isCreating: true)
         var request = ClusterRequest(regions: regions, nodesPerRegion: nodesPerRegion, map: map, network: network)
-        request.objectStores = try ObjectStoreRequest(objectStore, cache: objectCache)
+        request.objectStores = try ObjectStoreRequest(objectStore, cache: objectCache, keyFile: objectKeyFile)
         let began = ContinuousClock.now
         // From here on a signal is a wish: whatever was started is ended first.
         let stop = StopRequest()

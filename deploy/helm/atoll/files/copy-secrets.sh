@@ -23,9 +23,9 @@ copy_all() {
             return 1
         }
     done
-    if [ -s /secret/object-store.credentials ]; then
-        copy object-store.credentials object-store.credentials || return
-    fi
+    for file in object-store.credentials object-store.key object-store.previous-key; do
+        [ ! -s "/secret/$file" ] || copy "$file" "$file" || return
+    done
     copy ca.pem ca.pem && copy gossip-keys gossip-keys && copy admin-token admin-token &&
         copy "$pod-key.pem" node-key.pem && copy "$pod.pem" node.pem
 }

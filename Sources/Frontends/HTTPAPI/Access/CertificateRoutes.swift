@@ -1,0 +1,34 @@
+internal import APISchema
+internal import FileAPI
+internal import HTTPTypes
+internal import Hummingbird
+internal import NodeAPI
+
+/// The routes of `atoll ca renew --all`, `ca rotate` and `ca revoke`.
+struct CertificateRoutes: Sendable {
+    let service: any NodeService
+
+    var all: [APIRoute] {
+        [
+            APIRoute(
+                method: .get, path: "/v1/certificate", name: "getCertificate", about: "The node.pem and ca.pem that this node uses.",
+                access: .admin, givesSchema: "Certificate", followsNodeHeader: true
+            ) { _ in .json(try node().certificatesInUse) },
+            APIRoute(
+                method: .post, path: "/v1/certificate", name: "installCertificate",
+                about: "Replaces this node's node.pem and ca.pem. The CA must have signed the update.", access: .admin, takes: .json,
+                takesSchema: "Certificate", givesSchema: "Certificate", followsNodeHeader: true
+            ) { request in
+                try await node().install(try CertificateDocument(json: try await request.json()))
+                return .json(try node().certificatesInUse)
+            },
+        ]
+    }
+
+    private func node() throws(FileFailure) -> any CertificateService {
+        guard let node = service as? any CertificateService else {
+            throw FileFailure(.notSupported, operation: "read", object: "certificate", cause: "this node has none")
+        }
+        return node
+    }
+}
