@@ -106,8 +106,8 @@ class Server:
         return {entry["Key"]: entry["Size"] for page in pages for entry in page.get("Contents", [])}
 
     def packs(self, bucket, prefix=""):
-        """As `objects`, without the markers that name the owner of a node's prefix."""
-        return {key: size for key, size in self.objects(bucket, prefix).items() if "/owner/" not in key}
+        """As `objects`, without the markers that name the owner of a node's prefix, and its data keys."""
+        return {key: size for key, size in self.objects(bucket, prefix).items() if "/owner/" not in key and "/keys/" not in key}
 
     def start(self):
         """Returns once the server accepts S3 requests."""
