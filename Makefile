@@ -219,11 +219,12 @@ SEED ?= 1
 soak: release hashes
 	$$(./deploy/binary-path.sh $(SCRATCH)/release release) simulate swarm --seed $(SEED) --seeds $(SEEDS) --until-failure
 
-# Coverage-guided fuzzing of what reads bytes from outside, for FUZZ_SECONDS each: what clients of NFS send, and what nodes do.
+# Coverage-guided fuzzing of what reads bytes from outside, for FUZZ_SECONDS each; fuzz.sh describes the targets.
 FUZZ_SECONDS ?= 300
 fuzz: packages
 	./Tests/Fuzzing/fuzz.sh $(SCRATCH)/fuzz nfs $(FUZZ_SECONDS)
 	./Tests/Fuzzing/fuzz.sh $(SCRATCH)/fuzz wire $(FUZZ_SECONDS)
+	./Tests/Fuzzing/fuzz.sh $(SCRATCH)/fuzz parsers $(FUZZ_SECONDS)
 
 # Every scenario that ships, once: the tests run the shorter ones.
 scenarios: release

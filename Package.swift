@@ -314,6 +314,8 @@ let package = Package(
                 "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "Transport", "APIClient", "AtollClient", "FUSEMount",
                 "PacketRouter", "Diagnostics", "Experiments", "Benchmarks", "atoll", "TestSupport", arguments, httpClient, nioCore,
             ], exclude: ["Fixtures"], swiftSettings: mixed),
+        .testTarget(
+            name: "ParserTests", dependencies: ["Primitives", "Encryption", "S3Protocol", "CSIDriver", "TestSupport"], swiftSettings: mixed),
         .testTarget(name: "TidyTests", swiftSettings: strict),
     ]
 )

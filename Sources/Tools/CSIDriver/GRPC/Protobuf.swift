@@ -20,6 +20,15 @@ struct ProtobufMessage: Sendable {
         }
     }
 
+    /// The body of a unary gRPC call: a compression flag, a length of 4 bytes, and one message.
+    init(framed body: [UInt8]) throws {
+        guard body.count >= 5, body[1..<5].reduce(0, { $0 << 8 | Int($1) }) == body.count - 5 else {
+            throw RPCError(.invalidArgument, "expected exactly one message")
+        }
+        guard body[0] == 0 else { throw RPCError(.unimplemented, "compression is not supported") }
+        try self.init(body[5...])
+    }
+
     func number(_ field: UInt64) -> UInt64 { numbers[field] ?? 0 }
 
     func string(_ field: UInt64) throws -> String { try strings(field).last ?? "" }

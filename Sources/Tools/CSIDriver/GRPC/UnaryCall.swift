@@ -53,12 +53,8 @@ final class UnaryCall: ChannelInboundHandler {
     }
 
     private static func request(_ body: ByteBuffer?) throws -> ProtobufMessage {
-        guard var body else { throw RPCError(.resourceExhausted, "the request exceeds 1 MiB") }
-        guard let (flag, length) = body.readMultipleIntegers(as: (UInt8, UInt32).self), length == body.readableBytes else {
-            throw RPCError(.invalidArgument, "expected exactly one message")
-        }
-        guard flag == 0 else { throw RPCError(.unimplemented, "compression is not supported") }
-        return try ProtobufMessage(ArraySlice(body.readableBytesView))
+        guard let body else { throw RPCError(.resourceExhausted, "the request exceeds 1 MiB") }
+        return try ProtobufMessage(framed: Array(buffer: body))
     }
 
     private static func reply(_ call: () async throws -> [ProtobufField]) async -> [HTTP2Frame.FramePayload] {
