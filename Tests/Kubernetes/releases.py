@@ -1,4 +1,4 @@
-"""Installs the charts as docs/guides/containers.md does."""
+"""Installs the charts as docs/guides/kubernetes.md does."""
 
 import json
 import os

@@ -80,14 +80,15 @@ def test_fs_group_grants_access_and_changes_nothing_stored(apps, kind):
 
 
 def test_examples_of_the_manual_work(apps, nodes, driver):
-    def example(page):
-        text = re.search(r"```yaml\n(.*?)```", (ROOT / "docs" / page).read_text(), re.DOTALL)[1]
+    def example(kind):
+        blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/guides/kubernetes.md").read_text(), re.DOTALL)
+        (text,) = (block for block in blocks if f"\nkind: {kind}\n" in block)
         text = re.sub(r"REGISTRY/\S+", f"{IMAGE['repository']}:{IMAGE['tag']}", text)
         return text.replace("namespace: default", f"namespace: {apps.name}")
 
     apps.kubectl("label", "namespace", apps.name, "pod-security.kubernetes.io/enforce=baseline", "--overwrite")
-    for page in ["guides/containers.md", "reference/kubernetes.md"]:
-        apps.kubectl("create", "--filename=-", input=example(page))
+    for kind in ["Job", "PersistentVolumeClaim"]:
+        apps.kubectl("create", "--filename=-", input=example(kind))
     apps.wait("job/train", "condition=Complete")
     assert nodes.cli("volume", "get", "models", "/model", "-", "--at=production").stdout
     wait_for(lambda: Sidecars(driver).reconcile() or apps.get("persistentvolumeclaim", "share")["status"]["phase"] == "Bound")

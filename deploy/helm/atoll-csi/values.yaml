@@ -1,4 +1,4 @@
-# One release connects a Kubernetes cluster to one Atoll cluster. See docs/reference/kubernetes.md.
+# One release connects a Kubernetes cluster to one Atoll cluster. See docs/guides/kubernetes.md.
 
 image:
   # Required: where you pushed the image of deploy/container/Dockerfile.

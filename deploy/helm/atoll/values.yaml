@@ -1,4 +1,4 @@
-# One release runs the nodes of one region. See docs/guides/containers.md.
+# One release runs the nodes of one region. See docs/guides/kubernetes.md.
 
 image:
   # Required: where you pushed the image of deploy/container/Dockerfile.
