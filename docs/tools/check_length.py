@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""Checks that the start page, the guides and the concepts fit the word limit. Counts as `wc -w` does, code and tables included."""
+"""Checks that the hand-written pages for users fit the word limit. Counts as `wc -w` does, code and tables included."""
 
 import argparse
 import sys
 from pathlib import Path
 
-WORD_LIMIT = 25_000
-PAGES = ("docs/start.md", "docs/guides/**/*.md", "docs/concepts/**/*.md")
+WORD_LIMIT = 45_000
+PAGES = ("docs/start.md", "docs/guides/**/*.md", "docs/concepts/**/*.md", "docs/reference/**/*.md")
+# These grow with the number of commands and routes.
+EXEMPT = ("docs/reference/cli.md", "docs/reference/http-api.md")
 
 
 def main() -> int:
@@ -18,12 +20,12 @@ def main() -> int:
         pages = list(root.glob(pattern))
         if not pages:
             parser.error(f"no page in {root.resolve()} matches {pattern}")
-        counts += [(len(page.read_bytes().split()), page) for page in pages]
+        counts += [(len(page.read_bytes().split()), page) for page in pages if page.relative_to(root).as_posix() not in EXEMPT]
     total = sum(words for words, _ in counts)
-    print(f"start page, guides and concepts: {total:,} of {WORD_LIMIT:,} words")
+    print(f"start page, concepts, guides and reference: {total:,} of {WORD_LIMIT:,} words")
     if total <= WORD_LIMIT:
         return 0
-    print(f"{total - WORD_LIMIT:,} over the limit; merge what repeats, or move look-up material to docs/reference", file=sys.stderr)
+    print(f"{total - WORD_LIMIT:,} over the limit; delete what repeats another page, --help or a docstring", file=sys.stderr)
     for words, page in sorted(counts, reverse=True)[:5]:
         print(f"{words:7,} {page}", file=sys.stderr)
     return 1

@@ -69,8 +69,10 @@ class LengthTests(ToolTest):
         self.write("docs/start.md", "word\n" * 1_000)
         self.write("docs/guides/a.md", "word  " * 20_000)
         self.write("docs/concepts/b.md", "word " * 4_000)
-        self.write("docs/reference/c.md", "not counted")
-        self.expect(0, "25,000 of 25,000 words", "check_length.py")
+        self.write("docs/reference/c.md", "word " * 20_000)
+        for page in ("reference/cli.md", "reference/http-api.md", "internals/e.md"):
+            self.write(f"docs/{page}", "not counted")
+        self.expect(0, "45,000 of 45,000 words", "check_length.py")
         self.write("docs/guides/nested/d.md", "word")
         self.expect(1, "1 over the limit", "check_length.py")
 
