@@ -1,6 +1,7 @@
 """Tagged versions in backups, and across garbage collection and restarts."""
 
 import json
+import os
 import signal
 import subprocess
 
@@ -155,6 +156,19 @@ def test_a_released_backup_of_format_2_is_restored_and_extended(cluster, tmp_pat
     assert test_backup.get(cluster, "main/released", "inline") == b"inline\n"
     cluster.cli("backup", tmp_path, "released")
     assert json.loads(atoll("backup", tmp_path, "--verify", "--json").stdout) == {"verified": [2, 1]}
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_released_backup_is_converted_to_an_encrypted_one(cluster, tmp_path, version):
+    old, new, key = (tmp_path / name for name in ["old", "new", "key"])
+    old.mkdir()
+    key.write_bytes(os.urandom(32))
+    subprocess.run(["tar", "-xf", FIXTURES / f"backup-format-{version}.tar.xz", "--no-same-owner", "-C", old], check=True)
+    atoll("backup", old, "--copy-to", new, "--new-key-file", key)
+    assert (format_version(old), format_version(new)) == (version, 3)
+    cluster.cli("restore", old, "--as", f"plain-{version}")
+    cluster.cli("restore", new, "--as", f"encrypted-{version}", "--key-file", key)
+    assert trees(cluster, f"encrypted-{version}") == trees(cluster, f"plain-{version}")
 
 
 @pytest.mark.long

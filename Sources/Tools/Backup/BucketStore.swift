@@ -43,8 +43,11 @@ struct BucketStore: BackupStore {
         }
         guard let marker = try await call({ try $0.get(StoreMarker.name) }) else {
             throw writing
-                ? CommandFailure(operation, url, "it is neither empty nor an Atoll backup", hint: "choose a new prefix")
-                : CommandFailure(operation, url, "it is not an Atoll backup", hint: "name a prefix that `atoll backup` wrote")
+                ? CommandFailure(
+                    operation, url, "it is neither empty nor an Atoll backup", hint: "choose a new prefix; \(StoreMarker.missingHint)")
+                : CommandFailure(
+                    operation, url, "it is not an Atoll backup", hint: "name a prefix that `atoll backup` wrote; \(StoreMarker.missingHint)"
+                )
         }
         id = try StoreMarker(Array(buffer: marker), of: url, operation).id
         client = try BucketClient(client.address, retry: .persistent)

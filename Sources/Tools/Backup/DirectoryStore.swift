@@ -18,7 +18,8 @@ struct DirectoryStore: BackupStore {
         }
         guard let bytes = try Self.contents("\(path)/\(Self.marker)") else {
             throw CommandFailure(
-                operation, path, "it is not an Atoll backup: \(Self.marker) is missing", hint: "name a directory that `atoll backup` wrote")
+                operation, path, "it is not an Atoll backup: \(Self.marker) is missing",
+                hint: "name a directory that `atoll backup` wrote; \(StoreMarker.missingHint)")
         }
         location = path
         id = try StoreMarker(bytes, of: path, operation).id
@@ -32,7 +33,9 @@ struct DirectoryStore: BackupStore {
         if names.contains(marker) {
             _ = try DirectoryStore(reading: path, operation)
         } else if !Set(names).isSubset(of: ["lost+found", "lock", "incoming"]) {
-            throw CommandFailure(operation, path, "it is neither empty nor an Atoll backup", hint: "choose a new or empty directory")
+            throw CommandFailure(
+                operation, path, "it is neither empty nor an Atoll backup",
+                hint: "choose a new or empty directory; \(StoreMarker.missingHint)")
         }
         let lock = open("\(path)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else { throw LocalFiles.failure("write", path) }

@@ -7,6 +7,7 @@ struct StoreMarker {
     static let name = "atoll-backup.json"
     /// A second copy in an encrypted store, all of which is lost without the data key.
     static let copyName = "atoll-backup-copy.json"
+    static let missingHint = "if it has \(copyName), copy that to \(name)"
     /// A store keeps version 1 until it holds tagged versions, whose objects an older program would delete as unused, or a volume
     /// with regions, which it would restore everywhere.
     static let taggedVersion: UInt64 = 2
@@ -24,8 +25,15 @@ struct StoreMarker {
         wrappedKey = key?.wrap(.random())
     }
 
+    /// Refuses a marker of another store, beside which the copy may be all that is left of the data key.
     init(in store: any BackupStore, _ operation: String) async throws {
         try self.init(try await store.read(.marker) ?? [], of: store.location, operation)
+        guard let bytes = try await store.read(.markerCopy), let copy = try? StoreMarker(bytes, of: store.location, operation),
+            copy.id != id || wrappedKey == nil
+        else { return }
+        throw CommandFailure(
+            operation, store.location, "\(Self.name) and \(Self.copyName) belong to different backup directories",
+            hint: "save both, then replace the wrong one with the other, and run --verify")
     }
 
     init(_ bytes: [UInt8], of location: String, _ operation: String) throws {

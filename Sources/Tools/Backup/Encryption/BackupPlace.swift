@@ -1,5 +1,6 @@
 import Console
 import Encryption
+import Foundation
 import S3Client
 
 /// A directory or an `s3://` URL, and the key that the user gave for it.
@@ -25,6 +26,19 @@ package struct BackupPlace: Sendable {
         }
         if writing, try await base.read(.markerCopy) != marker.bytes { try await base.write(marker.bytes, to: .markerCopy) }
         return EncryptedStore(base: base, dataKey: dataKey, operation: operation)
+    }
+
+    /// Whether deleting one of the two places would delete the other.
+    func overlaps(_ other: BackupPlace) -> Bool { components.starts(with: other.components) || other.components.starts(with: components) }
+
+    private var components: [Substring] {
+        guard !location.hasPrefix(BucketAddress.scheme) else { return location.split(separator: "/") }
+        // Links are resolved in the part of the path that exists.
+        var resolved = URL(fileURLWithPath: "/")
+        for name in LocalFiles.absolute(location).split(separator: "/") {
+            resolved = resolved.appendingPathComponent(String(name)).resolvingSymlinksInPath()
+        }
+        return ["/"] + resolved.path.split(separator: "/")
     }
 
     /// The stored bytes, without decryption.

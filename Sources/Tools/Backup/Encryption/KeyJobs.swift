@@ -30,7 +30,12 @@ package enum KeyJobs {
     package static func copy(_ place: BackupPlace, to destination: BackupPlace, json: Bool) async throws {
         let source = try await place.open(operation)
         _ = try await Manifest.load(nil, from: source, operation)
+        let overlap = CommandFailure.usage(
+            operation, destination.location, "it is not separate from \(place.location)", hint: "copy to a new directory or prefix")
+        guard !place.overlaps(destination) else { throw overlap }
         let target = try await destination.open(writing: true, operation)
+        // A copy made with another tool has the same data key.
+        guard target.id != source.id else { throw overlap }
         let ids = try await source.backups()
         try await resumable(operation) {
             var check = BackupCheck(target, operation)
@@ -38,7 +43,8 @@ package enum KeyJobs {
             for id in ids {
                 do { try await copy(id, from: source, to: target, &needed) } catch let damage as Damage {
                     throw CommandFailure(
-                        operation, source.location, "backup \(id) is damaged: \(damage.cause)", hint: "delete it with --forget \(id)")
+                        operation, source.location, "backup \(id) is damaged: \(damage.cause)",
+                        hint: "repair it with a new backup, or delete it with --forget \(id)")
                 }
                 try await check.verify(try await Manifest.load(id, from: target, operation).filesystems, of: id)
                 if !json { Terminal.line("Copied and verified backup \(id).") }
