@@ -96,7 +96,8 @@ def test_a_bucket_hides_content_and_the_reader_decrypts_it(deploy, minio, key, t
     assert not leaks(objects, content)
     copy = materialise(objects, tmp_path / "bucket")
     assert any(content in decrypt(key, "pack", pack).stdout for pack in copy.rglob("*.pack"))
-    assert is_confirmed(deployment) and not findings(deployment, "bucket of")
+    wait_for(lambda: is_confirmed(deployment))
+    assert not findings(deployment, "bucket of")
 
 
 def test_a_wrong_or_missing_key_refuses_to_start_and_the_key_can_be_replaced(deploy, minio, key, other_key, tmp_path):
@@ -129,6 +130,9 @@ def test_a_wrong_or_missing_key_refuses_to_start_and_the_key_can_be_replaced(dep
 
     node.kill()
     (node.directory / "data/chunks/keys.json").unlink()
+    settings["key_file"] = str(key)
+    assert "not with key" in refusal(node)
+    settings["key_file"] = str(other_key)
     restart(node)
     files.verify()
 
@@ -151,6 +155,38 @@ def test_an_unencrypted_bucket_is_converted(deploy, minio, key, tmp_path):
     restart_cold(node)
     files.verify()
     assert not leaks(download(minio, bucket), content) and not findings(deployment, "bucket of")
+
+
+def test_the_old_key_is_needed_until_the_packs_of_a_lost_node_are_adopted(deploy, minio, key, other_key):
+    deployment = deploy(3)
+    *survivors, lost = deployment.nodes
+    bucket = minio.make_bucket()
+    for node, founder in zip(deployment.nodes, lost.config["bootstrap"], strict=True):
+        node.region = node.config["node"]["region"] = founder["region"] = "region"
+        attach(node, minio, bucket, key_file=str(key))
+    files = Files(deployment.start())
+    files.put("/file", 8 * MIB)
+    wait_for(lambda: minio.packs(bucket, f"packs/{deployment.id}/node-3/"))
+    lost.kill()
+
+    def restart_with(**settings):
+        for node in survivors:
+            node.config["object_store"] |= settings
+            restart(node)
+
+    restart_with(key_file=str(other_key), previous_key_files=[str(key)])
+    wait_for(lambda: f"by {lost.name};" in findings(deployment, "bucket key")[0]["text"])
+    restart_with(previous_key_files=[])
+    wait_for(lambda: deployment.cli("node", "remove", lost.name, "--force", "--yes", check=False).returncode == 0)
+    wait_for(lambda: any("previous_key_files" in node.log for node in survivors))
+    assert not is_confirmed(deployment) and minio.packs(bucket, f"packs/{deployment.id}/node-3/")
+    restart_with(previous_key_files=[str(key)])
+    wait_for(lambda: is_confirmed(deployment))
+    wait_for(lambda: not minio.packs(bucket, f"packs/{deployment.id}/node-3/"))
+    restart_with(previous_key_files=[])
+    for node in survivors:
+        restart_cold(node)
+    files.verify()
 
 
 def test_a_changed_pack_is_never_served(deploy, minio, key):
@@ -227,9 +263,34 @@ def test_a_changed_or_swapped_backup_object_is_noticed(files, key, tmp_path):
         assert result.returncode == 1 and next(iter(damage)) in result.stderr
 
     marker = json.loads(intact["atoll-backup.json"])
-    materialise(intact | {"atoll-backup.json": json.dumps({"format": "atoll-backup", "version": 1, "id": marker["id"]}).encode()}, directory)
+    materialise(
+        intact | {"atoll-backup.json": json.dumps({"format": "atoll-backup", "version": 1, "id": marker["id"]}).encode()}, directory
+    )
+    (directory / "atoll-backup-copy.json").unlink()
     assert "not encrypted" in files.deployment.cli("backup", directory, "--key-file", key, check=False).stderr
     assert not (directory / "backups/3").exists()
+
+
+def test_a_foreign_marker_never_replaces_the_copy_of_the_data_key(files, key, tmp_path):
+    for name, options in [("own", ["--key-file", key]), ("encrypted", ["--key-file", key]), ("plain", [])]:
+        files.deployment.cli("backup", tmp_path / name, *options)
+        if name != "own":
+            shutil.copy(tmp_path / name / "atoll-backup.json", tmp_path / "own")
+            before = tree(tmp_path / "own")
+            assert "atoll-backup-copy.json" in files.deployment.cli("backup", tmp_path / "own", *options, check=False).stderr
+            assert tree(tmp_path / "own") == before
+
+
+def test_a_copy_must_be_separate_from_its_source(files, minio, key, tmp_path):
+    old, url = tmp_path / "old", f"s3://{minio.make_bucket()}/old"
+    for location in [old, url]:
+        files.deployment.cli("backup", location, "--key-file", key, variables=minio.variables)
+    (tmp_path / "link").symlink_to(old)
+    shutil.copytree(old, tmp_path / "twin")
+    for source, target in [(old, old), (old, tmp_path / "link/new/deep"), (old, tmp_path / "twin"), (url, f"{url}/"), (url, f"{url}/new")]:
+        options = ["--key-file", key, "--copy-to", target, "--new-key-file", key]
+        assert "not separate" in atoll("backup", source, *options, variables=minio.variables, check=False).stderr
+    assert not (old / "new").exists()
 
 
 def test_unencrypted_backups_are_copied_to_an_encrypted_place(files, minio, place, key, tmp_path):

@@ -208,7 +208,7 @@ import Testing
         let (scratch, _) = try prepare([Sample.random(1, 100)])
         let text = String(decoding: try scratch.bytes("store.json"), as: UTF8.self)
         try scratch.write(Array(text.replacing("\"format\": 1", with: "\"format\": 9").utf8), to: "store.json")
-        #expect(storageError { _ = try open(scratch) } == .newerFormat(path: scratch.path, found: 9, supported: 3))
+        #expect(storageError { _ = try open(scratch) } == .newerFormat(path: scratch.path, found: 9, supported: 4))
         try scratch.remove("store.json")
         guard case .corrupt = storageError({ _ = try open(scratch) }) else { return #expect(Bool(false)) }
     }

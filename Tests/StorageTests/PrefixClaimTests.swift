@@ -1,3 +1,4 @@
+import Encryption
 import Foundation
 import Primitives
 import Storage
@@ -166,6 +167,27 @@ import Testing
         for _ in 0..<2 { try expectRefusal(open(old), isOldCopy: true) }
         try expectSamples(in: open(current))
         #expect(try String(decoding: current.bytes("store.json"), as: UTF8.self).contains("\"format\": 3"))
+    }
+
+    @Test func aStoreOfFormat2IsEncryptedByCompaction() throws {
+        let directory = try format2("store")
+        defer { withExtendedLifetime(directory) {} }
+        var options = Sample.store(in: objects, cacheBytes: 1 << 20)
+        options.bucket?.keys = [.random()]
+        try expectSamples(in: ChunkStore(directory.path, options: options))
+        #expect(try String(decoding: directory.bytes("store.json"), as: UTF8.self).contains("\"format\": 4"))
+        func isReadable(_ sample: [UInt8]) -> Bool { objects.objects.values.contains { Data($0).range(of: Data(sample)) != nil } }
+        #expect(samples.allSatisfy(isReadable))
+
+        let store = try ChunkStore(directory.path, options: options)
+        _ = try store.compact(budget: .max)
+        try store.uploadAll()
+        #expect(!samples.contains(where: isReadable) && store.bucketStatistics?.unencryptedBytes == 0)
+        try store.close()
+        for name in try directory.names("packs") where name.hasSuffix(".pack") {
+            try FileManager.default.removeItem(atPath: directory.path + "/packs/" + name)
+        }
+        try expectSamples(in: ChunkStore(directory.path, options: options))
     }
 }
 

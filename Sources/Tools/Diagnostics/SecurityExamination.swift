@@ -4,7 +4,7 @@ import Foundation
 import LocalCluster
 import Primitives
 
-/// Names what is unsafe in a real deployment (docs/guides/security.md). Of a local cluster, it checks only the audit logs and the CA.
+/// Names what is unsafe in a real deployment (docs/guides/security.md). Of a local cluster, it checks only the audit logs, the CA and keys in use.
 struct SecurityExamination {
     /// The lines of a node's `/metrics`.
     private struct Metrics: Sendable {
@@ -29,7 +29,7 @@ struct SecurityExamination {
     func findings() async -> [Finding] {
         let answers = await cluster.ask(within: .seconds(10)) { try await $0.metrics().split(separator: "\n").map(String.init) }
         let all = answers.map { Metrics(node: $0.node, lines: $0.answer) }
-        let everywhere = all.flatMap(audit) + trust(all) + keys(all)
+        let everywhere = all.flatMap(audit) + trust(all) + keys(all) + all.flatMap(conversion)
         guard cluster.local == nil else { return everywhere }
         let older = all.filter { $0.value("atoll_audit_failing") == nil }
             .map { Finding(.note, "security of \($0.node.name)", "not fully checked: the node runs an older version") }
@@ -62,18 +62,24 @@ struct SecurityExamination {
     }
 
     private func bucket(_ metrics: Metrics) -> [Finding] {
-        guard let unencrypted = metrics.value("atoll_object_store_unencrypted_bytes") else { return [] }
+        guard metrics.value("atoll_object_store_unencrypted_bytes") != nil else { return [] }
         let subject = "bucket of \(metrics.node.name)"
         var found: [Finding] = []
         if metrics.labelled("atoll_object_store_key_confirmed") == nil {
             found.append(Finding(.doubtful, subject, "not encrypted, so its provider can read file content; set object_store.key_file"))
-        } else if unencrypted > 0 {
-            found.append(Finding(.doubtful, subject, "\(UInt64(unencrypted)) bytes are not encrypted yet; `atoll gc` converts them now"))
         }
         if metrics.value("atoll_object_store_plain_http") == 1 {
             found.append(Finding(.doubtful, subject, "reached over plain HTTP; begin object_store.endpoint with https://"))
         }
         return found
+    }
+
+    private func conversion(_ metrics: Metrics) -> [Finding] {
+        guard metrics.labelled("atoll_object_store_key_confirmed") != nil,
+            let bytes = metrics.value("atoll_object_store_unencrypted_bytes"), bytes > 0
+        else { return [] }
+        let text = "\(UInt64(bytes)) bytes are not encrypted yet; `atoll gc` converts every pack that has no corrupt chunk"
+        return [Finding(.doubtful, "bucket of \(metrics.node.name)", text)]
     }
 
     /// A node can adopt the packs of another in its region only with that node's key.
@@ -82,14 +88,16 @@ struct SecurityExamination {
         for region in cluster.regions {
             let nodes = all.filter { $0.node.region == region && $0.value("atoll_object_store_failing") != nil }
             let keys = nodes.map { (node: $0.node.name, key: $0.labelled("atoll_object_store_key_confirmed")) }
-            let (subject, unconfirmed) = ("bucket key of \(region)", keys.filter { $0.key?.value == 0 }.map(\.node))
+            guard keys.contains(where: { $0.key != nil }) else { continue }
+            let silent = cluster.nodes.filter { node in node.region == region && !all.contains { $0.node.id == node.id } }
+            let (subject, unconfirmed) = ("bucket key of \(region)", keys.filter { $0.key?.value == 0 }.map(\.node) + silent.map(\.name))
             if Set(keys.map { $0.key?.label }).count > 1 {
                 let list = keys.map { "\($0.node) has \($0.key?.label ?? "none")" }.joined(separator: ", ")
                 found.append(Finding(.doubtful, subject, "\(list); give all nodes of the region the same object_store.key_file"))
             } else if !unconfirmed.isEmpty {
                 let list = unconfirmed.joined(separator: ", ")
                 found.append(Finding(.doubtful, subject, "not confirmed in the bucket by \(list); keep any previous key until it is"))
-            } else if let key = keys.first?.key, nodes.count > 0 {
+            } else if let key = keys.first?.key {
                 found.append(
                     Finding(.good, subject, "key \(key.label) opens the packs of \(nodes.count) node\(nodes.count == 1 ? "" : "s")"))
             }
@@ -107,8 +115,14 @@ struct SecurityExamination {
     }
 
     private func trust(_ all: [Metrics]) -> [Finding] {
-        guard Set(all.compactMap { $0.labelled("atoll_certificate_trust_info")?.label }).count > 1 else { return [] }
-        return [Finding(.doubtful, "ca.pem", "the nodes differ in their CA keys or revocations; run `atoll ca renew AUTHORITY --all`")]
+        let unusable = all.filter { $0.value("atoll_certificate_reload_failing") == 1 }.map {
+            Finding(
+                .doubtful, "tls_dir of \($0.node.name)", "the node cannot use these files; see its log, and correct them before a restart")
+        }
+        guard Set(all.compactMap { $0.labelled("atoll_certificate_trust_info")?.label }).count > 1 else { return unusable }
+        return unusable + [
+            Finding(.doubtful, "ca.pem", "the nodes differ in their CA keys or revocations; run `atoll ca renew AUTHORITY --all`")
+        ]
     }
 
     private func tokens() async -> [Finding] {

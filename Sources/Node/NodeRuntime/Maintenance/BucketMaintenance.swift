@@ -20,6 +20,9 @@ final class BucketMaintenance: Sendable {
         var due: [NodeID: ContinuousClock.Instant] = [:]
         /// The nodes that the core has been given an `adopted` report for.
         var reported: Set<NodeID> = []
+        /// The nodes whose prefixes this one looks after, and those in which its last inventory could decrypt every pack.
+        var adopted: Set<NodeID> = []
+        var decrypted: Set<NodeID> = []
         var lastWarning: ContinuousClock.Instant?
         var listFailure: StorageError?
         var polling: Task<Void, Never>?
@@ -87,6 +90,7 @@ final class BucketMaintenance: Sendable {
         let polling = Task {
             while !Task.isCancelled {
                 let nodes: [NodeRecord] = await loop.read { $0.adoptedNodes }
+                state.withLock { $0.adopted = Set(nodes.map(\.id)) }
                 // The first is this node, whose directory the cluster may not accept.
                 if nodes.first?.store == directory { startInventory(of: nodes) }
                 try? await Task.sleep(for: .seconds(1))
@@ -136,10 +140,12 @@ final class BucketMaintenance: Sendable {
 
     private func keyMetrics(_ usage: BucketStatistics) -> [NodeStatus.Metric] {
         guard let id = store.options.bucket?.keys.first?.id else { return [] }
+        let isConfirmed = usage.areKeysPublished == true && state.withLock { $0.adopted.isSubset(of: $0.decrypted) }
         return [
             NodeStatus.Metric(
-                name: "atoll_object_store_key_confirmed", help: "1 once the bucket can be opened with this node's key.", kind: .gauge,
-                labels: [("key", id)], value: usage.areKeysPublished == true ? 1 : 0)
+                name: "atoll_object_store_key_confirmed", help: "1 once the key opens this node's packs and those that it adopts.",
+                kind: .gauge,
+                labels: [("key", id)], value: isConfirmed ? 1 : 0)
         ]
     }
 
@@ -189,11 +195,13 @@ final class BucketMaintenance: Sendable {
             do throws(StorageError) {
                 // A wrong reply can make an intact object look corrupt.
                 if try !checkInventory(of: next) { interval = min(interval, 30) }
-                if next.id.rawValue == config.node.id { try inventory.claim() }
+                // A claim also publishes the data keys that an adoption has added.
+                if next.id.rawValue == config.node.id || config.objectStore?.keyFile != nil { try inventory.claim() }
             } catch { failure = error }
             if let failure { report(failure) }
             state.withLock { state in
                 state.due[next.id] = .now + .seconds(failure == nil ? interval : 5)
+                if failure == nil { state.decrypted.insert(next.id) } else { state.decrypted.remove(next.id) }
                 (state.listFailure, state.isCheckingInventory) = (failure, false)
             }
         }

@@ -40,13 +40,19 @@ final class PackBucket: @unchecked Sendable {
     init(_ directory: String, _ settings: BucketOptions, store: ChunkStoreOptions, files: PackFiles, system: any FileSystem)
         throws(StorageError)
     {
-        let keys = try PackKeys.open(directory, settings, system: system)
+        let stubs = PackStubs(directory: directory + "/packs", system: system)
+        func uploaded() throws(StorageError) -> [RemotePack] {
+            var packs: [RemotePack] = []
+            for number in try files.listing().stubs { if let pack = try stubs.read(number)?.pack { packs.append(pack) } }
+            return packs
+        }
+        let keys = try PackKeys.open(directory, settings, uploaded: uploaded, system: system)
         var options = settings
         options.store = EncryptedObjectStore(base: settings.store, keys: keys)
         self.options = options
         self.keys = keys
         claim = PrefixClaim(directory, options)
-        stubs = PackStubs(directory: directory + "/packs", system: system)
+        self.stubs = stubs
         cache = DiskCache(directory + "/cache", options: options, files: files, system: system)
         reader = ColdReader(options: options, cache: cache, reserveBytes: store.reserveBytes, now: store.now)
     }

@@ -7,6 +7,7 @@ import Primitives
 /// another node can adopt the packs. A key is in the prefix before any pack there needs it, and is never deleted.
 final class PackKeys: @unchecked Sendable {
     private static let folder = "keys/"
+    private static let wrappedLimit: UInt64 = 1_024
     private static let currentField = "current"
 
     private struct Entry {
@@ -29,7 +30,10 @@ final class PackKeys: @unchecked Sendable {
     private static func path(in directory: String) -> String { directory + "/keys.json" }
 
     /// Nil if the store is not encrypted. Wraps the data keys again if one of the previous keys had wrapped them.
-    static func open(_ directory: String, _ options: BucketOptions, system: any FileSystem) throws(StorageError) -> PackKeys? {
+    /// Without `keys.json`, it reads the keys of `uploaded` from the bucket, so that a wrong key is refused then too.
+    static func open(
+        _ directory: String, _ options: BucketOptions, uploaded: () throws(StorageError) -> [RemotePack], system: any FileSystem
+    ) throws(StorageError) -> PackKeys? {
         let path = path(in: directory)
         var (currentID, entries, isChanged) = (String?.none, [String: Entry](), !system.exists(path))
         if system.exists(path) {
@@ -51,6 +55,17 @@ final class PackKeys: @unchecked Sendable {
             guard entries[currentID ?? ""] != nil else { throw corrupt }
         }
         guard let master = options.keys.first else { return nil }
+        for id in try currentID == nil ? uploaded().compactMap(\.keyID) : [] where entries[id] == nil {
+            let name = options.prefix + folder + id
+            let wrapped = try options.store.get(name, range: 0..<wrappedLimit).map { String(decoding: $0.array, as: UTF8.self) }
+            let key: EncryptionKey
+            do { key = try EncryptionKey(unwrapping: wrapped ?? "", with: options.keys) } catch {
+                guard error == .corrupt else { throw .key(location: options.store.location + options.prefix, cause: "\(error)") }
+                throw .invalid(
+                    operation: "open \(path)", what: "it is missing, and so is a valid \(name); restore one, or replace the node")
+            }
+            (currentID, entries[key.id]) = (key.id, Entry(key: key, wrapped: master.wrap(key)))
+        }
         if currentID == nil {
             let key = options.newKey()
             (currentID, entries[key.id]) = (key.id, Entry(key: key, wrapped: master.wrap(key)))
@@ -104,7 +119,7 @@ final class PackKeys: @unchecked Sendable {
     }
 
     private func read(_ name: String) throws(StorageError) -> String? {
-        try options.store.get(name, range: 0..<1_024).map { String(decoding: $0.array, as: UTF8.self) }
+        try options.store.get(name, range: 0..<Self.wrappedLimit).map { String(decoding: $0.array, as: UTF8.self) }
     }
 
     private func save(_ system: any FileSystem) throws(StorageError) {
