@@ -4,7 +4,6 @@ FROM debian:12-slim
 ARG TARGETARCH
 
 # The user has a fixed id, so that volumes and the Helm chart can name it. curl is for health checks.
-# hadolint ignore=DL3008
 RUN --mount=type=bind,source=dist,target=/dist \
     groupadd --gid 10001 atoll \
     && useradd --uid 10001 --gid atoll --no-log-init --home-dir /var/lib/atoll --shell /usr/sbin/nologin atoll \
