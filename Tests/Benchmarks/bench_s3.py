@@ -1,4 +1,7 @@
-"""Measures cold reads and the S3 gateway against MinIO on the same disk (TMPDIR). A ratio above 1 means that Atoll is faster."""
+"""Measures cold reads and the S3 gateway against MinIO on the same disk (TMPDIR). A ratio above 1 means that Atoll is faster.
+
+The part `encryption` compares Atoll with a key to Atoll without one.
+"""
 
 import argparse
 import contextlib
@@ -108,6 +111,32 @@ def gateway(atoll: Path, minio: Any, mib: int, order: int) -> Times:
     return times
 
 
+def encryption(atoll: Path, minio: Any, mib: int, order: int) -> Times:
+    times: Times = defaultdict(dict)
+    Path("key").touch(0o600)
+    Path("key").write_bytes(os.urandom(32))
+    for name in ["encrypted", "plain"][::order]:
+        os.environ["ATOLL_CLUSTER"] = str(Path(name).absolute())
+        node_key, key = ([option, "key"] if name == "encrypted" else [] for option in ("--object-key-file", "--key-file"))
+        read = [str(atoll), "volume", "get", "data", "/file", "-"]
+        with running_node(atoll, "--object-store", f"s3://bench-minio/{name}", "--object-cache", f"{max(16, mib // 10)}MiB", *node_key):
+            run(atoll, "volume", "create", "data")
+            times["write through the bucket"][name] = timed(atoll, "volume", "put", "data", "input", "/file")
+            verify(*read)
+        with running_node(atoll):
+            times["cold read"][name] = timed(*read)
+        os.environ["ATOLL_CLUSTER"] += "-local"
+        with running_node(atoll):
+            run(atoll, "volume", "create", "data")
+            run(atoll, "volume", "put", "data", "input", "/file")
+            times["backup to a bucket"][name] = timed(atoll, "backup", f"s3://bench-minio/backup-{name}", *key)
+        os.environ["ATOLL_CLUSTER"] += "-restored"
+        with running_node(atoll):
+            times["restore"][name] = timed(atoll, "restore", f"s3://bench-minio/backup-{name}", *key)
+            verify(*read)
+    return times
+
+
 def write_input(mib: int) -> None:
     """Every upload needs new bytes, because Atoll deduplicates."""
     with Path("input").open("wb") as file:
@@ -115,11 +144,13 @@ def write_input(mib: int) -> None:
 
 
 def main() -> None:
-    parts = {"cold": (cold, 2560), "gateway": (gateway, 1024)}
+    parts = {"cold": (cold, 2560), "gateway": (gateway, 1024), "encryption": (encryption, 512)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("atoll", type=lambda path: Path(path).resolve())
     parser.add_argument("--part", choices=parts, action="append", help="default: all")
-    parser.add_argument("--size", type=int, help="MiB (default: 2560 for cold, with a tenth as cache; 1024 for gateway)")
+    parser.add_argument(
+        "--size", type=int, help="MiB (default: 2560 for cold, with a tenth as cache; 1024 for gateway; 512 for encryption)"
+    )
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     for name in list(os.environ):
@@ -141,9 +172,9 @@ def main() -> None:
                 os.chdir("/")
         for label, names in rounds[0].items():
             rates = {name: mib / statistics.median(times[label][name] for times in rounds) for name in names}
-            baseline = rates.pop("minio")
+            title, baseline = ("plain", rates.pop("plain")) if "plain" in rates else ("MinIO", rates.pop("minio"))
             for name, rate in rates.items():
-                print(f"{label}, {name}: {rate:.0f} MiB/s, MinIO {baseline:.0f} MiB/s, ratio {rate / baseline:.2f}", flush=True)
+                print(f"{label}, {name}: {rate:.0f} MiB/s, {title} {baseline:.0f} MiB/s, ratio {rate / baseline:.2f}", flush=True)
 
 
 if __name__ == "__main__":
