@@ -209,9 +209,9 @@ def test_warming_a_follower_starts_again_when_it_moves(cluster, volume, mount, c
     cached.unlink()
     with concurrent.futures.ThreadPoolExecutor() as pool, open(f"{cached}.partial", "wb") as partial:
         fcntl.flock(partial, fcntl.LOCK_EX)
-        opens = report(point)["requests"]["open"]["count"]
+        opens = report(point)["requests"]["open"]["requests"]
         warming = pool.submit(cluster.cli, "volume", "warm", point, "--json")
-        wait_for(lambda: report(point)["requests"]["open"]["count"] > opens)
+        wait_for(lambda: report(point)["requests"]["open"]["requests"] > opens)
         cluster.cli("volume", "tag", volume.name, "prod", "--at", versions[1], "--wait", "followers")
         fcntl.flock(partial, fcntl.LOCK_UN)
         assert json.loads(warming.result().stdout)["version"] == versions[1]
