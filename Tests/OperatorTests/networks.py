@@ -31,7 +31,22 @@ class Network:
                 self.stack.callback(ip, "netns", "delete", name)
             ip("-n", self.switch, "link", "add", "bridge0", "up", "type", "bridge")
             for number, name in self.hosts.items():
-                ip("-n", self.switch, "link", "add", f"port{number}", "up", "master", "bridge0", "type", "veth", "peer", "eth0", "netns", name)
+                ip(
+                    "-n",
+                    self.switch,
+                    "link",
+                    "add",
+                    f"port{number}",
+                    "up",
+                    "master",
+                    "bridge0",
+                    "type",
+                    "veth",
+                    "peer",
+                    "eth0",
+                    "netns",
+                    name,
+                )
                 ip("-n", name, "address", "add", f"{self.address(number)}/24", "dev", "eth0")
                 for device in ["lo", "eth0"]:
                     ip("-n", name, "link", "set", device, "up")

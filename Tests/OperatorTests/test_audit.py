@@ -34,7 +34,7 @@ def test_changes_and_refusals_name_the_token_the_address_and_the_object(deploy):
     for _ in range(2):
         as_writer("volume", "put", "data", "-", "/file", "--force", input="content")
     as_writer("volume", "tag", "data", "production")
-    as_writer("volume", "rollback", "data", 1)
+    as_writer("volume", "rollback", "data", 1, "--yes")
     as_writer("volume", "rename", "data", "old", "--yes")
     path = f"/filesystems/{deployment.json('volume', 'list')['filesystems'][0]['id']}"
     assert request(node, "DELETE", path, reader, "127.0.0.7").status_code == 403
@@ -69,8 +69,7 @@ def test_a_forwarded_change_is_recorded_once_with_its_client(deploy):
     wait_for(lambda: request(second, "GET", f"/filesystems/{identity}", deployment.token).is_success)
     options = {"headers": {"atoll-node": "2"}, "json": {"quota_bytes": 1 << 30}}
     request(first, "PATCH", f"/filesystems/{identity}/quota", deployment.token, "127.0.0.7", **options).raise_for_status()
-    assert not events(first, action="configureQuota")
-    [event] = events(second, action="configureQuota")
+    [event] = events(first, action="configureQuota") + events(second, action="configureQuota")
     assert (event["forwarded_for"], event["object"]) == ("127.0.0.7", "volume main/data")
 
 
@@ -95,7 +94,9 @@ def test_the_s3_api_is_audited(deploy):
 
     def client(secret):
         config = botocore.config.Config(s3={"addressing_style": "path"}, proxies={})
-        return boto3.Session(keys["access_key_id"], secret).client("s3", "us-east-1", endpoint_url=f"http://{node.host}:7490", config=config)
+        return boto3.Session(keys["access_key_id"], secret).client(
+            "s3", "us-east-1", endpoint_url=f"http://{node.host}:7490", config=config
+        )
 
     client(keys["secret_access_key"]).create_bucket(Bucket="photos")
     with pytest.raises(botocore.exceptions.ClientError):

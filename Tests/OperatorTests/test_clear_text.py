@@ -19,7 +19,8 @@ S3 = """
 import boto3, botocore.config, json, sys
 keys, marker = json.loads(sys.argv[1]), sys.argv[2].encode()
 config = botocore.config.Config(s3={"addressing_style": "path"}, proxies={})
-s3 = boto3.Session(keys["access_key_id"], keys["secret_access_key"]).client("s3", "east", endpoint_url="http://127.0.0.1:7490", config=config)
+session = boto3.Session(keys["access_key_id"], keys["secret_access_key"])
+s3 = session.client("s3", "east", endpoint_url="http://127.0.0.1:7490", config=config)
 for bucket in ["data", "shared"]:
     s3.put_object(Bucket=bucket, Key="from-s3", Body=marker)
     assert s3.get_object(Bucket=bucket, Key="from-s3")["Body"].read() == marker
@@ -70,7 +71,11 @@ class Hosts:
         wait_for(lambda: states() == ["ready"] * 3)
 
     def warnings(self):
-        return {each["what"] for each in json.loads(self.cli(1, "doctor", "--json", check=False).stdout)["findings"] if each["grade"] == "doubtful"}
+        return {
+            each["what"]
+            for each in json.loads(self.cli(1, "doctor", "--json", check=False).stdout)["findings"]
+            if each["grade"] == "doubtful"
+        }
 
 
 @pytest.fixture

@@ -108,7 +108,9 @@ def test_the_key_is_replaced_while_clients_write(deploy, tmp_path):
     assert (old / "ca-key.pem").read_bytes() not in files(deployment.authority).values()
 
     atoll("ca", "renew", deployment.authority, tmp_path / "client")
-    subprocess.run(["openssl", "verify", "-x509_strict", "-CAfile", deployment.authority / "ca.pem", tmp_path / "client/client.pem"], check=True)
+    subprocess.run(
+        ["openssl", "verify", "-x509_strict", "-CAfile", deployment.authority / "ca.pem", tmp_path / "client/client.pem"], check=True
+    )
     for node in deployment.nodes:
         restart(node)
     wait_for(lambda: cli(deployment, "volume", "put", "data", __file__, "/after", "--force", "--wait", "all", check=False).returncode == 0)
@@ -128,6 +130,30 @@ def test_a_rotation_waits_for_a_node_that_is_down(deploy):
     last.kill()
     assert last.name in ca(deployment, "rotate", "--step", "remove", check=False).stderr
     assert (deployment.authority / "ca.pem").read_text().count("BEGIN") == 2
+
+
+def test_the_old_key_goes_only_when_nothing_needs_it_and_never_returns(deploy, tmp_path):
+    deployment = secure(deploy())
+    [node], own = deployment.nodes, tmp_path / "own"
+    for directory in [own, tmp_path / "leaked"]:
+        atoll("ca", "issue", deployment.authority, directory, "--node", 9, "--host", node.host)
+    node.config["http"] = {"certificate_file": str(own / "node.pem"), "key_file": str(own / "node-key.pem")}
+    deployment.start()
+    ca(deployment, "rotate", "--step", "add")
+    both = (deployment.authority / "ca.pem").read_text()
+    assert "http.certificate_file" in ca(deployment, "rotate", "--step", "use").stdout
+    assert "http.certificate_file" in ca(deployment, "rotate", "--step", "remove", check=False).stderr
+    atoll("ca", "renew", deployment.authority, own, "--days", 77)
+    wait_for(lambda: days_left(served(node, tmp_path)) == 77)
+    ca(deployment, "rotate", "--step", "remove")
+
+    for directory in [node.directory, tmp_path / "leaked"]:
+        (directory / "ca.pem").write_text(both)
+    restart(node)
+    with pytest.raises(ssl.SSLError, match="UNKNOWN_CA"):
+        peer_reply(node, tmp_path / "leaked")
+    shutil.copy(tmp_path / "leaked/node.pem", node.directory)
+    wait_for(lambda: "tls_dir of node-1" in cli(deployment, "doctor", check=False).stdout)
 
 
 def peer_reply(node, directory):
@@ -150,6 +176,7 @@ def test_a_revoked_key_is_refused_even_after_a_restart(deploy, tmp_path):
         shutil.copy(tmp_path / "new" / name, second.directory)
     wait_for(lambda: days_left(served(second, tmp_path)) == 77)
     ca(deployment, "revoke", leaked / "node.pem")
+    (first.directory / "ca.pem").write_text("An old copy.\n" + (stale / "ca.pem").read_text())
     restart(first)
     assert b"is revoked" in peer_reply(first, leaked)
     wait_for(lambda: '"interface":"peer"' in (first.directory / "data/audit/audit.log").read_text())

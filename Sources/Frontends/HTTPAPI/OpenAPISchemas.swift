@@ -45,7 +45,7 @@ enum OpenAPISchemas {
             "waits_for": {"type": "string", "description": "human-readable; do not parse"}, "waited_s": {"type": "number"},
             "left_s": {"type": "number", "description": "until the deadline of the request"}}}}}},
         "Certificate": {"type": "object", "properties": {"certificate": {"type": "string"}, "ca": {"type": "string"},
-            "signature": {"type": "string"}}},
+            "https": {"type": "string"}, "signature": {"type": "string"}}},
         "Members": {"type": "object", "properties": {"node": {"type": "integer"}, "ca": {"type": "string"}, "members": {"type": "array", "items": {
             "type": "object", "properties": {"id": {"type": "integer"}, "region": {"type": "string"}, "status": {"type": "string"},
             "incarnation": {"type": "integer"}, "rtt_ms": {"type": ["number", "null"]}, "endpoints": {"$ref": "#/components/schemas/Endpoints"},

@@ -25,7 +25,19 @@ package struct CertificateRollout {
 
     private struct Row: Sendable {
         let node: CatalogNodeReport
-        var outcome: Result<WallTime, CommandFailure>
+        let outcome: Result<Updated, CommandFailure>
+    }
+
+    private struct Updated: Sendable {
+        let expires: WallTime
+        let hasOwnHTTPS: Bool
+    }
+
+    /// What a node has reported; nil if it does not answer, or has no `http.certificate_file`.
+    private struct InUse: Sendable {
+        let node: CatalogNodeReport
+        let certificate: CertificateFacts?
+        let https: CertificateFacts?
     }
 
     private static let defaultDays = 365
@@ -81,8 +93,13 @@ package struct CertificateRollout {
                 throw outOfOrder("there is no old key", next: .add)
             }
             let signer = TrustBundle(directory.authority.signingPEM)
-            for (node, certificate) in try await certificates() where certificate.map(signer.hasIssuer) != true {
-                throw outOfOrder("\(node.name) is unreachable, or has a certificate from the old key", next: .use)
+            for used in try await certificates() {
+                guard used.certificate.map(signer.hasIssuer) == true else {
+                    throw outOfOrder("\(used.node.name) is unreachable, or has a certificate from the old key", next: .use)
+                }
+                guard let https = used.https, directory.authority.trust.hasIssuer(of: https), !signer.hasIssuer(of: https) else { continue }
+                throw CommandFailure(
+                    operation, used.node.name, "its http.certificate_file is from the old key", hint: "replace that file first")
             }
             try change { directory throws(TransportError) in try directory.removeOldKey() }
             try await finish(renewalDays: nil, "No node trusts the old key.\nNext: give \(path)/ca.pem to every client again.")
@@ -91,9 +108,9 @@ package struct CertificateRollout {
 
     package func revoke(_ revoked: Revoked) async throws {
         let (entry, holder) = try entry(for: revoked)
-        for (node, certificate) in try await certificates() where certificate?.keyRevocation == entry {
+        for used in try await certificates() where used.certificate?.keyRevocation == entry {
             throw CommandFailure(
-                operation, node.name, "the node is using this key",
+                operation, used.node.name, "the node is using this key",
                 hint: "give it a new one with `atoll ca issue` first, or remove the node")
         }
         try change { directory throws(TransportError) in try directory.revoke(entry) }
@@ -121,12 +138,15 @@ package struct CertificateRollout {
         do { try body(directory) } catch { throw CommandFailure(operation, error) }
     }
 
-    /// The certificate of each node; nil if it does not answer. Fails if the cluster is not this CA's.
-    private func certificates() async throws -> [(node: CatalogNodeReport, certificate: CertificateFacts?)] {
+    /// Fails if the cluster is not this CA's.
+    private func certificates() async throws -> [InUse] {
         let found = try await forEachNode { client, node in
-            (node, (try? await client.certificate(of: node.id)).flatMap { CertificateFacts(pem: $0.certificate) })
+            let document = try? await client.certificate(of: node.id)
+            return InUse(
+                node: node, certificate: CertificateFacts(pem: document?.certificate ?? ""),
+                https: CertificateFacts(pem: document?.https ?? ""))
         }
-        guard found.contains(where: { $0.1.map(directory.authority.hasIssued) == true }) else {
+        guard found.contains(where: { $0.certificate.map(directory.authority.hasIssued) == true }) else {
             throw CommandFailure(
                 operation, path, "no node has reported a certificate of this CA",
                 hint: "check the CA directory, that the token is an admin's, and that the nodes run this version")
@@ -164,37 +184,40 @@ package struct CertificateRollout {
         if conclusion != nil || !missed.isEmpty { show(rows) }
         guard missed.isEmpty else {
             throw CommandFailure(
-                operation, missed.joined(separator: ", "), "not updated", hint: "start or remove each such node, then repeat the command")
+                operation, missed.joined(separator: ", "), "not updated",
+                hint: "fix the cause that is shown for each, then repeat the command")
         }
         if let conclusion, !json { for line in conclusion.split(separator: "\n") { Terminal.line(String(line)) } }
     }
 
     private static func update(_ node: NodeID, _ client: APIClient, _ authority: ClusterAuthority, _ renewalDays: Int?) async throws
-        -> WallTime
+        -> Updated
     {
         let current = try await client.certificate(of: node)
         let (update, expires) = try authority.update(of: node, from: (current.certificate, current.authorities), renewalDays: renewalDays)
-        var document = CertificateDocument(certificate: update.certificate, authorities: update.authorities)
-        guard document != current else { return expires }
-        document.signature = Hex.encode(update.signature)
+        let updated = Updated(expires: expires, hasOwnHTTPS: current.https != nil)
+        guard (current.certificate, current.authorities) != (update.certificate, update.authorities) else { return updated }
+        let document = CertificateDocument(
+            certificate: update.certificate, authorities: update.authorities, signature: Hex.encode(update.signature))
         let used = try await client.certificate(of: node, update: document)
         guard (used.certificate, used.authorities) == (update.certificate, update.authorities) else {
             throw FileFailure(.ioError, operation: "install", object: "certificate", cause: "the node does not use it; see the node's log")
         }
-        return expires
+        return updated
     }
 
     private func show(_ rows: [Row]) {
         func fields(_ row: Row) -> (expires: String?, error: String?) {
             switch row.outcome {
-            case .success(let expires): (expires.rfc3339, nil)
+            case .success(let updated): (updated.expires.rfc3339, nil)
             case .failure(let failure): (nil, failure.cause + (failure.hint.isEmpty ? "" : "; \(failure.hint)"))
             }
         }
         guard json else {
             var table = Table("Node", "Region", "Expires", "Result")
             for row in rows {
-                table.add(row.node.name, row.node.region.name, fields(row).expires ?? "-", fields(row).error ?? "up to date")
+                let done = (try? row.outcome.get())?.hasOwnHTTPS == true ? "up to date; renew http.certificate_file yourself" : "up to date"
+                table.add(row.node.name, row.node.region.name, fields(row).expires ?? "-", fields(row).error ?? done)
             }
             return table.show()
         }

@@ -157,8 +157,8 @@ struct RequestForwarder: Sendable {
                 .unavailable, operation: method, object: "node", cause: "cannot forward the request: \(refusal.cause)",
                 hint: "replace that node's HTTPS certificate")
         }
-        throw FileFailure(
-            .unavailable, operation: method, object: "node", cause: "no node that holds the volume or the session is reachable",
-            hint: "see `atoll status`")
+        let isToNode = request.parameters["id"] == nil && request.parameters["session"] == nil
+        let cause = isToNode ? "the node is not reachable" : "no node that holds the volume or the session is reachable"
+        throw FileFailure(.unavailable, operation: method, object: "node", cause: cause, hint: "see `atoll status`")
     }
 }

@@ -54,13 +54,19 @@ final class CertificateMonitor: Sendable {
         return CertificateExpiry(node: identity.expires, authority: identity.authorityExpires, https: https?.expires)
     }
 
+    /// The content of `http.certificate_file`, if the node has one.
+    var httpsPEM: String? { state.withLock { $0.https }?.pem }
+
     var metrics: [NodeStatus.Metric] {
         let current = expiry
         let times: [(String, WallTime?)] = [("node", current.node), ("ca", current.authority), ("https", current.https)]
         let trust = NodeStatus.Metric(
             name: "atoll_certificate_trust_info", help: "Always 1. The label identifies the CA keys and the revocations in use.",
             kind: .gauge, labels: [("fingerprint", network.identity.trust.fingerprint)], value: 1)
-        return [trust]
+        let failing = NodeStatus.Metric(
+            name: "atoll_certificate_reload_failing", help: "1 while the node cannot use its certificate files.", kind: .gauge,
+            value: state.withLock { $0.loggedFailure == nil ? 0 : 1 })
+        return [trust, failing]
             + times.compactMap { name, time in
                 guard let time else { return nil }
                 return NodeStatus.Metric(
@@ -92,15 +98,15 @@ final class CertificateMonitor: Sendable {
     private func reload() {
         do {
             let next = try network.identity.replacement(in: files)
-            try state.withLock { state in
-                if let next {
+            if let next {
+                try state.withLock { state in
                     try network.use(next)
                     for listener in state.listeners { try listener(next) }
                 }
-                state.failure = nil
-                state.loggedFailure = nil
+                logger.notice("certificate reloaded", metadata: ["expires": "\(next.expires.rfc3339)"])
             }
-            if let next { logger.notice("certificate reloaded", metadata: ["expires": "\(next.expires.rfc3339)"]) }
+            try files.keepRevocations(of: network.identity)
+            state.withLock { ($0.failure, $0.loggedFailure) = (nil, nil) }
         } catch {
             report("\(error)")
         }
@@ -143,7 +149,9 @@ extension NodeConfig {
 extension LiveNode: CertificateService {
     package var certificatesInUse: CertificateDocument {
         let identity = network.identity
-        return CertificateDocument(certificate: identity.certificatePEM, authorities: identity.authorityPEM)
+        var document = CertificateDocument(certificate: identity.certificatePEM, authorities: identity.authorityPEM)
+        document.https = certificates.httpsPEM
+        return document
     }
 
     package func install(_ update: CertificateDocument) async throws(FileFailure) {

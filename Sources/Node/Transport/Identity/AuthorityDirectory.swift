@@ -68,6 +68,8 @@ package final class AuthorityDirectory {
         var (trust, retired) = (authority.trust, authority.retired)
         retired.authorities += trust.authorities.filter { $0 != authority.signingPEM && !retired.authorities.contains($0) }
         try PrivateFile.write(Array(retired.text.utf8), to: "\(path)/\(Self.retiredFile)", mode: 0o644)
+        // With this line, nodes recognise every earlier ca.pem as outdated.
+        for old in retired.authorities.compactMap({ CertificateFacts(pem: $0) }) { trust.revoke(old.keyRevocation) }
         trust.authorities = [authority.signingPEM]
         try save(trust)
     }

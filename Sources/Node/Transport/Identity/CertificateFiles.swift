@@ -4,6 +4,7 @@ internal import Primitives
 ///
 /// A node cannot write to `tls_dir` under systemd or Kubernetes, so it keeps the files that it gets over the API in `updates`. Each is
 /// named after the digest of the file that it supersedes. A file that an operator installs later therefore takes precedence.
+/// The exception is a `ca.pem` that lacks a revocation which the node has seen: it is an old copy, and the newer one stays in use.
 package struct CertificateFiles: Sendable {
     package let directory: String
     private let updates: String?
@@ -14,8 +15,29 @@ package struct CertificateFiles: Sendable {
     }
 
     package var certificatePath: String { path(TLSIdentity.certificateFile) }
-    package var authorityPath: String { path(TLSIdentity.authorityFile) }
+    package var authorityPath: String {
+        let path = path(TLSIdentity.authorityFile)
+        guard let kept = keptAuthorityPath, let known = Self.revocations(in: kept) else { return path }
+        return Self.revocations(in: path)?.isSuperset(of: known) == false ? kept : path
+    }
     package var keyPath: String { "\(directory)/\(TLSIdentity.keyFile)" }
+
+    /// The last `ca.pem` with revocations that the node has used.
+    private var keptAuthorityPath: String? { updates.map { "\($0)/\(TLSIdentity.authorityFile)" } }
+
+    private static func revocations(in path: String) -> Set<String>? {
+        (try? PrivateFile.read(path, secret: false)).map { Set(TrustBundle(String(decoding: $0, as: UTF8.self)).revocations) }
+    }
+
+    /// Makes the revocations of the identity in use permanent.
+    package func keepRevocations(of identity: TLSIdentity) throws(TransportError) {
+        let pem = Array(identity.authorityPEM.utf8)
+        guard let updates, let kept = keptAuthorityPath, !identity.trust.revocations.isEmpty,
+            (try? PrivateFile.read(kept, secret: false)) != pem
+        else { return }
+        try PrivateFile.makeDirectory(updates)
+        try PrivateFile.write(pem, to: kept, mode: 0o644)
+    }
 
     private func path(_ name: String) -> String {
         (try? updatePath(name)).flatMap { PrivateFile.exists($0) ? $0 : nil } ?? "\(directory)/\(name)"
@@ -47,6 +69,7 @@ package struct CertificateFiles: Sendable {
         }
         let next = try TLSIdentity(certificatePEM: update.certificate, keyPEM: current.keyPEM, authorityPEM: update.authorities)
         if let cause = try next.problem(replacing: current) { throw refusal(cause) }
+        guard Set(next.trust.revocations).isSuperset(of: current.trust.revocations) else { throw refusal("it lacks a revocation") }
         guard CertificateFacts(pem: current.certificatePEM).map(next.trust.hasIssuer) == true else {
             throw refusal("the update removes the CA of the node's current certificate")
         }
@@ -56,5 +79,6 @@ package struct CertificateFiles: Sendable {
         try PrivateFile.makeDirectory(updates)
         try PrivateFile.write(Array(update.authorities.utf8), to: authorityFile, mode: 0o644)
         try PrivateFile.write(Array(update.certificate.utf8), to: certificateFile, mode: 0o644)
+        try keepRevocations(of: next)
     }
 }

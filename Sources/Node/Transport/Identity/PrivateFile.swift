@@ -84,7 +84,8 @@ enum PrivateFile {
 
     private static func failure(_ operation: String, _ path: String) -> TransportError {
         let number = errno
-        return TransportError(
-            .file, operation, path, cause: String(cString: strerror(number)), advice: "check that it exists, and check its permissions")
+        let advice =
+            number == ENOSPC || number == EDQUOT ? "free some space on that disk" : "check that it exists, and check its permissions"
+        return TransportError(.file, operation, path, cause: String(cString: strerror(number)), advice: advice)
     }
 }

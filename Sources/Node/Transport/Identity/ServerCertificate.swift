@@ -39,6 +39,9 @@ package final class ServerCertificate: Sendable {
         return WallTime(nanoseconds: min(max(seconds, 0), Int64.max / 1_000_000_000) * 1_000_000_000)
     }
 
+    /// The certificate in use, without the rest of its file, which may hold the key.
+    package var pem: String? { TrustBundle(String(decoding: current.withLock { $0.pem }, as: UTF8.self)).authorities.first }
+
     /// Adds TLS to a new connection. Call it on the connection's event loop.
     package func begin(_ pipeline: ChannelPipeline.SynchronousOperations) throws {
         try pipeline.addHandler(NIOSSLServerHandler(context: current.withLock { $0.context }))
