@@ -619,7 +619,7 @@ def test_a_bad_backup_is_refused_and_changes_nothing(cluster, tmp_path):
         (chunk, lambda content: content[::-1], "does not match its SHA-256"),
         (objects(tmp_path)[0], None, "is missing"),
         (tmp_path / "backups/1", lambda content: content.replace(b"fragile", b"sturdy"), "backup 1 is damaged"),
-        (marker, lambda content: content.replace(b'"version": 1', b'"version": 3'), "upgrade atoll"),
+        (marker, lambda content: content.replace(b'"version": 1', b'"version": 4'), "upgrade atoll"),
         (marker, None, "not an Atoll backup"),
     ]:
         content = path.read_bytes()

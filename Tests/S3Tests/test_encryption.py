@@ -281,6 +281,19 @@ def test_a_foreign_marker_never_replaces_the_copy_of_the_data_key(files, key, tm
             assert tree(tmp_path / "own") == before
 
 
+def test_nothing_is_written_under_markers_that_open_no_backup(files, key, tmp_path):
+    own = tmp_path / "own"
+    files.deployment.cli("backup", own, "--key-file", key)
+    for name, options in [("encrypted", ["--key-file", key]), ("plain", [])]:
+        files.deployment.cli("backup", tmp_path / name, *options)
+        (own / "atoll-backup-copy.json").unlink()
+        for marker in (tmp_path / name).glob("atoll-backup*.json"):
+            shutil.copy(marker, own)
+        before = tree(own)
+        assert "opens with its atoll-backup.json" in files.deployment.cli("backup", own, *options, check=False).stderr
+        assert tree(own) == before
+
+
 def test_a_copy_must_be_separate_from_its_source(files, minio, key, tmp_path):
     old, url = tmp_path / "old", f"s3://{minio.make_bucket()}/old"
     for location in [old, url]:

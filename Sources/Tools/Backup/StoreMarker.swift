@@ -33,7 +33,7 @@ struct StoreMarker {
         else { return }
         throw CommandFailure(
             operation, store.location, "\(Self.name) and \(Self.copyName) belong to different backup directories",
-            hint: "save both, then replace the wrong one with the other, and run --verify")
+            hint: "save both, then give both names to the one with which --verify succeeds")
     }
 
     init(_ bytes: [UInt8], of location: String, _ operation: String) throws {

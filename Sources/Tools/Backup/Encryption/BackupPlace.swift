@@ -22,11 +22,27 @@ package struct BackupPlace: Sendable {
         let marker = try await StoreMarker(in: base, operation)
         guard let dataKey = try marker.dataKey(with: key.map { [$0] } ?? [], of: location, operation) else {
             guard key == nil else { throw StoreMarker.notEncrypted(location, operation) }
+            if writing { try await requireMatchingMarker(base, operation) { !Self.looksEncrypted($0) } }
             return base
         }
+        let store = EncryptedStore(base: base, dataKey: dataKey, operation: operation)
+        try await requireMatchingMarker(store, operation) { !$0.isEmpty }
         if writing, try await base.read(.markerCopy) != marker.bytes { try await base.write(marker.bytes, to: .markerCopy) }
-        return EncryptedStore(base: base, dataKey: dataKey, operation: operation)
+        return store
     }
+
+    /// With another store's marker, intact backups would look damaged, and new ones would get another key or none.
+    private func requireMatchingMarker(_ store: any BackupStore, _ operation: String, opens: ([UInt8]) -> Bool) async throws {
+        let ids = try await store.backups()
+        for id in ids.reversed() where try await store.read(.manifest(id)).map(opens) ?? true { return }
+        guard !ids.isEmpty else { return }
+        throw CommandFailure(
+            operation, location, "no file in backups/ opens with its \(StoreMarker.name)",
+            hint: "restore the marker that belongs to this place; if it does, the files are damaged, so back up to a new place")
+    }
+
+    /// A plain manifest is text that starts with 64 hexadecimal digits, and damage rarely leaves none of that.
+    private static func looksEncrypted(_ manifest: [UInt8]) -> Bool { manifest.prefix(64).count { $0 >= 0x80 } >= 8 }
 
     /// Whether deleting one of the two places would delete the other.
     func overlaps(_ other: BackupPlace) -> Bool { components.starts(with: other.components) || other.components.starts(with: components) }
