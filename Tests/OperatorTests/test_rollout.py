@@ -176,6 +176,10 @@ def test_a_revoked_key_is_refused_even_after_a_restart(deploy, tmp_path):
         shutil.copy(tmp_path / "new" / name, second.directory)
     wait_for(lambda: days_left(served(second, tmp_path)) == 77)
     ca(deployment, "revoke", leaked / "node.pem")
+    for name in ["node-key.pem", "node.pem"]:
+        shutil.copy(leaked / name, second.directory)
+    wait_for(lambda: "node.pem is revoked" in second.log)
+    assert days_left(served(second, tmp_path)) == 77
     (first.directory / "ca.pem").write_text("An old copy.\n" + (stale / "ca.pem").read_text())
     restart(first)
     assert b"is revoked" in peer_reply(first, leaked)
@@ -200,6 +204,7 @@ def test_nfs_closes_the_connection_of_a_revoked_client(deploy, tmp_path, by_name
         assert answers(good) and answers(bad)
         ca(deployment, "revoke", *(["--client", "bad"] if by_name else [tmp_path / "bad/client.pem"]))
         assert answers(good) and not answers(bad)
+        assert f"revoked {'client bad' if by_name else 'key'}" in (node.directory / "data/audit/audit.log").read_text()
     with nfs_connection(node, tmp_path / "bad") as bad:
         assert not answers(bad)
 

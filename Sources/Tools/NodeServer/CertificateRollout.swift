@@ -41,7 +41,7 @@ package struct CertificateRollout {
     }
 
     private static let defaultDays = 365
-    /// Nodes reread their certificates for HTTPS every second.
+    /// Nodes reread the authorities for their own requests every second.
     private static let settling = Duration.seconds(2)
 
     private let operation: String

@@ -42,6 +42,7 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
     if let https, config.http.certificateFile != nil { node.reportExpiry(of: https.certificate) }
     let server: HTTPServer
     do {
+        if let https, config.http.certificateFile == nil { try node.followCertificate { try https.certificate.use($0) } }
         var settings = serverSettings(config, tokens: tokens)
         settings.https = https
         server = try await HTTPServer.start(service: node, configuration: settings, logger: logger)
@@ -112,9 +113,12 @@ private func runNode(_ config: NodeConfig, readyFile: String?, endsWithInput: Bo
 /// Nil if the configuration has no HTTPS listener.
 private func httpsSettings(_ config: NodeConfig) throws -> HTTPServerConfiguration.HTTPS? {
     guard let port = config.listen.https else { return nil }
-    let certificate = try ServerCertificate(
-        certificateFile: config.http.certificateFile ?? config.certificateFiles.certificatePath,
-        keyFile: config.http.keyFile ?? config.certificateFiles.keyPath)
+    let certificate =
+        if let file = config.http.certificateFile, let key = config.http.keyFile {
+            try ServerCertificate(certificateFile: file, keyFile: key)
+        } else {
+            try ServerCertificate(TLSIdentity.load(from: config.certificateFiles))
+        }
     let address = HostPort(host: config.listen.httpsHost ?? config.listen.host, port: port)
     return HTTPServerConfiguration.HTTPS(address: address, certificate: certificate)
 }

@@ -3,6 +3,7 @@ internal import FileAPI
 internal import HTTPTypes
 internal import Hummingbird
 internal import NodeAPI
+internal import Transport
 
 /// The routes of `atoll ca renew --all`, `ca rotate` and `ca revoke`.
 struct CertificateRoutes: Sendable {
@@ -19,10 +20,20 @@ struct CertificateRoutes: Sendable {
                 about: "Replaces this node's node.pem and ca.pem. The CA must have signed the update.", access: .admin, takes: .json,
                 takesSchema: "Certificate", givesSchema: "Certificate", followsNodeHeader: true
             ) { request in
-                try await node().install(try CertificateDocument(json: try await request.json()))
+                let update = try CertificateDocument(json: try await request.json())
+                RequestAudit.current?.note(detail: Self.difference(from: try node().certificatesInUse, to: update))
+                try await node().install(update)
                 return .json(try node().certificatesInUse)
             },
         ]
+    }
+
+    private static func difference(from old: CertificateDocument, to new: CertificateDocument) -> String {
+        let (before, after) = (TrustBundle(old.authorities), TrustBundle(new.authorities))
+        var parts = old.certificate == new.certificate ? [] : ["new certificate"]
+        if before.authorities != after.authorities { parts.append("trusted CA keys: \(after.authorities.count)") }
+        let known = Set(before.revocations)
+        return (parts + after.revocations.filter { !known.contains($0) }.map { "revoked \($0)" }).joined(separator: "; ")
     }
 
     private func node() throws(FileFailure) -> any CertificateService {

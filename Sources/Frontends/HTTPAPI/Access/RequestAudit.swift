@@ -59,6 +59,8 @@ final class RequestAudit: Sendable {
         state.withLock { ($0.isChange, $0.object, $0.detail) = (true, object, detail) }
     }
 
+    func note(detail: String) { state.withLock { $0.detail = detail } }
+
     /// Names what a change of the catalog creates.
     func note(_ action: CatalogAction) {
         let created: String? =
@@ -67,6 +69,7 @@ final class RequestAudit: Sendable {
             case .renameFilesystem(_, let name): name
             case .createEnvironment(let name): "environment \(AuditEvent.text(name))"
             case .createToken(_, _, let name, _): "token \(name)"
+            case .createApp(_, _, let name, _, _, _, _): "app \(name)"
             default: nil
             }
         guard let created else { return }

@@ -52,6 +52,7 @@ extension APIRoutes {
         let json = try await request.json(knownFields: PruneRule.fields + ["dry_run"])
         let rule = try PruneRule(json: json)
         let isDryRun = try json.bool("dry_run")
+        if isDryRun { RequestAudit.current?.note(detail: "dry run") }
         // Opening the session brings the local replica up to date for the estimate.
         return try await service.session(on: volume.id, within: request.within).closing { session async throws -> Response in
             guard let removed = await service.estimate(rule, of: volume.id, at: WallTime.now()) else { throw Self.noReplica(of: volume.id) }

@@ -14,13 +14,13 @@ package struct CertificateFiles: Sendable {
         updates = dataDirectory.map { $0 + "/tls" }
     }
 
-    package var certificatePath: String { path(TLSIdentity.certificateFile) }
+    private var certificatePath: String { path(TLSIdentity.certificateFile) }
     package var authorityPath: String {
         let path = path(TLSIdentity.authorityFile)
         guard let kept = keptAuthorityPath, let known = Self.revocations(in: kept) else { return path }
         return Self.revocations(in: path)?.isSuperset(of: known) == false ? kept : path
     }
-    package var keyPath: String { "\(directory)/\(TLSIdentity.keyFile)" }
+    private var keyPath: String { "\(directory)/\(TLSIdentity.keyFile)" }
 
     /// The last `ca.pem` with revocations that the node has used.
     private var keptAuthorityPath: String? { updates.map { "\($0)/\(TLSIdentity.authorityFile)" } }

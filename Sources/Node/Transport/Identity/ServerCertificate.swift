@@ -5,7 +5,7 @@ internal import NIOSSL
 package import Primitives
 internal import Synchronization
 
-/// The certificate and key of the HTTPS listener. New connections get the latest valid pair in the files.
+/// The certificate and key of the HTTPS listener. New connections get the latest valid pair in the files, or the node's identity.
 package final class ServerCertificate: Sendable {
     private struct Loaded: Sendable {
         let pem: [UInt8]
@@ -20,17 +20,30 @@ package final class ServerCertificate: Sendable {
         }
     }
 
-    private let certificatePath: @Sendable () -> String
-    private var certificateFile: String { certificatePath() }
-    private let keyFile: String
+    private let certificateFile: String
+    /// Nil if it is the node's own certificate, which changes only through `use`.
+    private let keyFile: String?
     private let current: Mutex<Loaded>
 
-    /// Accepts an expired certificate: the node must still start and serve its replicas. `certificateFile` is evaluated at every check.
-    package init(certificateFile: @escaping @autoclosure @Sendable () -> String, keyFile: String) throws(TransportError) {
-        let loaded = try Self.load(certificateFile(), keyFile)
-        certificatePath = certificateFile
+    /// Accepts an expired certificate: the node must still start and serve its replicas.
+    package init(certificateFile: String, keyFile: String) throws(TransportError) {
+        let loaded = try Self.load(certificateFile, keyFile)
+        self.certificateFile = certificateFile
         self.keyFile = keyFile
         current = Mutex(loaded)
+    }
+
+    package init(_ identity: TLSIdentity) throws(TransportError) {
+        let loaded = try Self.load(identity)
+        certificateFile = TLSIdentity.certificateFile
+        keyFile = nil
+        current = Mutex(loaded)
+    }
+
+    /// Serves an identity that the node has accepted.
+    package func use(_ identity: TLSIdentity) throws(TransportError) {
+        let next = try Self.load(identity)
+        current.withLock { $0 = next }
     }
 
     /// When the certificate in use expires. Dates that `WallTime` cannot hold, such as the year 9999, are clamped.
@@ -73,19 +86,28 @@ package final class ServerCertificate: Sendable {
 
     /// False if the certificate file is unchanged.
     private func reload() throws(TransportError) -> Bool {
-        guard try PrivateFile.read(certificateFile, secret: false) != current.withLock({ $0.pem }) else { return false }
+        guard let keyFile, try PrivateFile.read(certificateFile, secret: false) != current.withLock({ $0.pem }) else { return false }
         let next = try Self.load(certificateFile, keyFile)
         if let cause = next.dateProblem { throw TransportError(.identity, "read", certificateFile, cause: cause) }
         current.withLock { $0 = next }
         return true
     }
 
+    private static func load(_ identity: TLSIdentity) throws(TransportError) -> Loaded {
+        try load(Array(identity.certificatePEM.utf8), identity.keyPEM.bytes, from: TLSIdentity.certificateFile, TLSIdentity.keyFile)
+    }
+
     private static func load(_ certificateFile: String, _ keyFile: String) throws(TransportError) -> Loaded {
+        let pem = try PrivateFile.read(certificateFile, secret: false)
+        return try load(pem, try PrivateFile.read(keyFile, secret: true), from: certificateFile, keyFile)
+    }
+
+    private static func load(_ pem: [UInt8], _ keyPEM: [UInt8], from certificateFile: String, _ keyFile: String) throws(TransportError)
+        -> Loaded
+    {
         func invalid(_ file: String, _ cause: String) -> TransportError {
             TransportError(.identity, "read", file, cause: cause, advice: "HTTPS needs a certificate chain and its unencrypted key")
         }
-        let pem = try PrivateFile.read(certificateFile, secret: false)
-        let keyPEM = try PrivateFile.read(keyFile, secret: true)
         guard !pem.isEmpty, let chain = try? NIOSSLCertificate.fromPEMBytes(pem), let leaf = chain.first else {
             throw invalid(certificateFile, "it contains no certificate in PEM format")
         }
