@@ -18,7 +18,7 @@ struct S3Audit: Sendable {
         guard error.code.status == 403, error.code != .quotaExceeded else { return }
         var event = event(.refusal, request.http.method.rawValue)
         event.object = request.bucket.isEmpty ? nil : "bucket \(request.bucket)"
-        (event.detail, event.status, event.error) = (request.key.isEmpty ? nil : request.key, 403, error.code.name)
+        (event.status, event.error) = (403, error.code.name)
         let signed = request.header("authorization")?.split(separator: "Credential=").dropFirst().first.map(String.init)
         let key = (signed ?? request.query("X-Amz-Credential") ?? request.query("AWSAccessKeyId") ?? "").prefix { $0 != "/" }
         if let id = S3Credential.token(ofAccessKey: String(key)), let token = await service.catalog().tokens[id] { event.identify(token) }

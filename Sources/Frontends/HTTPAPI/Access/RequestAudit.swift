@@ -16,7 +16,7 @@ extension HTTPField.Name {
 
 /// Collects the audit event of one request while it is served, and records it with the response.
 ///
-/// A change is recorded by the node that executes it, so no header can hide one. Neither a query nor a body is ever recorded.
+/// A change is recorded by the node that executes it, so no header can hide one. No file name, query or body is ever recorded.
 final class RequestAudit: Sendable {
     @TaskLocal static var current: RequestAudit?
 
@@ -91,7 +91,8 @@ final class RequestAudit: Sendable {
         (event.forwardedFor, event.status, event.error) = (head.headerFields[.atollForwardedFor], status, error)
         event.object = state.object
         if event.object == nil { event.object = await object(state.parameters) }
-        event.detail = state.detail ?? Self.text(state.parameters["tag"] ?? state.parameters["path"])
+        // The node that refuses a request may be outside the volume's regions, where none of its names may be stored.
+        event.detail = state.detail ?? (isRefusal ? nil : Self.text(state.parameters["tag"]))
         state.principal.identify(in: &event)
         // An expired or revoked token still has a name.
         if event.token == nil, let hash = Authenticator.tokenHash(head.headerFields[.authorization]),

@@ -19,7 +19,7 @@ package struct AuditEvent: Sendable {
     package var token: String?
     package var tokenID: UInt64?
     package var object: String?
-    /// The part of the object, such as a path or a tag, or the new object of a rename or a clone.
+    /// The part of the object, such as a tag, or the new object of a rename or a clone.
     package var detail: String?
     package var status: Int?
     package var error: String?
