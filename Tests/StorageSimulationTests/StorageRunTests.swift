@@ -34,7 +34,7 @@ import Testing
     }
 
     /// Seeds that once found something (docs/internals/simulation.md#storage).
-    @Test(arguments: [5, 9, 20, 38, 57, 58, 182, 277, 1552, 1717, 1785, 4382, 4502] as [UInt64])
+    @Test(arguments: [5, 9, 20, 38, 57, 58, 182, 277, 1552, 1717, 1785, 4382, 4502, 9_971_158] as [UInt64])
     func whatWasFoundIsMended(seed: UInt64) {
         let result = StorageRun.run(seed: seed)
         #expect(result.violations.isEmpty, "atoll simulate storage --seed \(seed): \(result.violations)")

@@ -37,7 +37,9 @@ struct LogModel: Equatable {
         case .hardState(let bytes): group.hardState = bytes
         case .snapshot(let bytes): group.snapshot = bytes
         case .truncateFrom(let index): while group.last >= index, !group.entries.isEmpty { group.entries.removeLast() }
-        case .compactedThrough(let index, _):
+        case .compactedThrough(let index, let term):
+            // A snapshot that was drawn to follow a refused append can contradict the log, which then keeps no entry (Raft §7).
+            if group.entries.contains(where: { $0.index == index && $0.term != term }) { group.entries = [] }
             group.entries.removeFirst(min(group.entries.count, Int(index - group.base)))
             group.base = index
         case .groupRemoved:
