@@ -131,7 +131,7 @@ def test_a_capture_finds_neither_a_token_nor_content(hosts, tmp_path):
     secrets = [secret.encode() for secret in (MARKER, hosts.token, json.loads(keys)["access_key_id"], "HTTP/1.1")]
     traffic = hosts.network.traffic()
     assert len(traffic) > 1 << 20 and not [secret for secret in secrets if secret in traffic]
-    # The capture does find a client that is told to use the plain port of another host.
+    # As a control, the capture finds a client whose endpoint is the plain port of another host.
     hosts.cli(3, "volume", "get", "kept", "/after", "-", "--endpoint", f"{Network.address(2)}:7480")
     wait_for(lambda: all(secret.encode() in hosts.network.traffic() for secret in (MARKER, hosts.token)))
 
