@@ -230,7 +230,14 @@ let package = Package(
             "Experiments",
             [
                 "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads",
-                "Reports", "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", nioCore,
+                "Reports", "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", "NodeAPI",
+                "NodeRuntime", nioCore, yams,
+            ]),
+        tool(
+            "MountChecker",
+            [
+                "CLinux", "Primitives", "FileAPI", "APISchema", "APIClient", "Simulation", "Console", "LocalCluster", "MountHost",
+                "Experiments", nioCore,
             ]),
         tool(
             "Benchmarks",
@@ -258,7 +265,7 @@ let package = Package(
                 "Primitives", "FileAPI", "APISchema", "FileService", "Namespace", "NodeCore", "NodeAPI", "Storage", "Transport",
                 "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "Console",
                 "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", "Backup", "CCommit",
-                "CSIDriver", arguments,
+                "CSIDriver", "MountChecker", arguments,
             ],
             swiftSettings: mixed + asyncWorkaround,
             // Its instructions begin where a huge page can (`ProgramText`).
@@ -312,7 +319,7 @@ let package = Package(
             name: "ProcessTests",
             dependencies: [
                 "CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "Transport", "APIClient", "AtollClient", "FUSEMount",
-                "PacketRouter", "Diagnostics", "Experiments", "Benchmarks", "atoll", "TestSupport", arguments, httpClient, nioCore,
+                "PacketRouter", "Diagnostics", "Experiments", "MountChecker", "atoll", "TestSupport", arguments, httpClient, nioCore,
             ], exclude: ["Fixtures"], swiftSettings: mixed),
         .testTarget(
             name: "ParserTests", dependencies: ["Primitives", "Encryption", "S3Protocol", "CSIDriver", "TestSupport"], swiftSettings: mixed),

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Benchmarks
+@testable import MountChecker
 
 private func withFolder<Value>(_ body: (URL) async throws -> Value) async throws -> Value {
     let folder = FileManager.default.temporaryDirectory.appendingPathComponent("atoll-threads-\(UInt64.random(in: 0 ... .max))")

@@ -69,7 +69,11 @@ import Testing
         "CSIDriver": ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", "MountHost"],
         "Experiments": [
             "Primitives", "FileAPI", "APISchema", "FileService", "FileTrace", "Storage", "APIClient", "FUSEMount", "Workloads", "Reports",
-            "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost",
+            "Simulation", "Comparison", "StorageSimulation", "Console", "LocalCluster", "MountHost", "NodeAPI", "NodeRuntime",
+        ],
+        "MountChecker": [
+            "CLinux", "Primitives", "FileAPI", "APISchema", "APIClient", "Simulation", "Console", "LocalCluster", "MountHost",
+            "Experiments",
         ],
         "Benchmarks": [
             "CZstd", "CLinux", "Primitives", "Chunks", "FileAPI", "APISchema", "Namespace", "NodeAPI", "Storage", "NodeRuntime",

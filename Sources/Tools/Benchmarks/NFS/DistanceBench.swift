@@ -1,5 +1,6 @@
 import APIClient
 import APISchema
+import Experiments
 import Foundation
 import LocalCluster
 import Primitives

@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import Console
+import Experiments
 import Foundation
 import LocalCluster
 import Primitives

@@ -1,6 +1,7 @@
 import APIClient
 import APISchema
 import Console
+import Experiments
 import FileAPI
 import Foundation
 import LocalCluster

@@ -1,5 +1,6 @@
 import APISchema
 import Console
+import Experiments
 import Foundation
 
 /// What `bench raft` found.

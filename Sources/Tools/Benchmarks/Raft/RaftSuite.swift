@@ -1,4 +1,5 @@
 import Console
+import Experiments
 import Foundation
 
 /// `atoll bench raft`: measures the disk's fdatasync, then runs `RaftBench` on a temporary cluster.

@@ -1,12 +1,11 @@
 import Console
-import Experiments
 import Foundation
 import LocalCluster
 
 /// A new directory for what a measurement writes, taken away afterwards.
-struct BenchDirectory: Sendable {
-    let path: String
-    let disk: BenchDisk
+package struct BenchDirectory: Sendable {
+    package let path: String
+    package let disk: BenchDisk
 
     /// `place` is an existing directory: the option, else `TMPDIR`, else `/var/tmp`, which lies on a
     /// disk where `/tmp` may lie in memory.
@@ -21,7 +20,7 @@ struct BenchDirectory: Sendable {
     }
 
     /// Runs `body` in a new directory with `bytes` of free space. Removes the directory afterwards, also after a failure or a signal.
-    static func run<Result: Sendable>(
+    package static func run<Result: Sendable>(
         _ operation: String, in place: String?, needs bytes: UInt64,
         _ body: @Sendable @escaping (BenchDirectory, StopFlag) async throws -> Result
     ) async throws -> Result {

@@ -1,13 +1,13 @@
 import Console
 
 /// The file system that a benchmark writes to.
-struct BenchDisk: Sendable {
+package struct BenchDisk: Sendable {
     /// `ext4 on /dev/sda1`
-    let name: String
+    package let name: String
     /// Set if results from this file system would mislead.
-    let warning: String?
+    package let warning: String?
 
-    init(containing path: String) {
+    package init(containing path: String) {
         let mount = Self.mount(of: path)
         let name = "\(mount.type) on \(mount.device)"
         let isInMemory = mount.type == "tmpfs" || mount.type == "ramfs"
@@ -15,7 +15,7 @@ struct BenchDisk: Sendable {
         warning = isInMemory ? "\(name) is in memory, where fdatasync costs nothing; pass a directory on a disk with --scratch." : nil
     }
 
-    func warn() { if let warning { Terminal.error(warning) } }
+    package func warn() { if let warning { Terminal.error(warning) } }
 
     private static func mount(of path: String) -> (type: String, device: String) {
         var best = (point: "", type: "unknown file system", device: "unknown device")

@@ -1,6 +1,6 @@
 import ArgumentParser
-import Benchmarks
 import Experiments
+import MountChecker
 
 /// `atoll check mount`: random operations in mounts, held against a model of POSIX.
 struct CheckMount: AsyncParsableCommand {

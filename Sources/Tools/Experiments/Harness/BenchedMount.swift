@@ -1,21 +1,21 @@
 import Console
-import FUSEMount
-import Foundation
+package import FUSEMount
+package import Foundation
 import LocalCluster
-import MountHost
+package import MountHost
 
 /// A mount that a process of its own serves, as people have it, for as long as something is measured in it. It is on the cluster's leash: both
 /// end with this process, however it ends.
-struct BenchedMount: Sendable {
+package struct BenchedMount: Sendable {
     /// How long it may take to be there, and to publish what is staged at its end.
     private static let (startBound, endBound) = (Duration.seconds(60), Duration.seconds(120))
 
-    let point: MountPoint
-    let pid: pid_t
-    var path: String { point.path }
+    package let point: MountPoint
+    package let pid: pid_t
+    package var path: String { point.path }
 
     /// `path` is made where it is missing; `options` are those of `atoll mount`.
-    static func run<Result: Sendable>(
+    package static func run<Result: Sendable>(
         _ source: String, of cluster: BenchCluster, region: String, at path: String, _ options: [String] = [],
         _ body: (BenchedMount) async throws -> Result
     ) async throws -> Result {
@@ -83,10 +83,10 @@ struct BenchedMount: Sendable {
     }
 
     /// What it was asked so far; blocks its thread.
-    func told() throws -> MountStatistics { try MountTold.read(.statistics, path, "bench", as: MountStatistics.self) }
+    package func told() throws -> MountStatistics { try MountTold.read(.statistics, path, "bench", as: MountStatistics.self) }
 
     /// The most memory that its process has had so far (VmHWM of proc(5)), in bytes; 0 where the kernel does not tell.
-    var peakBytes: UInt64 {
+    package var peakBytes: UInt64 {
         for line in ((try? LocalFiles.text("/proc/\(pid)/status")) ?? "").split(separator: "\n") where line.hasPrefix("VmHWM:") {
             return (line.split(whereSeparator: \.isWhitespace).dropFirst().first.flatMap { UInt64($0) } ?? 0) << 10
         }

@@ -1,35 +1,43 @@
-import APIClient
+package import APIClient
 import APISchema
 import Console
 import Foundation
-import LocalCluster
+package import LocalCluster
 import NodeAPI
 import NodeRuntime
-import Primitives
+package import Primitives
 import Yams
 
 /// A cluster of node processes, three in one region with links as the kernel gives them unless it is said otherwise. The
 /// nodes are on a leash: they end with this process, however it ends.
-struct BenchCluster: Sendable {
-    let directory: ClusterDirectory
-    let file: ClusterFile
-    let children: [NodeLauncher.Child]
+package struct BenchCluster: Sendable {
+    package let directory: ClusterDirectory
+    package let file: ClusterFile
+    package let children: [NodeLauncher.Child]
 
-    static let region = "local"
-    static let nodeCount = 3
+    package static let region = "local"
+    package static let nodeCount = 3
 
-    struct Layout: Sendable {
-        var regions = [BenchCluster.region]
-        var nodesPerRegion = BenchCluster.nodeCount
+    package struct Layout: Sendable {
+        var regions: [String]
+        var nodesPerRegion: Int
         /// Of the map that shapes the links between regions.
         var mapText: String?
         /// The region whose nodes give NFS clients no delegations.
         var withoutDelegations: String?
         /// Whether NFS servers stay awake for near clients.
-        var polls = true
+        var polls: Bool
+
+        package init(
+            regions: [String] = [BenchCluster.region], nodesPerRegion: Int = BenchCluster.nodeCount, mapText: String? = nil,
+            withoutDelegations: String? = nil, polls: Bool = true
+        ) {
+            (self.regions, self.nodesPerRegion, self.mapText) = (regions, nodesPerRegion, mapText)
+            (self.withoutDelegations, self.polls) = (withoutDelegations, polls)
+        }
     }
 
-    static func start(in path: String, _ layout: Layout = Layout()) async throws -> BenchCluster {
+    package static func start(in path: String, _ layout: Layout = Layout()) async throws -> BenchCluster {
         let directory = ClusterDirectory(path)
         let file = try ClusterMaker(
             directory: directory, regions: layout.regions, nodesPerRegion: layout.nodesPerRegion, mapText: layout.mapText
@@ -54,7 +62,7 @@ struct BenchCluster: Sendable {
     }
 
     /// Runs `body` with a cluster and takes that down, whatever happened.
-    static func run<Result: Sendable>(
+    package static func run<Result: Sendable>(
         in path: String, _ layout: Layout = Layout(), _ body: (BenchCluster) async throws -> Result
     ) async throws -> Result {
         let cluster = try await start(in: path, layout)
@@ -77,7 +85,7 @@ struct BenchCluster: Sendable {
     }
 
     /// In a task of its own: waiting must work where this one was cancelled.
-    func stop() async {
+    package func stop() async {
         await Task { _ = await Stopper.stop(file, directory) }.value
         await Self.end(children)
     }
@@ -104,7 +112,7 @@ struct BenchCluster: Sendable {
     }
 
     /// Requests are not repeated behind the measurement's back.
-    func client(_ node: ClusterFile.Node, connections: Int) throws -> APIClient {
+    package func client(_ node: ClusterFile.Node, connections: Int) throws -> APIClient {
         let token = try TokenFile.first(directory.tokenFile)
         let options = APIClientOptions(
             timeout: .seconds(30), connectTimeout: .seconds(10), retryFor: .zero, connectionLimit: connections)
@@ -112,7 +120,7 @@ struct BenchCluster: Sendable {
     }
 
     /// A file system that lives in the region of the first node.
-    func make(_ kind: FilesystemKind, _ name: String) async throws {
+    package func make(_ kind: FilesystemKind, _ name: String) async throws {
         let node = file.nodes[0]
         let client = try client(node, connections: 4)
         do { _ = try await client.createFilesystem(NewFilesystem(kind: kind, name: name, region: RegionID(node.region))) } catch {
@@ -123,7 +131,7 @@ struct BenchCluster: Sendable {
     }
 
     /// The node that leads the group with all three as voters; waits for it, 20 s at most.
-    func leader(of group: GroupID) async throws -> ClusterFile.Node {
+    package func leader(of group: GroupID) async throws -> ClusterFile.Node {
         let clients = try file.nodes.map { (node: $0, client: try client($0, connections: 4)) }
         defer { Task { for (_, client) in clients { await client.shutdown() } } }
         for _ in 0..<200 {
@@ -139,7 +147,7 @@ struct BenchCluster: Sendable {
     }
 
     /// Processor time of the three nodes since they began, in nanoseconds (`utime` and `stime` of `/proc/PID/stat`).
-    var processorNanoseconds: Int64 {
+    package var processorNanoseconds: Int64 {
         let tick = 1_000_000_000 / Int64(max(1, sysconf(Int32(_SC_CLK_TCK))))
         return children.reduce(0) { sum, child in
             guard let text = try? LocalFiles.text("/proc/\(child.pid)/stat"), let end = text.lastIndex(of: ")") else { return sum }
