@@ -206,11 +206,15 @@ let package = Package(
         tool(
             "FileCommands",
             ["CLinux", "Primitives", "FileAPI", "APISchema", "FileService", "APIClient", "Console", "LocalCluster", nioCore]),
+        tool("Transfers", ["Primitives", "FileAPI", "FileService", "APIClient", "S3Client", "Console", nioCore, nioPosix]),
+        tool(
+            "BucketImport",
+            ["Primitives", "FileAPI", "APISchema", "APIClient", "S3Client", "Console", "LocalCluster", "Transfers", nioCore]),
         tool(
             "Backup",
             [
                 "Primitives", "FileAPI", "APISchema", "FileService", "Catalog", "APIClient", "S3Client", "Console", "LocalCluster", nioCore,
-                nioPosix, "Encryption",
+                "Transfers", "Encryption",
             ]),
         tool(
             "MountHost",
@@ -265,7 +269,7 @@ let package = Package(
                 "Primitives", "FileAPI", "APISchema", "FileService", "Namespace", "NodeCore", "NodeAPI", "Storage", "Transport",
                 "NodeRuntime", "APIClient", "AtollClient", "FUSEMount", "Workloads", "Reports", "Simulation", "Comparison", "Console",
                 "LocalCluster", "FileCommands", "MountHost", "Experiments", "Benchmarks", "NodeServer", "Diagnostics", "Backup", "CCommit",
-                "CSIDriver", "MountChecker", arguments,
+                "CSIDriver", "MountChecker", "BucketImport", arguments,
             ],
             swiftSettings: mixed + asyncWorkaround,
             // Its instructions begin where a huge page can (`ProgramText`).

@@ -81,8 +81,10 @@ import Testing
         ],
         "Backup": [
             "APIClient", "APISchema", "Catalog", "Console", "Encryption", "FileAPI", "FileService", "LocalCluster", "Primitives",
-            "S3Client",
+            "S3Client", "Transfers",
         ],
+        "Transfers": ["Primitives", "FileAPI", "FileService", "APIClient", "S3Client", "Console"],
+        "BucketImport": ["Primitives", "FileAPI", "APISchema", "APIClient", "S3Client", "Console", "LocalCluster", "Transfers"],
         "NodeServer": [
             "CLinux", "Primitives", "FileAPI", "APISchema", "NodeAPI", "Transport", "NodeRuntime", "APIClient", "HTTPAPI", "NFSServer",
             "Storage", "S3Client", "S3Gateway", "Workloads", "Comparison", "Console", "LocalCluster",

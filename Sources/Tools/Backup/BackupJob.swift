@@ -5,6 +5,7 @@ import FileAPI
 import Foundation
 package import LocalCluster
 import Primitives
+import Transfers
 
 /// The file systems that a backup or restore covers.
 package struct BackupSelection: Sendable {

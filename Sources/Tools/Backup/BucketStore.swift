@@ -1,22 +1,16 @@
 import Console
 import Foundation
 import NIOCore
-import NIOPosix
 import Primitives
 import S3Client
 import Synchronization
+import Transfers
 
 /// A backup store in an S3 bucket, with the layout of a directory store.
 ///
 /// A bucket has no locks. Runs on one machine exclude each other locally. Between machines, a manifest is created conditionally, so
 /// that one backup never replaces another.
 struct BucketStore: BackupStore {
-    private static let threads: NIOThreadPool = {
-        let pool = NIOThreadPool(numberOfThreads: 16)
-        pool.start()
-        return pool
-    }()
-
     let location: String
     private(set) var id = ""
     let isBucket = true
@@ -118,23 +112,8 @@ struct BucketStore: BackupStore {
         return keys.compactMap { UInt32($0.dropFirst(prefix.count)) }.map { UInt64($0) }.sorted()
     }
 
-    /// Returns at once if the task is cancelled; the request then ends with the process.
     private func call<Value: Sendable>(_ body: @escaping @Sendable (BucketClient) throws -> Value) async throws -> Value {
-        try await Self.call(client, operation, location, body)
-    }
-
-    static func call<Value: Sendable>(
-        _ client: BucketClient, _ operation: String, _ location: String, _ body: @escaping @Sendable (BucketClient) throws -> Value
-    ) async throws -> Value {
-        let (results, sink) = AsyncThrowingStream.makeStream(of: Value.self)
-        Self.threads.submit { [client] _ in sink.yield(with: Result { try body(client) }) }
-        do {
-            for try await value in results { return value }
-        } catch let failure as BucketFailure {
-            throw CommandFailure(
-                operation, location, failure.description, hint: "check the bucket's name, AWS_ENDPOINT_URL, AWS_REGION and the keys")
-        }
-        throw CancellationError()
+        try await BucketCalls.call(client, operation, location, body)
     }
 
     /// Binds a name in the abstract socket namespace, which the kernel releases when the process ends.

@@ -2,6 +2,7 @@ import APISchema
 import Console
 import FileAPI
 import Primitives
+import Transfers
 
 /// `atoll backup --keep` and `--forget`: deletes backups, and then the objects that no remaining backup needs.
 package struct ForgetJob: Sendable {

@@ -1,6 +1,7 @@
 import Console
 import FileAPI
 import Primitives
+import Transfers
 
 /// Maps the directories and hard-linked files of a saved tree to their inodes in a restored one.
 struct InodeMap: Sendable {

@@ -5,6 +5,7 @@ import Console
 import FileAPI
 package import LocalCluster
 import Primitives
+import Transfers
 
 /// `atoll restore`. It fills and verifies each file system under a staging name, and renames them all at the end.
 package struct RestoreJob: Sendable {

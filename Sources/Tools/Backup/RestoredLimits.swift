@@ -4,6 +4,7 @@ import Catalog
 import Console
 import FileAPI
 import Primitives
+import Transfers
 
 /// Gives a restored file system its quota once it is filled, because the saved content may exceed the quota.
 ///

@@ -2,6 +2,7 @@ import APIClient
 import Console
 import FileAPI
 import Primitives
+import Transfers
 
 /// Restores small files and symbolic links, many to a request.
 struct SmallFileWriter: Sendable {

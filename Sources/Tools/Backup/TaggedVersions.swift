@@ -2,6 +2,7 @@ import APIClient
 import Console
 import FileAPI
 import Primitives
+import Transfers
 
 /// Saves and restores the tagged versions of one volume.
 struct TaggedVersions {

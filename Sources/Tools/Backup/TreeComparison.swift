@@ -3,6 +3,7 @@ import Console
 import FileAPI
 import NIOCore
 import Primitives
+import Transfers
 
 /// A restored file system differs from its backup.
 struct Mismatch: Error {

@@ -4,6 +4,7 @@ import FileAPI
 import NIOCore
 import Primitives
 import Synchronization
+import Transfers
 
 /// The file system changed while it was read.
 struct ConcurrentChange: Error {}

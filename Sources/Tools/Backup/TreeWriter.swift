@@ -3,6 +3,7 @@ import Console
 import FileAPI
 import NIOCore
 import Primitives
+import Transfers
 
 /// Writes a saved tree into a staging file system.
 struct TreeWriter: Sendable {

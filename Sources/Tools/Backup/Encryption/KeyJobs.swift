@@ -2,6 +2,7 @@ import APISchema
 import Console
 import Encryption
 import Primitives
+import Transfers
 
 /// `atoll backup --new-key-file`: replaces a store's key, or copies its backups to an encrypted store.
 package enum KeyJobs {

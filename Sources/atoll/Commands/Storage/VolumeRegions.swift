@@ -1,6 +1,6 @@
 import APISchema
 import ArgumentParser
-import Backup
+import BucketImport
 import Console
 import FileAPI
 import FileCommands

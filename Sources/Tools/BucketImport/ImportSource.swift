@@ -3,6 +3,7 @@ import FileAPI
 import NIOCore
 import Primitives
 import S3Client
+import Transfers
 
 /// The bucket of an import.
 struct ImportSource: Sendable {
@@ -64,7 +65,7 @@ struct ImportSource: Sendable {
     private static func probe(_ client: BucketClient, _ body: @escaping @Sendable (BucketClient) throws -> Bool) async throws -> Result<
         Bool, BucketFailure
     > {
-        try await BucketStore.call(client, operation, client.address.description) { client in
+        try await BucketCalls.call(client, operation, client.address.description) { client in
             do { return .success(try body(client)) } catch let failure as BucketFailure where failure.status == 403 {
                 return .failure(failure)
             }
@@ -133,7 +134,7 @@ struct ImportSource: Sendable {
     }
 
     private func read(_ range: Range<UInt64>, of item: Item) async throws -> ByteBuffer {
-        let bytes: ByteBuffer? = try await BucketStore.call(client, Self.operation, name(of: item.object)) { client in
+        let bytes: ByteBuffer? = try await BucketCalls.call(client, Self.operation, name(of: item.object)) { client in
             do throws(BucketFailure) { return try client.get(item.object.key, range: range, ifMatch: item.etag) } catch {
                 if error.code == "InvalidObjectState" { throw Archived() }
                 if error.status == 403 { throw failure(item.object, error.description, hint: Self.accessHint(client)) }
@@ -157,6 +158,6 @@ struct ImportSource: Sendable {
     }
 
     private func call<Value: Sendable>(_ body: @escaping @Sendable (BucketClient) throws -> Value) async throws -> Value {
-        try await BucketStore.call(client, Self.operation, url, body)
+        try await BucketCalls.call(client, Self.operation, url, body)
     }
 }

@@ -5,6 +5,7 @@ package import FileAPI
 package import LocalCluster
 package import Primitives
 import S3Client
+import Transfers
 
 /// `atoll volume import`.
 ///

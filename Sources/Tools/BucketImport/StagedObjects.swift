@@ -4,6 +4,7 @@ import FileAPI
 import NIOCore
 import Primitives
 import Synchronization
+import Transfers
 
 /// The hidden copies of an import's objects, until they are renamed to their paths.
 final class StagedObjects: Sendable {

@@ -1,22 +1,22 @@
-import APIClient
+package import APIClient
 import Console
-import FileAPI
+package import FileAPI
 import FileService
 import Glibc
-import NIOCore
-import Primitives
+package import NIOCore
+package import Primitives
 
 /// A session that addresses objects by inode, so that neither path length nor symbolic links matter.
-struct TreeSession: Sendable {
+package struct TreeSession: Sendable {
     /// The most that one `read` or `write` carries.
-    static let transferBytes = 4 << 20
+    package static let transferBytes = 4 << 20
 
-    let client: APIClient
-    let id: SessionID
+    package let client: APIClient
+    package let id: SessionID
 
     /// Runs `body` in a new session that caches nothing. On a volume, the session sees `version`, by default the newest.
     /// New files belong to root, or with `asCaller` to this process's user.
-    static func with<Result>(
+    package static func with<Result>(
         _ client: APIClient, _ filesystem: FilesystemID, readOnly: Bool, version: VersionID? = nil, asCaller: Bool = false,
         _ body: (TreeSession) async throws -> Result
     ) async throws -> Result {
@@ -37,24 +37,24 @@ struct TreeSession: Sendable {
     }
 
     @discardableResult
-    func perform(_ operation: FileOperation, payload: ByteBuffer? = nil) async throws -> FileValue {
+    package func perform(_ operation: FileOperation, payload: ByteBuffer? = nil) async throws -> FileValue {
         try await client.perform(operation, session: id, payload: payload, within: .seconds(120)).outcome.value
     }
 
     /// Performs an operation and extracts its result.
-    func query<Value>(_ operation: FileOperation, _ extract: (FileValue) -> Value?) async throws -> Value {
+    package func query<Value>(_ operation: FileOperation, _ extract: (FileValue) -> Value?) async throws -> Value {
         guard let value = extract(try await perform(operation)) else {
             throw FileFailure(.ioError, operation: "query", object: client.address, cause: "unexpected response")
         }
         return value
     }
 
-    func stat(_ path: FilePath) async throws -> FileAttributes {
+    package func stat(_ path: FilePath) async throws -> FileAttributes {
         try await query(.stat(path: path, followLinks: false)) { if case .attributes(let found) = $0 { found } else { nil } }
     }
 
     /// Nil if the name does not exist.
-    func find(_ path: FilePath) async throws -> FileAttributes? {
+    package func find(_ path: FilePath) async throws -> FileAttributes? {
         do {
             return try await stat(path)
         } catch {
@@ -63,32 +63,16 @@ struct TreeSession: Sendable {
         }
     }
 
-    func version() async throws -> VersionID {
+    package func version() async throws -> VersionID {
         try await query(.sessionStatus) { if case .session(let status) = $0 { status.version } else { nil } }
     }
 
-    func statistics() async throws -> FilesystemStatistics {
+    package func statistics() async throws -> FilesystemStatistics {
         try await query(.statistics) { if case .statistics(let found) = $0 { found } else { nil } }
     }
 
-    func details(_ attributes: FileAttributes) async throws -> Entry.Details {
-        let path = FilePath(attributes.inode)
-        var details = Entry.Details()
-        if attributes.type == .symlink {
-            details.target = try await query(.readLink(path: path)) { if case .link(let target) = $0 { target } else { nil } }
-        }
-        let names: [[UInt8]] = try await query(.listXattrs(path: path)) { if case .names(let names) = $0 { names } else { nil } }
-        for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            let value: [UInt8] = try await query(.getXattr(path: path, name: name)) {
-                if case .bytes(let value) = $0 { value } else { nil }
-            }
-            details.xattrs.append(Entry.Xattr(name: name, value: value))
-        }
-        return details
-    }
-
     /// Opens a file for `body`. After a failure the handle stays open until the session ends.
-    func reading(_ inode: InodeID, _ body: (HandleID) async throws -> Void) async throws {
+    package func reading(_ inode: InodeID, _ body: (HandleID) async throws -> Void) async throws {
         let handle: HandleID = try await query(.open(path: FilePath(inode), mode: .read)) {
             if case .opened(let handle, _) = $0 { handle } else { nil }
         }
@@ -97,7 +81,7 @@ struct TreeSession: Sendable {
     }
 
     /// Returns fewer bytes only at the end of the file.
-    func read(_ handle: HandleID, at offset: UInt64, length: UInt64) async throws -> [UInt8] {
+    package func read(_ handle: HandleID, at offset: UInt64, length: UInt64) async throws -> [UInt8] {
         var bytes: [UInt8] = []
         while UInt64(bytes.count) < length {
             let count = UInt32(min(length - UInt64(bytes.count), UInt64(Self.transferBytes)))
@@ -113,5 +97,5 @@ struct TreeSession: Sendable {
 
 extension FilePath {
     /// The object itself.
-    init(_ inode: InodeID) { self.init(base: inode, components: []) }
+    package init(_ inode: InodeID) { self.init(base: inode, components: []) }
 }

@@ -4,7 +4,7 @@ import Synchronization
 
 /// Runs `body`, and cancels it on SIGINT or SIGTERM so that it can clean up. The program then ends by that signal.
 /// A second signal ends it at once.
-func resumable(_ operation: String, _ body: @escaping @Sendable () async throws -> Void) async throws {
+package func resumable(_ operation: String, _ body: @escaping @Sendable () async throws -> Void) async throws {
     let received = Atomic<Int32>(0)
     let task = Task { try await body() }
     Signals.watch([SIGINT, SIGTERM]) { number in
