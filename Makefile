@@ -11,9 +11,17 @@ SCRATCH ?= .build
 DEBUG_INFO ?= none
 BUILD_OPTIONS := -debug-info-format $(DEBUG_INFO)
 DEBUG_OPTIONS := $(BUILD_OPTIONS)
-# WHOLE_MODULE=1 makes a full debug build faster and an incremental one slower.
+# WHOLE_MODULE=0 makes an incremental debug build faster, and a full build and the tests slower.
+WHOLE_MODULE ?= 1
 ifeq ($(WHOLE_MODULE),1)
-DEBUG_OPTIONS += $(addprefix -Xswiftc ,-whole-module-optimization -disable-batch-mode -num-threads 2)
+# A copy named after its content: SwiftPM rebuilds everything when a flag changes, and only then.
+FRONTEND := $(abspath $(SCRATCH))/debug/frontend-$(firstword $(shell cksum Tests/CI/frontend.sh))
+DEBUG_OPTIONS += $(addprefix -Xswiftc ,-whole-module-optimization -disable-batch-mode -num-threads 2 -no-emit-module-separately-wmo)
+build quick: export ATOLL_SWIFT_RESOURCES = $(shell swiftc -print-target-info | sed -n 's/.*"runtimeResourcePath": "\([^"]*\)".*/\1/p')
+DEBUG_OPTIONS += $(addprefix -Xswiftc ,-driver-use-frontend-path $(FRONTEND) -use-ld=lld)
+# The index serves only editors. The verifiers check the compiler, and stay on in the release build.
+DEBUG_OPTIONS += --disable-index-store
+DEBUG_OPTIONS += $(addprefix -Xswiftc -Xfrontend -Xswiftc ,-sil-verify-none -disable-llvm-verify -disable-experimental-parser-round-trip)
 endif
 DEBUG := --scratch-path $(SCRATCH)/debug $(DEBUG_OPTIONS)
 RELEASE := -c release --scratch-path $(SCRATCH)/release $(BUILD_OPTIONS)
@@ -62,7 +70,10 @@ dist: release
 test-dist: dist
 	./Tests/OperatorTests/dist/test.sh dist $(SCRATCH)/dist-roots
 
-build: packages
+$(FRONTEND):
+	install -D Tests/CI/frontend.sh $@
+
+build: packages $(FRONTEND)
 	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(DEBUG) --build-tests
 
 # Every feature and every kind of fault, with small counts. JOBS names some of the jobs of Tests/CI/plan.py.
@@ -74,7 +85,7 @@ test-long: build test-packages python-environment
 	ATOLL_TEST_LONG=1 ./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
 # The tests of one target, such as `make quick T=HTTPAPI`. FILTER chooses among them.
-quick: packages
+quick: packages $(FRONTEND)
 	@./Tests/CI/quick.sh $(SCRATCH)/debug '$(T)' '$(FILTER)' $(DEBUG_OPTIONS)
 
 # The documentation tools and the Python tests use the debug build, or the program that ATOLL_BINARY names.

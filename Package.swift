@@ -14,6 +14,9 @@ let strict = mixed + [.enableUpcomingFeature("MemberImportVisibility")]
 /// For targets with async code. With this LLVM pass on, Swift 6.3.1 crashes in some async functions that mix typed and untyped errors.
 let asyncWorkaround: [SwiftSetting] = [.unsafeFlags(["-Xllvm", "-sink-common-insts=false"], .when(configuration: .release))]
 
+/// Set by the Makefile with `Tests/CI/frontend.sh`. The driver would otherwise link with a Swift runtime beside that script.
+let runtime: [LinkerSetting] = Context.environment["ATOLL_SWIFT_RESOURCES"].map { [.unsafeFlags(["-resource-dir", $0])] } ?? []
+
 /// The folders of `Sources`, from the bottom up. A target imports only from its own layer and those below it.
 enum Layer: String {
     case base = "Base"
@@ -273,9 +276,11 @@ let package = Package(
             ],
             swiftSettings: mixed + asyncWorkaround,
             // Its instructions begin where a huge page can (`ProgramText`).
-            linkerSettings: [.unsafeFlags(["-Xlinker", "-z", "-Xlinker", "max-page-size=0x200000"], .when(configuration: .release))]),
+            linkerSettings: [.unsafeFlags(["-Xlinker", "-z", "-Xlinker", "max-page-size=0x200000"], .when(configuration: .release))]
+                + runtime),
         .target(
-            name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict + [.unsafeFlags(["-O"])]),
+            name: "TestSupport", dependencies: ["Primitives"], path: "Tests/TestSupport", swiftSettings: strict + [.unsafeFlags(["-O"])],
+            linkerSettings: runtime),
         tests("Primitives", []),
         tests("Chunks", ["Primitives"]),
         tests("FileService", ["Primitives", "FileAPI", nioCore]),
