@@ -68,6 +68,21 @@ import Testing
         }
     }
 
+    /// Each reply to such a client fails at once. The calls behind it must not be started from within that failure.
+    @Test func aClientThatLeavesBehindManyCallsDoesNotExhaustTheStack() async throws {
+        var together = ByteBuffer()
+        for number: UInt32 in 1...20_000 { together.writeImmutableBuffer(Call.null(number)) }
+        try await Fixture.run { fixture in
+            for _ in 0..<10 {
+                try await fixture.connect { answers, calls in
+                    try await calls.write(together)
+                    _ = try await answers.next()
+                }
+                try await fixture.eventually("no connection") { fixture.server.counts.connections == 0 }
+            }
+        }
+    }
+
     /// Who is there is served on, and makes room by going.
     @Test func oneTooManyIsClosed() async throws {
         try await Fixture.run {

@@ -32,6 +32,8 @@ final class NFSConnection: ChannelInboundHandler {
     private var replyBytes = 0
     private var isPaused = false
     private var isClosing = false
+    /// A write can complete at once and call `goOn` again. Without this flag, each waiting request would add to the stack.
+    private var isStartingRequests = false
     /// Nothing has come with the record that is being handled and is behind it.
     private var isLastRecord = false
     /// TLS has been begun, and its handshake is not over.
@@ -88,11 +90,14 @@ final class NFSConnection: ChannelInboundHandler {
     /// Begins what waits, as far as there is room for the answers. The first may end the connection: what has come with it is not carried
     /// out.
     func goOn() {
+        guard !isStartingRequests else { return }
+        isStartingRequests = true
         while let id, !isClosing, hasRoom, let record = waiting.popFirst() {
             requests += 1
             isLastRecord = waiting.isEmpty
             owner.received(record, on: id, isLast: isLastRecord)
         }
+        isStartingRequests = false
         if end != nil, requests == 0, waiting.isEmpty { close() }
         readOn()
     }
