@@ -9,7 +9,7 @@ import Transfers
 
 /// The file systems that a backup or restore covers.
 package struct BackupSelection: Sendable {
-    /// `NAME` or `ENVIRONMENT/NAME`; empty for all.
+    /// `NAME`, `KIND/NAME` or `ENVIRONMENT/NAME`; empty for all.
     var names: [String]
     /// The environment of unqualified names.
     var environment: String
@@ -23,8 +23,25 @@ package struct BackupSelection: Sendable {
     }
 
     /// Returns the selected items, or throws `missing` for a name that matches none.
-    func apply<Item>(to items: [Item], name: (Item) -> QualifiedName, missing: (QualifiedName) -> CommandFailure) throws -> [Item] {
-        let wanted = names.map { QualifiedName($0, in: environment) }
+    func apply<Item>(
+        to items: [Item], _ operation: String, name: (Item) -> QualifiedName, kind: (Item) -> FilesystemKind,
+        missing: (QualifiedName) -> CommandFailure
+    ) throws -> [Item] {
+        let wanted: [QualifiedName] = try names.map { text in
+            let parsed = FilesystemName(text)
+            if let version = parsed.version {
+                throw CommandFailure.usage(operation, text, "this command cannot act on one version", hint: "omit @\(version)")
+            }
+            // An environment may be called `volume` or `nfs`, and then takes precedence.
+            guard let word = parsed.kind?.word else { return QualifiedName(text, in: environment) }
+            guard !items.contains(where: { name($0).environment == word }) else {
+                Terminal.error(Terminal.escaped("note: \(text) is read as '\(parsed.name)' in the environment '\(word)'"))
+                return QualifiedName(text, in: environment)
+            }
+            let qualified = QualifiedName(parsed.name, in: environment)
+            if let item = items.first(where: { name($0) == qualified }) { try parsed.require(kind(item), operation) }
+            return qualified
+        }
         if let absent = wanted.first(where: { !items.map(name).contains($0) }) { throw missing(absent) }
         guard wanted.isEmpty else { return items.filter { wanted.contains(name($0)) } }
         return items.filter { coversEnvironment(of: name($0)) }
@@ -148,7 +165,7 @@ package struct BackupJob: Sendable {
 
     private func sources(_ client: APIClient) async throws -> [FilesystemReport] {
         let named = try await client.filesystems(fresh: true).filter { $0.name != nil }
-        let chosen = try selection.apply(to: named, name: { QualifiedName($0) }) {
+        let chosen = try selection.apply(to: named, operation, name: { QualifiedName($0) }, kind: \.id.kind) {
             CommandFailure(
                 operation, "'\($0)'", "there is no such file system, or the token cannot read it",
                 hint: "see `atoll volume list` and `atoll nfs list`")

@@ -81,7 +81,7 @@ package struct RestoreJob: Sendable {
 
     private func plan(_ manifest: Manifest) throws -> [Item] {
         let hint = "see `atoll backup \(directory) --list`, and choose a backup with --from"
-        let chosen = try selection.apply(to: manifest.filesystems, name: \.name) {
+        let chosen = try selection.apply(to: manifest.filesystems, operation, name: \.name, kind: \.kind) {
             CommandFailure(operation, "'\($0)'", "it is not in backup \(manifest.id)", hint: hint)
         }
         guard !chosen.isEmpty else {
@@ -95,7 +95,7 @@ package struct RestoreJob: Sendable {
             var saved = saved
             if saved.kind == .volume { try overrideRegions(of: &saved) }
             let regions = saved.settings.hasRegions ? " \(saved.settings.replicateTo) \(saved.settings.onDemand)" : ""
-            let name = newName.map { QualifiedName($0, in: saved.name.environment) } ?? saved.name
+            let name = try restoredName(of: saved)
             guard CatalogName.isValid(name.name) else {
                 throw CommandFailure.usage(
                     operation, "'\(name.name)'", "invalid name",
@@ -106,6 +106,24 @@ package struct RestoreJob: Sendable {
             let staging = QualifiedName(environment: name.environment, name: Self.stagingPrefix + identity.hex.prefix(32))
             return Item(saved: saved, name: name, staging: staging)
         }
+    }
+
+    /// `--as` reads `volume/NAME` as a kind only if the source was named by its kind too. Otherwise it names an environment.
+    private func restoredName(of saved: SavedFilesystem) throws -> QualifiedName {
+        guard let newName else { return saved.name }
+        let parsed = FilesystemName(newName)
+        guard let kind = parsed.kind, parsed.version == nil else { return QualifiedName(newName, in: saved.name.environment) }
+        guard saved.name.environment != saved.kind.word, selection.names.contains("\(saved.kind.word)/\(saved.name.name)") else {
+            Terminal.error(
+                "note: --as names the environment '\(kind.word)'; to stay in the same one, use --as \(Terminal.escaped(parsed.name))")
+            return QualifiedName(newName, in: saved.name.environment)
+        }
+        guard kind == saved.kind else {
+            throw CommandFailure.usage(
+                operation, "--as \(newName)", "a \(saved.kind.noun) is restored as a \(saved.kind.noun)",
+                hint: "convert it afterwards with `atoll \(saved.kind.word) clone`")
+        }
+        return QualifiedName(parsed.name, in: saved.name.environment)
     }
 
     /// The options give a volume further regions, or replicate it to an on-demand one, only if the command names it.

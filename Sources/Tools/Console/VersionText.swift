@@ -1,5 +1,4 @@
 import APISchema
-import Console
 import FileAPI
 package import Primitives
 

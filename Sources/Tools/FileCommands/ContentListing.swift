@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Console
+package import Console
 import FileAPI
 package import LocalCluster
 import Primitives
@@ -25,14 +25,14 @@ package struct ContentListing: Sendable {
     }
 
     /// Prints all results, and then fails if content is unreachable or a file system could not be checked.
-    package func show(_ name: String?, at version: String?, json: Bool) async throws {
+    package func show(_ name: FilesystemName?, at version: String?, json: Bool) async throws {
         guard name != nil || version == nil else { throw CommandFailure.usage(Self.operation, "--at", "needs the name of a volume") }
-        let reference = try version.map { try VersionText.reference($0, Self.operation) }
+        let reference = try name?.reference(or: version, Self.operation)
         let rows: [Row] = try await Connection.run(target.cluster, .region(target.region), limit: target.limit, Self.operation) {
             let client = $0.client
             let chosen = try await client.select(name, target, allEnvironments: allEnvironments, Self.operation)
             if reference != nil, let share = chosen.first(where: { $0.id.kind == .nfs }) {
-                throw CommandFailure.usage(Self.operation, share.label, "a network file system has no versions", hint: "omit --at")
+                throw CommandFailure.usage(Self.operation, share.label, "a network file system has no versions", hint: "omit the version")
             }
             var rows: [Row] = []
             for (filesystem, outcome) in try await ContentChecks.run(chosen, client, within: target.limit ?? .seconds(86_400)) {

@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Console
+package import Console
 import FileAPI
 package import LocalCluster
 import Primitives
@@ -26,7 +26,7 @@ package struct SpaceListing: Sendable {
     }
 
     /// Prints all rows, and then fails if a file system could not be measured, as du(1) does.
-    package func show(_ name: String?, json: Bool) async throws {
+    package func show(_ name: FilesystemName?, json: Bool) async throws {
         let rows: [Row] = try await Connection.run(target.cluster, .region(target.region), limit: target.limit, Self.operation) {
             await Self.measure(try await $0.client.select(name, target, allEnvironments: allEnvironments, Self.operation), $0.client)
         }
@@ -117,12 +117,18 @@ package struct SpaceListing: Sendable {
 
 extension APIClient {
     /// The file system of either kind with this name or id, or else all of them.
-    func select(_ name: String?, _ target: ClientTarget, allEnvironments: Bool, _ operation: String) async throws -> [FilesystemReport] {
+    func select(_ name: FilesystemName?, _ target: ClientTarget, allEnvironments: Bool, _ operation: String) async throws
+        -> [FilesystemReport]
+    {
         guard let name else { return try await filesystems(environment: allEnvironments ? nil : target.environment, fresh: true) }
         guard !allEnvironments else {
-            throw CommandFailure.usage(operation, name, "--all-environments takes no name", hint: "choose its environment with -e")
+            throw CommandFailure.usage(operation, name.name, "--all-environments takes no name", hint: "choose its environment with -e")
         }
-        if let id = FilesystemID(name) { return [try await filesystem(id)] }
-        return [try await filesystem(kind: nil, environment: target.environment, name: name)]
+        let found: FilesystemReport =
+            if let id = FilesystemID(name.name) { try await filesystem(id) } else {
+                try await filesystem(kind: nil, environment: target.environment, name: name.name)
+            }
+        try name.require(found.id.kind, operation)
+        return [found]
     }
 }

@@ -1,6 +1,6 @@
 package import AtollClient
+import Console
 import FileAPI
-import FileCommands
 package import LocalCluster
 package import Primitives
 

@@ -1,6 +1,6 @@
 import APIClient
 import APISchema
-import Console
+package import Console
 import FileAPI
 import Foundation
 import Primitives
@@ -8,18 +8,20 @@ import Primitives
 /// Login links for the dashboard.
 package enum DashboardLink {
     /// A link to the overview, or to the page of the file system with this name or id.
-    package static func create(_ cluster: any ClusterSelection, name: String?, environment: String, region: String?) async throws -> String
+    package static func create(_ cluster: any ClusterSelection, name: FilesystemName?, environment: String, region: String?) async throws
+        -> String
     {
         try await Connection.run(cluster, region.map { .region($0) } ?? .last, "dashboard") { connection in
             guard let name else { return try await connection.client.loginLink(to: "/") }
             let found = try await connection.client.filesystems(environment: environment, fresh: true).filter {
-                $0.name == name || $0.id.description == name
+                $0.name == name.name || $0.id.description == name.name
             }
             guard let first = found.first else {
                 throw CommandFailure(
-                    "dashboard", name, "there is no such file system in environment \(environment)",
+                    "dashboard", name.name, "there is no such file system in environment \(environment)",
                     hint: "see `atoll volume list` and `atoll nfs list`")
             }
+            try name.require(first.id.kind, "dashboard")
             return try await connection.client.loginLink(to: page(of: first))
         }
     }

@@ -23,7 +23,7 @@ struct MountedVolume {
         guard let record = MountRecord.serving(point) else {
             throw CommandFailure(
                 operation, point.path, "no volume is mounted there",
-                hint: "`atoll mount volume/NAME \(point.path)` mounts one; `findmnt -t fuse.atoll` shows what is mounted")
+                hint: Self.hint(forUnmounted: text))
         }
         guard record.source.hasPrefix("volume/") else {
             throw CommandFailure(
@@ -31,6 +31,13 @@ struct MountedVolume {
             )
         }
         self.record = record
+    }
+
+    static func hint(forUnmounted text: String) -> String {
+        guard FilesystemName(text).kind != .volume else {
+            return "this path exists; to name the volume instead, use \(text.dropFirst("volume/".count))"
+        }
+        return "`atoll mount volume/NAME \(MountPoint(text).path)` mounts one; `findmnt -t fuse.atoll` shows what is mounted"
     }
 
     /// The node that has the session, with the mount's own token unless --token-file names another.

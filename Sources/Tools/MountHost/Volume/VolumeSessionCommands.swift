@@ -75,7 +75,7 @@ package enum VolumeSessionCommands {
     private static func notMounted(_ path: String) -> CommandFailure {
         CommandFailure(
             "volume tag", path, "no volume is mounted there, or its mount is too old for this command",
-            hint: "see `findmnt -t fuse.atoll`")
+            hint: MountedVolume.hint(forUnmounted: path))
     }
 
     package static func reload(_ name: String, _ target: ClientTarget, mode: ReloadMode, discard: Bool, json: Bool) async throws {

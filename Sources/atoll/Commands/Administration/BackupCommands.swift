@@ -7,7 +7,8 @@ struct BackupOptions: ParsableArguments {
         help: ArgumentHelp("Backup directory, or s3://BUCKET/PREFIX with the endpoint and keys in the AWS_* variables.", valueName: "dir"))
     var directory: String
 
-    @Argument(help: ArgumentHelp("File systems, as NAME or ENVIRONMENT/NAME (default: all, or all of --env).", valueName: "name"))
+    @Argument(
+        help: ArgumentHelp("File systems, as NAME, KIND/NAME or ENVIRONMENT/NAME (default: all, or all of --env).", valueName: "name"))
     var names: [String] = []
 
     @OptionGroup var cluster: EndpointOptions

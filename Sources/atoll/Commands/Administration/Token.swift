@@ -21,8 +21,10 @@ struct TokenCreate: AsyncParsableCommand {
         commandName: "create", abstract: "Create a token and print its secret, which is shown only once.",
         discussion: "Without --volume, --nfs, --environment or --admin, the token covers the current environment.")
     @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
-    @Option(help: ArgumentHelp("Grant access to this volume (repeatable).", valueName: "name")) var volume: [String] = []
-    @Option(help: ArgumentHelp("Grant access to this network file system (repeatable).", valueName: "name")) var nfs: [String] = []
+    @Option(help: ArgumentHelp("Grant access to this volume (repeatable).", valueName: "name"), transform: Volume.name)
+    var volume: [String] = []
+    @Option(help: ArgumentHelp("Grant access to this network file system (repeatable).", valueName: "name"), transform: NFS.name)
+    var nfs: [String] = []
     @Option(help: ArgumentHelp("Grant access to everything in this environment (repeatable).", valueName: "name"))
     var environment: [String] = []
     @Flag(help: "Grant write access as well as read access.") var write = false

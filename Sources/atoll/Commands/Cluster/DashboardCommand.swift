@@ -15,7 +15,8 @@ struct DashboardCommand: AsyncParsableCommand {
               atoll dashboard models --print-url
             """)
 
-    @Argument(help: "Name or id of a file system whose page to open (default: the overview).") var name: String?
+    @Argument(help: "File system whose page to open, as NAME, KIND/NAME or id (default: overview).", transform: FilesystemName.unversioned)
+    var name: FilesystemName?
     @Flag(help: "Print the login link instead of opening it.") var printUrl = false
     @Option(help: "Use a node of this region (default: the last region, so that faults in the first do not stop the dashboard).")
     var region: String?

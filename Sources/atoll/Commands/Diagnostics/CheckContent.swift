@@ -1,4 +1,5 @@
 import ArgumentParser
+import Console
 import FileCommands
 
 struct CheckContent: AsyncParsableCommand {
@@ -8,7 +9,8 @@ struct CheckContent: AsyncParsableCommand {
             It covers the retained versions of a volume too, and reads no chunk. Exits with 1 if content is unreachable, or if a file \
             system could not be checked.
             """)
-    @Argument(help: "Volume or network file system (default: all in the environment).") var name: String?
+    @Argument(help: "File system, as NAME or KIND/NAME[@VERSION] (default: all in the environment).", transform: FilesystemName.versioned)
+    var name: FilesystemName?
     @Option(help: ArgumentHelp("List the files of this version or tag instead of the newest.", valueName: "version")) var at: String?
     @Flag(help: "Include all environments.") var allEnvironments = false
     @OptionGroup var target: TargetOptions

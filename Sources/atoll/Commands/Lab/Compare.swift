@@ -75,9 +75,9 @@ struct Compare: AsyncParsableCommand {
             --endpoint.
             """)
     var noFaults = false
-    @Option(help: "Use this empty network file system instead of creating one. Written data is kept.")
+    @Option(help: "Use this empty network file system instead of creating one. Written data is kept.", transform: NFS.name)
     var nfs: String?
-    @Option(help: "Use this empty volume instead of creating one. Written data is kept.")
+    @Option(help: "Use this empty volume instead of creating one. Written data is kept.", transform: Volume.name)
     var volume: String?
     @Flag(help: "Keep the temporary file systems afterwards.")
     var keep = false

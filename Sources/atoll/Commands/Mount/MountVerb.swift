@@ -1,5 +1,6 @@
 import ArgumentParser
 import AtollClient
+import Console
 import Foundation
 import LocalCluster
 import MountHost
@@ -65,7 +66,8 @@ struct MountVerb: AsyncParsableCommand {
     var foreground = false
     @Flag(help: "With --foreground: unmount immediately, without committing, when standard input closes.")
     var endWithInput = false
-    @Argument(help: ArgumentHelp("File system to mount: volume/NAME or nfs/NAME. An id can replace the name.", valueName: "source"))
+    @Argument(
+        help: ArgumentHelp("File system to mount: volume/NAME[@VERSION] or nfs/NAME. An id can replace the name.", valueName: "source"))
     var source: String
     @Argument(help: ArgumentHelp("Empty directory to mount on.", valueName: "mountpoint"))
     var mountPoint: String
@@ -80,7 +82,7 @@ struct MountVerb: AsyncParsableCommand {
         guard foreground || !endWithInput else { throw ValidationError("--end-with-input requires --foreground") }
         if let clientName, !(1...400).contains(clientName.utf8.count) { throw ValidationError("--client-name takes 1 to 400 bytes") }
         guard group != .max else { throw ValidationError("--group takes 0 to 4294967294") }
-        let (kind, _) = try parts()
+        let (kind, _, at, follow) = try parts()
         guard kind == .volume || (at == nil && commitEvery == nil && !locks.localLocks) else {
             throw ValidationError("--at, --commit-every and --local-locks are for volumes")
         }
@@ -98,7 +100,7 @@ struct MountVerb: AsyncParsableCommand {
     }
 
     /// The value of a `--follow` without a tag.
-    private static let everyVersion = "*"
+    static let everyVersion = "*"
 
     /// Gives a bare `--follow` a value. The word after it is its tag unless it is an option or a path.
     static func completingFollow(_ words: [String]) -> [String] {
@@ -107,13 +109,24 @@ struct MountVerb: AsyncParsableCommand {
         return Array(words[...index]) + [everyVersion] + words[(index + 1)...]
     }
 
-    /// The kind and the name.
-    func parts() throws -> (kind: FilesystemKind, name: String) {
-        let words = source.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-        guard words.count == 2, !words[1].isEmpty, let kind = [FilesystemKind.nfs, .volume].first(where: { $0.word == words[0] }) else {
-            throw ValidationError("the source must be volume/NAME or nfs/NAME, not \"\(source)\"")
+    static func parse(source: String, following: Bool) throws -> FilesystemName {
+        let parsed = try FilesystemName.versioned(source)
+        guard parsed.kind != nil else { throw ValidationError("the source must be volume/NAME or nfs/NAME, not \"\(source)\"") }
+        guard let version = parsed.version else { return parsed }
+        guard VersionReference(version) != nil else { throw ValidationError("@\(version) is neither a version number nor a tag") }
+        guard !following || VersionTag.isValid(name: version) else { throw ValidationError("only a tag can be followed, not @\(version)") }
+        return parsed
+    }
+
+    /// A version in the source stands for `--at`, or for the tag of a bare `--follow`.
+    private func parts() throws -> (kind: FilesystemKind, name: String, at: String?, follow: String?) {
+        let parsed = try Self.parse(source: source, following: follow != nil)
+        let kind: FilesystemKind = parsed.kind == .nfs ? .nfs : .volume
+        guard let version = parsed.version else { return (kind, parsed.name, at, follow) }
+        guard at == nil, follow == nil || follow == Self.everyVersion else {
+            throw ValidationError("the source gives a version; omit it, or omit --at and the tag after --follow")
         }
-        return (kind, words[1])
+        return follow == nil ? (kind, parsed.name, version, nil) : (kind, parsed.name, nil, version)
     }
 
     func run() async throws {
@@ -126,7 +139,7 @@ struct MountVerb: AsyncParsableCommand {
     }
 
     func settings() throws -> MountSettings {
-        let (kind, name) = try parts()
+        let (kind, name, at, follow) = try parts()
         let target = ClientTarget(cluster: cluster, environment: scope.name, region: region, limit: nil)
         let storage = try cache.resolved(isRequired: passthrough || warm)
         var settings = MountSettings(kind: kind, name: name, target: target, cache: storage, timeoutPolicy: timeoutPolicy)

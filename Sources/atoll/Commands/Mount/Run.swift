@@ -24,8 +24,10 @@ struct Run: AsyncParsableCommand {
     var region: String?
     @Option(
         help: ArgumentHelp(
-            "File system and mount path; add :ro for read-only. The source is KIND/NAME[@VERSION][/SUBDIRECTORY]. Repeatable.",
-            valueName: "source:path[:ro]"))
+            """
+            File system and mount path. The source is KIND/NAME[@VERSION][/SUBDIRECTORY]. Add :ro for read-only, or :follow to also move \
+            with the source's tag, or without one to each new version. Repeatable.
+            """, valueName: "source:path[:ro|:follow]"), transform: RunMount.init)
     var mount: [RunMount] = []
     @OptionGroup var cache: CacheOptions
     @Flag(help: "For the read-only volumes: cache whole files, which the kernel reads directly, as with `atoll mount --passthrough`.")
@@ -54,14 +56,15 @@ struct Run: AsyncParsableCommand {
                 throw ValidationError("--mount: \(other.path) is below \(one.path)")
             }
         }
-        guard Set(mount.map(\.source)).count == mount.count else {
+        guard Set(mount.map(\.name.name)).count == mount.count else {
             throw ValidationError("--mount: a file system can be mounted only once")
         }
         guard locks.words.isEmpty || mount.contains(where: \.isVolume) else {
             throw ValidationError("--local-locks and --refuse-locks apply to volumes, and no --mount names one")
         }
         guard !passthrough || mount.contains(where: \.isReadOnlyVolume) else {
-            throw ValidationError("--passthrough applies to volumes that are mounted with :ro or @VERSION, and no --mount names one")
+            throw ValidationError(
+                "--passthrough applies to volumes that are mounted with :ro, :follow or @VERSION, and no --mount names one")
         }
         guard record == nil || mount.count == 1 else {
             throw ValidationError("--record requires exactly one --mount: a trace covers one file system")

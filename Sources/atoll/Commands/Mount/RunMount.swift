@@ -1,33 +1,31 @@
 import ArgumentParser
+import Console
 import Foundation
 
-/// `--mount volume/NAME[@VERSION][/SUBDIRECTORY]:/path[:ro]` of `atoll run`.
-struct RunMount: ExpressibleByArgument, Sendable {
-    /// `KIND/NAME`.
+/// `--mount volume/NAME[@VERSION][/SUBDIRECTORY]:/path[:ro|:follow]` of `atoll run`.
+struct RunMount: Sendable {
+    /// `KIND/NAME[@VERSION]`.
     let source: String
+    let name: FilesystemName
+    let isReadOnlyVolume: Bool
     let path: String
     /// The options of `atoll mount` that the argument stands for.
     let words: [String]
 
-    init?(argument: String) {
+    init(_ argument: String) throws {
         var parts = argument.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        var words: [String] = []
-        if parts.count == 3, parts.last == "ro" {
-            parts.removeLast()
-            words.append("--read-only")
-        }
-        guard parts.count == 2 else { return nil }
+        let mode = parts.count == 3 && ["ro", "follow"].contains(parts[2]) ? parts.removeLast() : nil
+        guard parts.count == 2 else { throw ValidationError("expected SOURCE:PATH, SOURCE:PATH:ro or SOURCE:PATH:follow") }
         let segments = parts[0].split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
-        guard segments.count >= 2, ["volume", "nfs"].contains(segments[0]) else { return nil }
-        let name = segments[1].split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
-        guard !name[0].isEmpty else { return nil }
-        if name.count == 2 { words.append("--at=\(name[1])") }
+        (source, path) = (segments.prefix(2).joined(separator: "/"), parts[1])
+        name = try MountVerb.parse(source: source, following: mode == "follow")
+        guard name.kind == .volume || mode != "follow" else { throw ValidationError("only a volume can be followed") }
+        var words: [String] = mode.map { $0 == "ro" ? ["--read-only"] : ["--follow=\(MountVerb.everyVersion)"] } ?? []
         if segments.count == 3 { words.append("--sub-path=/\(segments[2])") }
-        (source, path, self.words) = ("\(segments[0])/\(name[0])", parts[1], words)
+        (self.words, isReadOnlyVolume) = (words, name.kind == .volume && (mode != nil || name.version != nil))
     }
 
-    var isVolume: Bool { source.hasPrefix("volume/") }
-    var isReadOnlyVolume: Bool { isVolume && words.contains { $0 == "--read-only" || $0.hasPrefix("--at=") } }
+    var isVolume: Bool { name.kind == .volume }
 
     /// As mounts are given to programs: canonical, absolute, and not where the system has its own.
     var obstacle: String? {

@@ -67,7 +67,9 @@ struct AppStop: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     func run() async throws {
         try await Connection.run(target.cluster, .region(target.region), limit: target.limit, "app stop") { connection in
-            if let filesystem = FilesystemID(app) { return try await stop(filesystem, connection) }
+            if let filesystem = FilesystemID(app.hasPrefix("nfs/") ? String(app.dropFirst(4)) : app) {
+                return try await stop(filesystem, connection)
+            }
             try Terminal.confirm(
                 "Stop the app '\(app)'? Its ephemeral file systems will be deleted.", yes: confirm.yes, operation: "app stop", object: app)
             let ended: (apps: [String], filesystems: [String])
@@ -91,7 +93,7 @@ struct AppStop: AsyncParsableCommand {
                 "app stop", app, "it is a volume, and volumes cannot be stopped", hint: "to delete it, run `atoll volume delete \(app)`")
         }
         let verb = FilesystemVerb(kind: .nfs, verb: "delete", target: target.resolved, says: "app stop")
-        try await verb.delete(try await verb.find(app, connection), yes: confirm.yes, connection)
+        try await verb.delete(try await verb.find(filesystem.description, connection), yes: confirm.yes, connection)
     }
 }
 

@@ -9,24 +9,24 @@ struct VolumeClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clone",
         abstract: "Clone a volume, or a past version of it, without copying data.")
-    @Argument(help: "Source volume.") var source: String
-    @Argument(help: "Name of the clone.") var name: String
+    @Argument(help: Volume.versionedHelp, transform: Volume.versioned) var source: FilesystemName
+    @Argument(help: "The clone, as NAME or KIND/NAME.", transform: FilesystemName.unversioned) var name: FilesystemName
     @Option(name: .customLong("at"), help: "Version to clone, such as 3, v3 or a tag.") var version: String?
     @OptionGroup var clone: CloneArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "clone")
-        let version = try version.map { try VersionText.reference($0, verb.operation) }
-        try await clone.run(verb, source, name, version: version, json: output.json)
+        let version = try source.reference(or: version, verb.operation)
+        try await clone.run(verb, source.name, name, version: version, json: output.json)
     }
 }
 
 struct NFSClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clone", abstract: "Clone a network file system without copying data.")
-    @Argument(help: "Source network file system.") var source: String
-    @Argument(help: "Name of the clone.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var source: String
+    @Argument(help: "The clone, as NAME or KIND/NAME.", transform: FilesystemName.unversioned) var name: FilesystemName
     @OptionGroup var clone: CloneArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -42,9 +42,13 @@ struct CloneArguments: ParsableArguments {
     @Option(help: "For volumes: durability level, one of region, majority (default) or all.") var durability: String?
     @OptionGroup var retention: RetentionOptions
 
-    func run(_ verb: FilesystemVerb, _ source: String, _ name: String, version: VersionReference?, json: Bool) async throws {
-        guard let to = kind.map({ word in FilesystemKind.allCases.first { $0.word == word } }) ?? verb.kind else {
+    func run(_ verb: FilesystemVerb, _ source: String, _ new: FilesystemName, version: VersionReference?, json: Bool) async throws {
+        guard let to = kind.map({ word in FilesystemKind.allCases.first { $0.word == word } }) ?? new.kind ?? verb.kind else {
             throw CommandFailure.usage(verb.operation, "--to \(kind ?? "")", "expected nfs or volume")
+        }
+        let name = new.name
+        guard new.kind ?? to == to else {
+            throw CommandFailure.usage(verb.operation, "--to \(to.word)", "the clone's name has another kind")
         }
         let change = try retention.change(verb.operation)
         guard to == .volume || change.isEmpty else {

@@ -28,8 +28,8 @@ struct FilesystemListCommand<Group: FilesystemCommandGroup>: AsyncParsableComman
 
 struct FilesystemRenameCommand<Group: FilesystemCommandGroup>: AsyncParsableCommand {
     static var configuration: CommandConfiguration { CommandConfiguration(commandName: "rename", abstract: "Rename a \(Group.kind.noun).") }
-    @Argument(help: "Current name.") var old: String
-    @Argument(help: "New name.") var new: String
+    @Argument(help: Group.nameHelp, transform: Group.name) var old: String
+    @Argument(help: "New name.", transform: Group.name) var new: String
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     func run() async throws { try await target.subcommand(Group.kind, "rename").rename(old, to: new, yes: confirm.yes) }
@@ -39,7 +39,7 @@ struct FilesystemDeleteCommand<Group: FilesystemCommandGroup>: AsyncParsableComm
     static var configuration: CommandConfiguration {
         CommandConfiguration(commandName: "delete", abstract: "Delete a \(Group.kind.noun) and all its data.")
     }
-    @Argument(help: Group.kind == .nfs ? "Network file system name." : "Volume name.") var name: String
+    @Argument(help: Group.nameHelp, transform: Group.name) var name: String
     @Flag(help: Group.kind == .nfs ? "Succeed if the file system does not exist." : "Succeed if the volume does not exist.")
     var allowMissing = false
     @OptionGroup var confirm: ConfirmOptions

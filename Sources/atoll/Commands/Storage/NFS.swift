@@ -34,7 +34,7 @@ struct NFSCreate: AsyncParsableCommand {
             Example:
               atoll nfs create share --primary eu-west-1
             """)
-    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
+    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .", transform: NFS.name) var name: String
     @Option(help: "Primary region (default: the client's region; see --region).") var primary: String?
     @OptionGroup var quota: QuotaOptions
     @OptionGroup var root: RootOptions
@@ -56,7 +56,7 @@ struct NFSLs: AsyncParsableCommand {
             Example:
               atoll nfs ls share /docs
             """)
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @Argument(help: "Directory to list.") var path = "/"
     @OptionGroup var distance: DistanceOptions
     @OptionGroup var target: TargetOptions
@@ -74,7 +74,7 @@ struct NFSPut: AsyncParsableCommand {
               atoll nfs put share ./docs /docs
               atoll nfs put share *.csv /tables/
             """)
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @Argument(help: "Local file or directory, or - for standard input.") var local: String
     @Argument(
         help: ArgumentHelp(
@@ -105,7 +105,7 @@ struct NFSGet: AsyncParsableCommand {
               atoll nfs get share /notes.txt ./copy.txt
               atoll nfs get share '/docs/*.md' ./out/
             """)
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @Argument(help: "Remote path, or a glob with * and **. An exact name match takes precedence.") var remote: String
     @Argument(help: "Local file or directory, or - for standard output.") var local = "."
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
@@ -119,7 +119,7 @@ struct NFSGet: AsyncParsableCommand {
 
 struct NFSRm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "rm", abstract: "Remove a file or directory.")
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @Argument(help: "Path to remove.") var path: String
     @Flag(name: [.customShort("r"), .long], help: "Remove directories and their contents.") var recursive = false
     @OptionGroup var distance: DistanceOptions
@@ -132,7 +132,7 @@ struct NFSRm: AsyncParsableCommand {
 struct NFSCp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cp", abstract: "Copy within a network file system without transferring data.")
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @Argument(help: "Source paths, followed by the destination.") var paths: [String]
     @Flag(name: [.customShort("r"), .long], help: "Copy directories recursively.") var recursive = false
     @OptionGroup var distance: DistanceOptions

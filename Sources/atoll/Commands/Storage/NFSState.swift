@@ -10,7 +10,7 @@ import Primitives
 struct NFSClients: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clients", abstract: "List NFS clients that have open files or locks.")
-    @Argument(help: "Network file system name (default: all in the environment).") var name: String?
+    @Argument(help: "Network file system, as NAME or nfs/NAME (default: all in the environment).", transform: NFS.name) var name: String?
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
@@ -56,7 +56,7 @@ struct NFSClients: AsyncParsableCommand {
 struct NFSLocks: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "locks", abstract: "List the locks held by NFS clients, mounts and API sessions.")
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
@@ -92,7 +92,7 @@ private func place(_ path: [UInt8]?, _ inode: InodeID) -> String {
 struct NFSDelegations: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delegations", abstract: "List the delegations held by NFS clients.")
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 

@@ -34,7 +34,7 @@ struct QuotaOptions: ParsableArguments {
 
 struct NFSConfigure: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "configure", abstract: "Change the quota of a network file system.")
-    @Argument(help: "Network file system name.") var name: String
+    @Argument(help: NFS.nameHelp, transform: NFS.name) var name: String
     @OptionGroup var quota: QuotaOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -52,7 +52,8 @@ struct DiskUsage: AsyncParsableCommand {
             Live is the current content, which a quota counts. History is what only older versions refer to. Deduplicated is the \
             current content with each chunk counted once. All sizes are before compression and replication.
             """)
-    @Argument(help: "Volume or network file system (default: all in the environment).") var name: String?
+    @Argument(help: "File system, as NAME or KIND/NAME (default: all in the environment).", transform: FilesystemName.unversioned)
+    var name: FilesystemName?
     @Flag(help: "Include all environments.") var allEnvironments = false
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions

@@ -39,7 +39,7 @@ struct VolumeCreate: AsyncParsableCommand {
               atoll volume create logs --home eu-west-1 --keep-for 30d
               atoll volume create records --replicate-to eu-west-1
             """)
-    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .") var name: String
+    @Argument(help: "Name: 1 to 64 characters from A-Z a-z 0-9 - _ .", transform: Volume.name) var name: String
     @Option(help: "Home region, preferred for the leader (default: the client's region; see --region).") var home: String?
     @Option(
         help: """
@@ -95,14 +95,14 @@ struct VolumeLs: AsyncParsableCommand {
             Example:
               atoll volume ls models /v1
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.versionedHelp, transform: Volume.versioned) var name: FilesystemName
     @Argument(help: "Directory to list.") var path = "/"
     @Option(help: "Read from this version or tag.") var at: String?
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
-        let version = try at.map { try VersionText.reference($0, "volume ls") }
-        try await target.subcommand(.volume, "ls").list(name, path, version: version, json: output.json)
+        let version = try name.reference(or: at, "volume ls")
+        try await target.subcommand(.volume, "ls").list(name.name, path, version: version, json: output.json)
     }
 }
 
@@ -144,7 +144,7 @@ struct VolumePut: AsyncParsableCommand {
               atoll volume put models *.json /v1/
               atoll volume put models ./notes.txt /notes.txt --stage
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Argument(help: "Local file or directory, or - for standard input.") var local: String
     @Argument(
         help: ArgumentHelp(
@@ -182,7 +182,7 @@ struct VolumeGet: AsyncParsableCommand {
             Example:
               atoll volume get models /v1 ./restored
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.versionedHelp, transform: Volume.versioned) var name: FilesystemName
     @Argument(help: "Path in the volume.") var remote: String
     @Argument(help: "Local file or directory, or - for standard output.") var local = "."
     @Flag(name: [.customShort("f"), .long], help: "Replace existing local files.") var force = false
@@ -190,14 +190,14 @@ struct VolumeGet: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "get")
-        let version = try at.map { try VersionText.reference($0, verb.operation) }
-        try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name, version: version)
+        let version = try name.reference(or: at, verb.operation)
+        try await GetVerb(verb, remote: remote, local: local, force: force).run(from: name.name, version: version)
     }
 }
 
 struct VolumeRm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "rm", abstract: "Remove a file or directory and commit.")
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Argument(help: "Path to remove.") var path: String
     @Flag(name: [.customShort("r"), .long], help: "Remove directories and their contents.") var recursive = false
     @OptionGroup var commit: CommitArguments
@@ -212,7 +212,7 @@ struct VolumeRm: AsyncParsableCommand {
 struct VolumeCp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cp", abstract: "Copy within a volume without transferring data, and commit.")
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Argument(help: "Source paths, followed by the destination.") var paths: [String]
     @Flag(name: [.customShort("r"), .long], help: "Copy directories recursively.") var recursive = false
     @OptionGroup var commit: CommitArguments

@@ -31,7 +31,7 @@ struct VolumeRegions: AsyncParsableCommand {
               atoll volume regions records
               atoll volume regions records --replicate-to eu-west-1,us-east-1 --wait
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @OptionGroup var regions: RegionOptions
     @Option(help: "New home region (default: the present one, or the nearest that remains).") var home: String?
     @Flag(help: "Add a region even if it seems too small for the volume.") var force = false
@@ -53,20 +53,23 @@ struct VolumeWarm: AsyncParsableCommand {
               atoll volume warm datasets /imagenet --region ap-northeast-1 --at production
               atoll volume warm ./mnt /weights
             """)
-    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
+    @Argument(help: Volume.versionedMountHelp, transform: Volume.versionedOrMount) var name: FilesystemName
     @Argument(help: "File or directory.") var path = "/"
     @Option(help: "Warm this version or tag.") var at: String?
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
-    func validate() throws { if at != nil, name.contains("/") { throw ValidationError("--at needs a volume's name, not a mount point") } }
+    func validate() throws {
+        if at != nil, name.name.contains("/") { throw ValidationError("--at needs a volume's name, not a mount point") }
+    }
 
     func run() async throws {
-        guard !name.contains("/") else {
-            return try FilesystemVerb.show(await MountWarming.run(name, below: path, within: target.limit), of: path, json: output.json)
+        guard !name.name.contains("/") else {
+            return try FilesystemVerb.show(
+                await MountWarming.run(name.name, below: path, within: target.limit), of: path, json: output.json)
         }
         let verb = target.subcommand(.volume, "warm")
-        try await verb.warm(name, path, version: try at.map { try VersionText.reference($0, verb.operation) }, json: output.json)
+        try await verb.warm(name.name, path, version: try name.reference(or: at, verb.operation), json: output.json)
     }
 }
 
@@ -80,7 +83,7 @@ struct VolumeImport: AsyncParsableCommand {
             Example:
               atoll volume import datasets s3://public-data/imagenet /imagenet
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Argument(help: "s3://BUCKET, s3://BUCKET/PREFIX or s3://BUCKET/KEY.") var source: String
     @Argument(help: "Directory in the volume.") var path = "/"
     @Option(name: [.customShort("m"), .long], help: "Message for the history.") var message: String?

@@ -12,7 +12,7 @@ struct VolumeConfigure: AsyncParsableCommand {
         commandName: "configure", abstract: "Change the quota of a volume, or which versions it keeps.",
         discussion: "Expired versions are dropped within seconds, surplus ones by the next commit. `atoll volume prune` drops versions now."
     )
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @OptionGroup var quota: QuotaOptions
     @OptionGroup var retention: RetentionOptions
     @OptionGroup var target: TargetOptions
@@ -32,7 +32,7 @@ struct VolumePrune: AsyncParsableCommand {
             The newest version stays, and so does any version that an unresolved conflict references. The retention does not change. \
             Run `atoll gc` afterwards to free the disk space at once.
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Option(help: ArgumentHelp("Keep this many of the newest versions, 1 to 100,000.", valueName: "n"))
     var keep: UInt32?
     @Option(help: ArgumentHelp("Drop the versions older than this, such as 90m, 12h or 7d.", valueName: "duration"))

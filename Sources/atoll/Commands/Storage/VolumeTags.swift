@@ -22,7 +22,7 @@ struct VolumeTag: AsyncParsableCommand {
 
     enum Wait: String, ExpressibleByArgument, Sendable { case followers }
 
-    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
+    @Argument(help: Volume.versionedMountHelp, transform: Volume.versionedOrMount) var name: FilesystemName
     @Argument(help: "Name of the tag.") var tag: String
     @Option(help: ArgumentHelp("Version to tag, such as 3, v3 or another tag (default: the newest).", valueName: "version")) var at: String?
     @Option(help: ArgumentHelp("Fail unless the tag is on this version now.", valueName: "version")) var ifAt: String?
@@ -34,10 +34,11 @@ struct VolumeTag: AsyncParsableCommand {
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
 
-    private var isMount: Bool { name.contains("/") }
+    private var isMount: Bool { name.name.contains("/") }
 
     func validate() throws {
         guard VersionTag.isValid(name: tag) else { throw ValidationError("invalid tag name: \(VersionTag.nameRule)") }
+        guard name.version == nil || !(delete || rollback) else { throw ValidationError("--delete and --rollback take no @VERSION") }
         guard !delete || at == nil && ifAt == nil && wait == nil && !rollback else {
             throw ValidationError("--delete cannot be combined with --at, --if-at, --rollback or --wait")
         }
@@ -52,16 +53,16 @@ struct VolumeTag: AsyncParsableCommand {
         // The last listing needs time of its own.
         let end = ContinuousClock.now + (target.limit.map { $0 - min($0 / 2, .seconds(3)) } ?? FollowerWait.standardLimit)
         if isMount {
-            let position = try await VolumeSessionCommands.tag(mountAt: name, tag, ifUnchanged: ifUnchanged, within: target.limit)
+            let position = try await VolumeSessionCommands.tag(mountAt: name.name, tag, ifUnchanged: ifUnchanged, within: target.limit)
             return try await finish(position, until: end) {
-                try await VolumeSessionCommands.followers(mountAt: name, of: position, wait: $0)
+                try await VolumeSessionCommands.followers(mountAt: name.name, of: position, wait: $0)
             }
         }
         let verb = target.subcommand(.volume, "tag")
-        let wanted = try at.map { try VersionText.reference($0, verb.operation) }
+        let wanted = try name.reference(or: at, verb.operation)
         let condition = try ifAt.map { try VersionText.reference($0, verb.operation) }
         try await verb.run { connection in
-            let (volume, client) = (try await verb.find(name, connection).id, connection.client)
+            let (volume, client) = (try await verb.find(name.name, connection).id, connection.client)
             guard !delete else { return try await deleteTag(of: volume, client) }
             let version = try await client.resolve(optional: wanted, in: volume)
             let expected = try await client.resolve(optional: condition, in: volume)
@@ -113,7 +114,7 @@ struct VolumeTag: AsyncParsableCommand {
 
 struct VolumeTags: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "tags", abstract: "List the tags of a volume, or their recent moves.")
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Argument(help: "With --history: show only this tag.") var tag: String?
     @Flag(help: "List who moved the tags, newest first.") var history = false
     @OptionGroup var target: TargetOptions
@@ -153,7 +154,7 @@ struct VolumeWatch: AsyncParsableCommand {
               atoll volume watch models --tag production
               atoll volume watch models --after 12 --count 1 --json
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Option(help: "Print the versions that this tag moves to.") var tag: String?
     @Option(help: ArgumentHelp("Resume after this cursor.", valueName: "cursor")) var after: UInt64?
     @Option(help: "Exit after this many versions.") var count: Int?

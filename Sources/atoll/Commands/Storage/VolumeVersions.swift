@@ -17,7 +17,7 @@ struct VolumeCommit: AsyncParsableCommand {
               atoll volume commit models -m "Add notes"
               atoll volume commit ./mnt --wait all
             """)
-    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
+    @Argument(help: Volume.mountHelp, transform: Volume.nameOrMount) var name: String
     @OptionGroup var commit: CommitArguments
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -37,7 +37,7 @@ struct VolumeReload: AsyncParsableCommand {
               atoll volume reload ./mnt
               atoll volume reload models --region eu-west-1 --local
             """)
-    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
+    @Argument(help: Volume.mountHelp, transform: Volume.nameOrMount) var name: String
     @Flag(help: "Load the latest version (default). Takes one round trip to the leader.") var latest = false
     @Flag(help: "Load the newest version in this region, without a round trip.") var local = false
     @Option(
@@ -79,7 +79,7 @@ struct VolumeReload: AsyncParsableCommand {
 struct VolumeStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show a volume's versions, staged changes, space usage and replication lag.")
-    @Argument(help: "Volume name, or a volume's mount point (must contain a /).") var name: String
+    @Argument(help: Volume.mountHelp, transform: Volume.nameOrMount) var name: String
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws { try await VolumeSessionCommands.status(name, target.resolved, json: output.json) }
@@ -92,7 +92,7 @@ struct VolumeHistory: AsyncParsableCommand {
             Example:
               atoll volume history models --limit 10
             """)
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Option(help: "Maximum number of versions to list, 1 to 10,000.") var limit: UInt32 = 50
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
@@ -114,7 +114,7 @@ struct VolumeHistory: AsyncParsableCommand {
 
 struct VolumeDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "diff", abstract: "List the changes between two versions.")
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Argument(help: "Version to compare from, such as 3, v3 or a tag.") var from: String
     @Argument(help: "Version to compare to, such as 3, v3 or a tag.") var to: String
     @Option(help: "Maximum number of changes to list, 1 to 100,000.") var limit: UInt32 = 10_000
@@ -150,14 +150,17 @@ struct VolumeDiff: AsyncParsableCommand {
 struct VolumeRollback: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollback", abstract: "Commit the content of a past version as a new version.")
-    @Argument(help: "Volume name.") var name: String
-    @Argument(help: "Version to restore, such as 3, v3 or a tag.") var version: String
+    @Argument(help: Volume.versionedHelp, transform: Volume.versioned) var name: FilesystemName
+    @Argument(help: "Version to restore, such as 3, v3 or a tag, unless the name gives it.") var version: String?
     @OptionGroup var confirm: ConfirmOptions
     @OptionGroup var target: TargetOptions
     @OptionGroup var output: OutputOptions
     func run() async throws {
         let verb = target.subcommand(.volume, "rollback")
-        let version = try VersionText.reference(version, verb.operation)
+        guard let version = try name.reference(or: version, verb.operation) else {
+            throw ValidationError("Missing expected argument '<version>'")
+        }
+        let name = name.name
         try await verb.run { connection in
             let volume = try await verb.find(name, connection)
             let version = try await connection.client.resolve(version, in: volume.id)
@@ -180,7 +183,7 @@ struct VolumeRollback: AsyncParsableCommand {
 struct VolumeConflicts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "conflicts", abstract: "List file versions that lost a write conflict; --resolve N discards one.")
-    @Argument(help: "Volume name.") var name: String
+    @Argument(help: Volume.nameHelp, transform: Volume.name) var name: String
     @Option(help: "Discard the conflict with this number.") var resolve: UInt64?
     @Option(help: "Maximum number of conflicts to list, 1 to 10,000.") var limit: UInt32 = 1_000
     @OptionGroup var target: TargetOptions
