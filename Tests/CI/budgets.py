@@ -31,6 +31,7 @@ JOBS = {
     "threads": 120,
     "docs-check": 60,
     "simulation": 470,
+    "scenarios": 470,
     "node-core": 270,
     "cores": 260,
 }

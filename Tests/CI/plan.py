@@ -29,7 +29,8 @@ PROCESS_JOBS = {
     "kills": "KillTests",
 }
 COMPUTING_JOBS = {
-    "simulation": r"^(Storage)?SimulationTests\.",
+    "simulation": r"^(Storage)?SimulationTests\.(?!ScenarioTests/)",
+    "scenarios": r"^SimulationTests\.ScenarioTests/",
     "node-core": r"^NodeCoreTests\.(?!MountStack)",
 }
 
@@ -77,15 +78,16 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
     suites = {name: f"{PROCESSES}.*/{pattern}/" for name, pattern in PROCESS_JOBS.items()}
     waiting = [swift(bundle, name, pattern, [TIMED]) for name, pattern in suites.items()]
     commands = swift(bundle, "commands", PROCESSES, [TIMED, *suites.values()])
-    waiting[1:1] = [make("test-python"), make("test-mounts"), commands, make("test-browser"), make("test-operator")]
+    waiting[1:1] = [make("test-operator"), make("test-mounts"), make("test-python"), commands, make("test-browser")]
     if shutil.which("micromamba"):
-        waiting.insert(2, make("test-s3"))
+        waiting.insert(4, make("test-s3"))
     else:
         print("Skipping test-s3: it needs micromamba to install the S3 servers and clients.")
     waiting += [swift(bundle, "threads", THREADS, []), make("docs-check")]
 
     computing = [swift(bundle, name, pattern, []) for name, pattern in COMPUTING_JOBS.items()]
     computing.append(swift(bundle, "cores", ".", [PROCESSES, SOCKETS, THREADS, TIDY, *COMPUTING_JOBS.values()]))
+    computing.append(swift(bundle, "tidy", TIDY, []))
 
     long_only = ["test-client", "test-upgrade", "hashes", "soak-mount", "test-old-kernel"] if IS_LONG else []
     if IS_LONG:
@@ -103,10 +105,9 @@ def stages(program: Path, scratch: Path) -> list[list[Queue]]:
             long_only.append("test-kubernetes")
 
     return [
-        [Queue(2, [swift(bundle, "tidy", TIDY, [], parallel=True), swift(bundle, "sockets", SOCKETS, [], parallel=True)])],
-        [Queue(1, [swift(bundle, "timed", TIMED, [])])],
+        [Queue(1, [swift(bundle, "sockets", SOCKETS, [], parallel=True), swift(bundle, "timed", TIMED, [])])],
         # Tests that start processes mostly wait. Those that only compute get the processor time that is left.
-        [Queue(min(processors + 1, 4), waiting), Queue(max(processors - 1, 1), [in_background(job) for job in computing])],
+        [Queue(min(processors + 1, 4), waiting), Queue(processors, [in_background(job) for job in computing])],
         # Most of these build something, so they run in turn.
         [Queue(1, [make(target) for target in long_only])],
     ]

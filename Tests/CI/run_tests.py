@@ -3,6 +3,7 @@
 
 import argparse
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -13,7 +14,8 @@ from pathlib import Path
 import budgets
 import plan
 
-JOB_TIMEOUT_S = 3 * 3600 if plan.IS_LONG else 3600
+#: A job at idle priority may get almost no processor time until the rest of its stage has ended.
+JOB_TIMEOUT_S = 6 * 3600 if plan.IS_LONG else 2 * 3600
 SLOWEST_SHOWN = 20
 FAILURE_LINES = 300
 SWIFT_TIME = re.compile(r"Test (?!run with|case )(?P<name>.+?) (?:with \d+ test cases? )?(?:passed|failed) after (?P<seconds>[\d.]+) ")
@@ -35,7 +37,7 @@ def run(job: plan.Job, logs: Path) -> Result:
     with log.open("wb") as file:
         try:
             code = subprocess.call(job.command, stdin=subprocess.DEVNULL, stdout=file, stderr=file, timeout=JOB_TIMEOUT_S)
-            failure = f"exit code {code}" if code else ""
+            failure = f"ended by {signal.Signals(-code).name}" if code < 0 else f"exit code {code}" if code else ""
         except subprocess.TimeoutExpired:
             failure = f"not finished after {JOB_TIMEOUT_S} s"
         except OSError as error:
@@ -113,7 +115,7 @@ def main() -> int:
     print("Slowest tests:")
     for seconds, name in slowest(results):
         print(f"{seconds:6.0f} s  {name}")
-    failed = [result.job.name for result in results if result.failure]
+    failed = [f"{result.job.name} ({result.failure})" for result in results if result.failure]
     # Repeated here, because a long log is read from its end.
     for result in results:
         if result.failure:
