@@ -76,11 +76,11 @@ $(FRONTEND):
 build: packages $(FRONTEND)
 	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(DEBUG) --build-tests
 
-# Every feature and every kind of fault, with small counts. JOBS names some of the jobs of Tests/CI/plan.py.
+# The quick tests of every feature. JOBS names some of the jobs of Tests/CI/plan.py.
 test: build test-packages python-environment
 	./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
-# The same jobs with large counts and full matrices, and the slow jobs. docs/contributing.md says which JOBS to run after which change.
+# The same jobs with large counts, full matrices and slow scenarios, and the slow jobs. docs/contributing.md says when to run which JOBS.
 test-long: build test-packages python-environment
 	ATOLL_TEST_LONG=1 ./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 

@@ -69,6 +69,7 @@ def show_stopped(page):
     return rows(page, "Stopped apps")
 
 
+@pytest.mark.long
 def test_lists_an_app_and_links_to_what_it_owns(visit, start, own, environment):
     app = start("transcribe", description="Transcribes new episodes", tasks=12)
     volume, share = own(app, "volume"), own(app, "nfs")
@@ -120,6 +121,7 @@ def test_updates_live_and_keeps_the_focus(visit, api, start):
     expect(show_stopped(page)).to_contain_text(["Finished"])
 
 
+@pytest.mark.long
 def test_the_empty_state_shows_a_program_that_starts_an_app(visit, cluster, environment):
     page = visit()
     expect(page.get_by_role("heading", name="No running apps")).to_be_visible()
@@ -132,6 +134,7 @@ def test_the_empty_state_shows_a_program_that_starts_an_app(visit, cluster, envi
     expect(page.get_by_role("heading", name="No running apps")).to_be_visible()
 
 
+@pytest.mark.long
 def test_long_lists_are_bounded(visit, api, start):
     apps = [start(f"job-{number}") for number in range(RUNNING_STEP + 1)]
     page = visit()

@@ -60,6 +60,7 @@ def go_to(page, path):
     page.get_by_label("Go to path").press("Enter")
 
 
+@pytest.mark.long
 def test_addresses_and_snippets_follow_the_environment(visitors, cluster, api, name):
     ids = {}
     for environment in (name, f"{name}-w/main", f"{name}-w/staging"):
@@ -89,6 +90,7 @@ def test_addresses_and_snippets_follow_the_environment(visitors, cluster, api, n
     expect(heading(page, "File system not found")).to_be_visible()
 
 
+@pytest.mark.long
 def test_tabs_and_copy_work_by_keyboard(visitors, cluster, api, name):
     api.create(name, "nfs")
     page = visitors.open(cluster, f"/apps/default/{name}", permissions=["clipboard-read", "clipboard-write"])
@@ -108,6 +110,7 @@ def test_tabs_and_copy_work_by_keyboard(visitors, cluster, api, name):
     expect(heading(page, "No files")).to_be_visible()
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("kind", "label"), [("volume", "Delete volume"), ("nfs", "Delete network file system")])
 def test_trash_icon_deletes_after_the_name_is_typed(visitors, cluster, api, name, kind, label):
     filesystem = api.create(name, kind)
@@ -123,6 +126,7 @@ def test_trash_icon_deletes_after_the_name_is_typed(visitors, cluster, api, name
     wait_for(lambda: api.http.get(filesystem).status_code == 404)
 
 
+@pytest.mark.long
 def test_open_page_follows_a_rename_and_a_deletion(visitors, cluster, api, name):
     filesystem = api.create(name)
     put(api, filesystem, "a", b"x" * 2048)
@@ -191,6 +195,7 @@ def test_dropped_files_are_uploaded(visitors, cluster, api, name):
     assert read(api, filesystem, "two") == b"two"
 
 
+@pytest.mark.long
 def test_upload_can_be_cancelled_and_times_out_when_it_stalls(visitors, cluster, api, name):
     filesystem = api.create(name)
     page = visitors.open(cluster, f"/apps/default/{name}")
@@ -210,6 +215,7 @@ def test_upload_can_be_cancelled_and_times_out_when_it_stalls(visitors, cluster,
     assert read(api, filesystem, "cancelled") is None
 
 
+@pytest.mark.long
 def test_pages_show_every_entry_once(visitors, cluster, api, name):
     filesystem = api.create(name)
     everything = [f"file-{number}" for number in range(205)]

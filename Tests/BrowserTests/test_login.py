@@ -94,6 +94,7 @@ def test_the_form_refuses_a_wrong_token_and_stays_on_the_requested_page(stranger
     expect(stranger).to_have_url("/storage?kind=nfs")
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("method", ["link", "form"])
 def test_the_cookie_is_hidden_from_scripts_and_is_not_the_token(stranger, cluster, api, method):
     stranger.goto(login_link(cluster, address=api.address) if method == "link" else "/")

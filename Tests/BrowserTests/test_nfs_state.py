@@ -51,6 +51,7 @@ def test_clients_and_delegations_are_listed(visitors, cluster, api, name):
     screenshot(page, "filesystem-clients-narrow")
 
 
+@pytest.mark.long
 def test_isolated_node_explains_the_outage_and_recovers(visitors, tmp_path):
     with running_cluster(tmp_path / "cluster") as cluster, apis(cluster) as nodes:
         serving = next(node for node in cluster.nodes if node["region"] == "eu-west-1")

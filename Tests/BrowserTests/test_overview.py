@@ -113,6 +113,7 @@ def test_shows_regions_round_trips_and_nodes(page):
     screenshot(page, "overview")
 
 
+@pytest.mark.long
 def test_selecting_a_region_shows_only_its_links(page):
     menu, arcs = page.get_by_label("Links from"), region_map(page).locator(".arc")
     expect(arcs).to_have_count(3)
@@ -124,6 +125,7 @@ def test_selecting_a_region_shows_only_its_links(page):
     expect(arcs).to_have_count(3)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("viewport", [WIDE, NARROW], ids=["wide", "narrow"])
 @pytest.mark.parametrize("places", [CROWD, UNLOCATED], ids=["twelve", "unlocated"])
 @pytest.mark.long(viewport=WIDE, places=UNLOCATED)
@@ -196,6 +198,7 @@ def test_killed_node_needs_attention_until_it_restarts(page, world):
     expect(link_cell(page, REGIONS[0], REGIONS[2])).to_have_text(TIME)
 
 
+@pytest.mark.long
 def test_page_loads_without_a_majority(page, world):
     try:
         world.cli("fault", "kill", SECOND)
@@ -212,6 +215,7 @@ def test_page_loads_without_a_majority(page, world):
     expect(page.locator("#banner")).to_be_hidden()
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("fault", "repair"), [("pause", "resume"), ("kill", "restart")])
 def test_page_recovers_from_the_loss_of_its_node(page, world, fault, repair):
     try:
@@ -236,6 +240,7 @@ def test_narrow_screen_has_no_overflow(visitors, world):
     screenshot(page, "overview-narrow")
 
 
+@pytest.mark.long
 def test_theme_persists(page):
     root, toggle = page.locator("html"), page.get_by_role("button", name="Switch between light and dark")
     toggle.click()
@@ -246,6 +251,7 @@ def test_theme_persists(page):
     expect(root).to_have_css("color-scheme", "light")
 
 
+@pytest.mark.long
 def test_keyboard_skips_the_header_and_navigates(page):
     page.keyboard.press("Tab")
     expect(page.get_by_role("link", name="Skip to content")).to_be_focused()

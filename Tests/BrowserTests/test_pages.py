@@ -109,6 +109,7 @@ def overflow(page):
     return page.evaluate("document.documentElement.scrollWidth - document.documentElement.clientWidth")
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("name", FIGURES)
 def test_report_has_its_figures_in_the_first_screen(visit, report, name):
     assert_chart_in_first_screen(visit(report), name)
@@ -164,6 +165,7 @@ def test_simulation_separates_the_clients_of_a_partitioned_region(visit, partiti
     expect(page.locator("header")).to_contain_text("eu-west-1 was partitioned for 10.0 s.")
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("name", ["report", "simulation"])
 def test_details_open_on_click_and_nothing_overflows(visit, request, name):
     page = visit(request.getfixturevalue(name))

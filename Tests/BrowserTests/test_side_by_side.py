@@ -108,6 +108,7 @@ def heal(page, api):
     wait_for(lambda: faults(api) == [])
 
 
+@pytest.mark.long
 def test_killing_the_primary_region_stops_nfs_but_not_the_volume(visitors, world, nodes):
     page = visitors.open(world, "/compare", address=nodes[PRIMARY].address)
     # The page leaves the region that it offers to kill.
@@ -168,6 +169,7 @@ def test_slowing_a_link_and_cutting_off_a_region(visitors, world, nodes):
     expect_healthy(page)
 
 
+@pytest.mark.long
 def test_a_kind_is_called_faster_only_while_it_is(visitors, cluster, api, manager, name):
     fast, slow, slower, failed = ([ms] * 3 for ms in [1, 100, 500, None])
     everywhere = "reads faster in 3 regions, and writes faster in 3 regions."
@@ -207,6 +209,7 @@ def test_a_kind_is_called_faster_only_while_it_is(visitors, cluster, api, manage
     assert page.locator("#faster").text_content() == ""
 
 
+@pytest.mark.long
 def test_the_page_moves_before_its_own_region_is_cut_off(visitors, world, nodes):
     page = visitors.open(world, "/compare", address=nodes[THIRD].address)
     page.get_by_label("Region to cut off").select_option(THIRD)
@@ -238,6 +241,7 @@ def test_pausing_and_leaving_remove_the_data(visitors, cluster, api, manager, na
     assert "finished" in [app["state"] for app in api("GET", "/apps", environment=name).json()["apps"] if app["id"] != first["id"]]
 
 
+@pytest.mark.long
 def test_the_probe_restarts_when_its_app_is_stopped(visitors, cluster, api, manager, name):
     page = visitors.open(cluster, "/compare", **manager)
     first = probe_app(api, name)
@@ -258,6 +262,7 @@ def test_a_read_only_token_gets_no_probe_and_no_buttons(visitors, cluster, api, 
     screenshot(page, "compare-read-only")
 
 
+@pytest.mark.long
 def test_it_fits_a_laptop_and_a_phone(visitors, world, nodes):
     page = visitors.open(world, "/compare", address=nodes[SECOND].address, color_scheme="dark")
     expect_healthy(page)

@@ -72,6 +72,7 @@ def test_lists_both_kinds_with_location_size_and_health(visit, api, environment)
     expect(page).to_have_url(f"/apps/default/cache?environment={environment}")
 
 
+@pytest.mark.long
 def test_filters_are_kept_in_the_url(visit, api, environment):
     api.create("Alpha", environment=environment)
     api.create("alpine", "nfs", environment=environment)
@@ -99,6 +100,7 @@ def test_filters_are_kept_in_the_url(visit, api, environment):
     api("DELETE", elsewhere)
 
 
+@pytest.mark.long
 def test_pages_and_searches_beyond_the_first_page(visit, api, environment):
     names = [f"share-{number:02}" for number in range(PAGE_SIZE + 1)]
     for name in names:
@@ -120,6 +122,7 @@ def test_pages_and_searches_beyond_the_first_page(visit, api, environment):
     expect(links(page)).to_have_text(["share-00"])
 
 
+@pytest.mark.long
 def test_updates_live_and_keeps_the_focus(visit, api, environment):
     first = api.create("first", environment=environment)
     page = visit(f"/storage?environment={environment}")
@@ -227,6 +230,7 @@ def test_a_token_for_one_file_system_sees_only_that(visit, api, environment):
     expect(page.get_by_role("button", name="Create")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_announces_a_deletion_once(visit, environment):
     page = visit("/storage")
     # The toast would disappear on a timer.
@@ -239,6 +243,7 @@ def test_announces_a_deletion_once(visit, environment):
     expect(page.get_by_text("Deleted <b>old")).to_have_count(0)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("route", "error"), [("filesystems", "Cannot list file systems"), ("usage?*", "Cannot load sizes and health")])
 def test_a_failed_request_is_reported_and_retried(visit, api, environment, route, error):
     api.create("data", environment=environment)
@@ -262,6 +267,7 @@ def test_fits_a_narrow_screen(visit, api, environment):
     assert not overflows(page)
 
 
+@pytest.mark.long
 def test_without_a_majority_the_list_remains_and_creating_fails(visitors, tmp_path):
     with running_cluster(tmp_path / "cluster") as cluster, apis(cluster) as nodes:
         api = nodes[min(nodes)]

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from clusters import REGIONS, wait_for
@@ -60,6 +61,7 @@ def test_diff_browse_and_roll_back(visitors, cluster, api, name):
     assert read(api, filesystem, b"notes-\xff") is None
 
 
+@pytest.mark.long
 def test_older_versions_load_on_request(visitors, cluster, api, name):
     filesystem = api.create(name)
     for number in range(51):
@@ -71,6 +73,7 @@ def test_older_versions_load_on_request(visitors, cluster, api, name):
     expect(rows(page, "Versions")).to_have_count(52)
 
 
+@pytest.mark.long
 def test_tags_show_on_listed_and_older_versions(visitors, cluster, api, name):
     filesystem = api.create(name)
     api("PUT", f"{filesystem}/tags/prod", json={})
@@ -119,6 +122,7 @@ def test_conflict_shows_the_losing_content_and_is_dismissed(visitors, cluster, a
         assert api.perform(opened, "conflicts").json()["conflicts"] == []
 
 
+@pytest.mark.long
 def test_replication_follows_commits_and_closes_its_sessions(visitors, cluster, api, name):
     filesystem = api.create(name)
     page = visitors.open(cluster, f"/apps/default/{name}?tab=mount")

@@ -55,6 +55,7 @@ def changed_by(other, path, content, flags, trigger):
         yield descriptor
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("trigger", TRIGGERS)
 def test_every_read_call_gets_the_true_content(point, other, trigger):
     results = {}

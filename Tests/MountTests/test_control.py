@@ -65,6 +65,7 @@ def test_commands_work_through_the_mount_point_alone(create, in_container, user)
     assert files_in(point) == {"mine": b"mine", "theirs": b"theirs"}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("caller", [{"user": STRANGER}, {"bind": "ro"}], ids=["stranger", "read-only-bind"])
 def test_a_caller_who_may_not_write_is_refused(create, in_container, caller):
     volume = create("volume", "--owner", f"{OWNER}:{OWNER}")
@@ -98,6 +99,7 @@ def test_the_mounter_reloads_a_read_only_mount(volume, in_container):
     assert files_in(point) == {"file": b"newer"}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("command", ["commit", "reload"])
 def test_the_timeout_bounds_a_request_to_a_mount(cluster, volume, faults, command):
     point = volume.mount(*MANUAL)

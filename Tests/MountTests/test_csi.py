@@ -93,6 +93,7 @@ def test_a_mode_that_is_set_through_an_acl_reads_back(kubelet, filesystem):
     assert pod.shell(script, user=USER, group=GROUP).stdout == "600\n"
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("group", [GROUP, USER])
 def test_a_mode_that_a_program_sets_reads_back_in_later_pods(kubelet, filesystem, group):
     first = kubelet.publish(filesystem.name, kind=filesystem.kind, group=group)

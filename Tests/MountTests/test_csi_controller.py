@@ -45,6 +45,7 @@ def names(cluster, kind="volume"):
     return cluster.cli(kind, "list", "--json").stdout
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("kind", ["volume", "nfs"])
 def test_a_claim_is_created_mounted_expanded_and_deleted(cluster, kubelet, call, claim, kind):
     assert [each.rpc.type for each in call("ControllerGetCapabilities").capabilities] == [

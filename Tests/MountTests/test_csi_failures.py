@@ -130,6 +130,7 @@ def test_a_driver_restart_does_not_disturb_an_open_file(kubelet, volume):
     assert volume.published() == {"log": b"down up down up "}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("victim", ["mount", "mounter"])
 @pytest.mark.parametrize("route", ["same-node", "other-node"])
 @pytest.mark.long(route="same-node")

@@ -56,6 +56,7 @@ def mount_another(cluster, volume, create, point, kind):
     return cluster.cli("mount", f"{source.kind}/{source.name}", point, *(["--read-only"] if source is volume else []))
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("kill, kind", [(kill_mount, "read-only"), (kill_mount, "volume"), (kill_mount, "nfs"), (kill_run, "read-only")])
 def test_changes_without_a_journal_outlast_another_mount(cluster, volume, create, records, no_journals, kill, kind):
     point = kill(volume, records)
@@ -84,6 +85,7 @@ def test_a_lazily_unmounted_mount_keeps_its_record(cluster, volume, records, no_
     assert volume.published() == {"file": b"synced\n"}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("kill, kind", [(kill_mount, "read-only"), (kill_mount, "nfs"), (kill_run, "volume")])
 def test_any_mount_reports_a_missing_journal_once(cluster, volume, create, records, tmp_path, kill, kind):
     point = kill(volume, records)
@@ -127,6 +129,7 @@ def lose_mapped_stores(cluster, volume, point, faults):
         mapping.close()
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     "lose, ending, recovery",
     [

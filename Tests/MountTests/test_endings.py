@@ -184,6 +184,7 @@ def test_journals_are_in_a_private_directory_among_the_records(volume, records):
     assert any(files_in(journals).values())
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("history", ["unchanged", "committed"])
 @pytest.mark.parametrize("event", ["token-revoked", "node-down", "killed-and-restarted"])
 @pytest.mark.long(history="unchanged")
@@ -223,6 +224,7 @@ def test_a_mount_with_nothing_staged_ends_at_once(cluster, volume, faults, tmp_p
     assert volume.versions() == versions
 
 
+@pytest.mark.long
 def test_a_mount_is_refused_while_its_predecessor_still_commits(cluster, volume, faults, records):
     point, process = volume.mount_in_foreground(*MANUAL)
     expected = CHANGES["small"](point)
@@ -261,6 +263,7 @@ def test_an_unmount_that_failed_in_an_outage_can_be_repeated(cluster, volume, fa
     assert volume.published() == expected
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("role", ["replicated", pytest.param("on_demand", marks=pytest.mark.long)])
 def test_the_changes_of_a_mount_in_an_excluded_region_are_recovered_through_another(cluster, create, role):
     volume = create("volume", *(["--replicate-to", HOME, "--on-demand", LOCAL] if role == "on_demand" else []))
@@ -316,6 +319,7 @@ def test_a_mount_says_why_it_has_no_journal(cluster, volume, tmp_path, monkeypat
     assert "may write to it" in result.stderr
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("name", "size"), [("log", 0), ("log", 24), ("mount.json", 5)])
 @pytest.mark.long(size=24)
 def test_a_damaged_journal_is_reported_and_kept(cluster, volume, faults, records, name, size):

@@ -127,6 +127,7 @@ def test_an_open_file_keeps_its_content_after_a_reload_and_a_failover(cluster, c
         assert files_in(point) == {"large": b"n" * size, "small": b"newer"}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("trigger", ["command", "sync", "background"])
 def test_a_commit_whose_reply_is_lost_is_published_once(cluster, volume, faults, trigger):
     first = volume.put({"data": b"data"})

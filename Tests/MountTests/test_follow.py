@@ -95,6 +95,7 @@ def replace_model(directory, content, change):
         (directory / "model").write_bytes(content)
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("change", ["in-place", "renamed-over", "replaced-directory", "replaced-sub-path"])
 @pytest.mark.parametrize("target", ["tag", pytest.param("newest", marks=pytest.mark.long)])
 def test_readers_never_see_an_error_or_a_torn_file(volume, change, target):
@@ -130,6 +131,7 @@ def test_readers_never_see_an_error_or_a_torn_file(volume, change, target):
                 move(number)
 
 
+@pytest.mark.long
 def test_occasional_readers_get_whole_files(volume):
     """A file that is not open during a move keeps its inode. Unlike read(2), sendfile(2) trusts the size that the kernel has cached."""
     first, writer = volume.put({"model": model(0)}), volume.mount(*MANUAL, region=HOME)
@@ -158,6 +160,7 @@ def test_occasional_readers_get_whole_files(volume):
             time.sleep(0.01)
 
 
+@pytest.mark.long
 def test_a_slow_path_lookup_outlasts_a_tag_that_keeps_moving(volume):
     """The kernel repeats a lookup only once after ESTALE. In a deep path that takes longer than a move."""
     path, versions = "d/" * 800 + "model", []

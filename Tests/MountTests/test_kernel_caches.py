@@ -45,6 +45,7 @@ def following(path, output):
             tail.terminate()
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("access", [os.O_WRONLY, os.O_RDWR], ids=["write-only", "read-write"])
 def test_followers_read_what_two_hosts_append_in_turns(create, tmp_path, access):
     share = create("nfs")
@@ -93,6 +94,7 @@ def test_a_follower_reads_no_zeros_from_the_last_cached_page(create):
             size += len(line)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("is_mapped", [False, True], ids=["read", "mapped"])
 @pytest.mark.long(filesystem="nfs", is_mapped=False)
 def test_a_page_that_is_read_again_during_a_write_has_that_write(filesystem, tmp_path, is_mapped):

@@ -18,6 +18,7 @@ def hosts(volume):
     return other, point
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("fails_over", [False, True])
 def test_published_changes_are_not_published_again(cluster, volume, hosts, faults, fails_over):
     _, point = hosts
@@ -52,6 +53,7 @@ def test_a_write_in_progress_continues(volume, hosts):
     assert volume.published()["log"] == b"old mine"
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("removes", [False, True])
 def test_a_reload_shows_each_directory_under_its_own_number(cluster, volume, hosts, removes):
     other, point = hosts

@@ -247,6 +247,7 @@ def test_local_locks_report_the_holder_and_a_deadlock_after_the_file_changed(vol
             assert {first.reply(), second.reply()} == {"ok", "EDEADLK"}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("mode", ["delete", "wal"])
 def test_an_old_sqlite_connection_cannot_damage_the_new_version(volume, mode):
     def rows(path):

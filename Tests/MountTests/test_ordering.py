@@ -38,6 +38,7 @@ def test_a_file_that_is_read_while_it_is_closed_is_complete(filesystem):
     assert differing(filesystem.published(), expected) == []
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("change", ["overwrite", "truncate"])
 @pytest.mark.long(filesystem="nfs", change="overwrite")
 def test_an_older_write_does_not_undo_a_later_change(filesystem, change):

@@ -146,6 +146,7 @@ def test_warming_refills_a_chunk_cache_that_was_deleted_after_a_read(cluster, vo
     assert sum(map(len, files_in(cache).values())) == 8 * MIB
 
 
+@pytest.mark.long
 def test_new_chunks_evict_older_whole_files(cluster, volume, mount, cache):
     volume.put({f"old/{number}": random.randbytes(8 * MIB) for number in range(6)} | {"new": random.randbytes(24 * MIB)})
     cluster.cli("volume", "warm", mount(), "/old")
@@ -153,6 +154,7 @@ def test_new_chunks_evict_older_whole_files(cluster, volume, mount, cache):
     assert sum(map(len, files_in(cache / "chunks-1").values())) == 24 * MIB
 
 
+@pytest.mark.long
 def test_reads_of_the_last_release_do_not_evict_the_next(cluster, volume, mount, cache):
     first, second = ({"model": random.randbytes(30 * MIB)} for _ in range(2))
     volume.tag("prod", volume.put(first))
@@ -230,6 +232,7 @@ def test_warming_takes_any_name_and_warns_of_a_file_that_the_chunk_cache_skips(c
     assert "too fragmented" in cluster.cli("volume", "warm", point).stderr
 
 
+@pytest.mark.long
 def test_a_version_that_exceeds_the_cache_still_arrives(cluster, volume, cache, mount):
     mount()
     volume.put({"a": b""})
@@ -244,6 +247,7 @@ def test_a_version_that_exceeds_the_cache_still_arrives(cluster, volume, cache, 
     assert process.poll() is None
 
 
+@pytest.mark.long
 def test_eviction_and_deletion_do_not_disturb_open_files(cluster, volume, mount, cache):
     files = {name: random.randbytes(20 * MIB) for name in ("open", "closed", "c", "d")}
     volume.put(files)
@@ -286,6 +290,7 @@ def test_no_new_open_gets_a_changed_file_that_is_still_open(cluster, volume, mou
     assert (point / "model").read_bytes() == model
 
 
+@pytest.mark.long
 def test_warming_fails_if_it_evicts_its_own_files(cluster, volume, mount):
     volume.put({name: random.randbytes(20 * MIB) for name in ("old", "new/a", "new/b")})
     point = mount()
@@ -322,6 +327,7 @@ def test_a_killed_mount_leaves_no_partial_file_in_use(cluster, volume, mount, ca
     assert (point / "model").read_bytes() == model and bytes_served(point) == 0
 
 
+@pytest.mark.long
 def test_mounts_that_warm_together_fetch_once(cluster, volume, mount):
     model = random.randbytes(16 * MIB)
     volume.put({"model": model})

@@ -35,7 +35,7 @@ def origin(tmp_path_factory):
     return directory
 
 
-@pytest.mark.long(filesystem="nfs")
+@pytest.mark.long
 def test_git_clone_and_gc(filesystem, origin):
     point = filesystem.mount(*(EVERY_SECOND if filesystem.kind == "volume" else ()))
     bare = [f"bare{number}" for number in range(scaled(quick=1, long=1))]
@@ -65,7 +65,7 @@ parts.a: $(patsubst %.c,%.o,$(wildcard part*.c))
 """
 
 
-@pytest.mark.long(filesystem="volume")
+@pytest.mark.long
 def test_parallel_build(filesystem):
     point, parts = filesystem.mount(*(EVERY_SECOND if filesystem.kind == "volume" else ())), range(scaled(quick=3, long=8))
     (point / "Makefile").write_text(MAKEFILE)
@@ -137,6 +137,7 @@ def checked_count(files, directory):
     return count
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("journal_mode", ["delete", "wal"])
 @pytest.mark.long(filesystem="nfs", journal_mode="delete")
 def test_sqlite_with_two_writers(filesystem, journal_mode, tmp_path):
@@ -147,6 +148,7 @@ def test_sqlite_with_two_writers(filesystem, journal_mode, tmp_path):
     assert checked_count(filesystem.published(), tmp_path / "copy") == 2 * count
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("journal_mode", ["delete", "wal"])
 def test_sqlite_is_intact_in_every_version(volume, journal_mode, tmp_path):
     point, done = volume.mount(*EVERY_SECOND), threading.Event()

@@ -86,6 +86,7 @@ def write_until_error(descriptor, content, offset=0):
     return offset, None
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("remedy", ["remove-a-file", pytest.param("lift-the-quota", marks=pytest.mark.long)])
 def test_a_write_beyond_the_quota_is_refused_before_it_is_acknowledged(create, kind, remedy):
     filesystem, content = create(kind, "--quota-bytes", "2MiB"), bytearray(random.randbytes(MIB + MIB // 2))
@@ -115,7 +116,7 @@ def test_a_write_beyond_the_quota_is_refused_before_it_is_acknowledged(create, k
     assert identify(filesystem.published()["file"], written=content) == "written"
 
 
-@pytest.mark.long(kind="nfs")
+@pytest.mark.long
 def test_sqlite_keeps_every_inserted_row_in_wal_mode(cluster, create, kind):
     filesystem = create(kind, "--quota-bytes", "1MiB")
     lift_quota = [cluster.program, kind, "configure", filesystem.name, "--quota-bytes", "none"]

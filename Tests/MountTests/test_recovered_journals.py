@@ -51,6 +51,7 @@ def kill_with_session(volume, records):
     volume.nodes[LOCAL_NODE]("DELETE", f"/sessions/{record['session']}")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("regions", [(), pytest.param(("--replicate-to", HOME, "--on-demand", LOCAL), marks=pytest.mark.long)])
 def test_gc_keeps_the_content_of_a_recovered_journal(cluster, create, records, regions):
     volume, content = create("volume", *regions), random.randbytes(3 * MIB)
@@ -139,6 +140,7 @@ def test_a_missing_journal_is_reported(cluster, volume, records, command):
     assert "is missing" in result.stderr and result.returncode == (0 if command == "mount" else 1)
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("flag", [os.O_SYNC, os.O_DSYNC])
 @pytest.mark.parametrize("change", ["copy", "fallocate"])
 def test_a_synchronous_descriptor_syncs_every_change(cluster, volume, records, flag, change):

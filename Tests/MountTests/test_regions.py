@@ -54,6 +54,7 @@ def test_a_mount_outside_is_refused(cluster, on_demand, tmp_path):
     assert not is_mounted(tmp_path)
 
 
+@pytest.mark.long
 def test_a_warmed_region_reads_while_it_is_isolated(cluster, on_demand, faults):
     volume, local = on_demand, on_demand.nodes[LOCAL_NODE]
     files = {"large": os.urandom(scaled(quick=12, long=200) * MIB + 1), "a/b": os.urandom(70_000), "inline": b"x", "empty": b""}
@@ -98,6 +99,7 @@ def test_warming_a_mount_fills_its_disk_cache(cluster, on_demand, faults, tmp_pa
     assert files_in(point) == files
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("target", ["region", "mount"])
 def test_warming_follows_links(cluster, on_demand, faults, tmp_path, target):
     files = {name: os.urandom(2 * MIB) for name in ("blobs/a", "shared/b", "blobs/c", "cold")}
@@ -140,7 +142,7 @@ def test_warming_a_mount_warns_if_its_cache_has_no_space(cluster, on_demand, tmp
         subprocess.run(["umount", "--lazy", tmp_path / "cache"], check=True)
 
 
-@pytest.mark.long(role="on_demand")
+@pytest.mark.long
 @pytest.mark.parametrize("role", ["replicated", "on_demand"])
 def test_regions_change_under_a_writing_mount(only_volume, role):
     """The volume leaves its home for a region that never had it. `role` is the new role of the mount's region."""

@@ -38,6 +38,7 @@ def test_if_unchanged_tags_exactly_what_the_mount_shows(cluster, volume):
     assert volume.published(volume.tags()["prod"]) == files_in(point) == {"model": b"torn", "first": b"own", "note": b"approved"}
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("change", ["mv a b", "mv d e", "ln a c", "mkdir e", "rmdir d", "chmod 700 d"])
 def test_if_unchanged_refuses_a_commit_that_changes_no_content(cluster, volume, change):
     other = volume.mount(*MANUAL)
@@ -120,6 +121,7 @@ def test_the_advice_of_create_works_for_chosen_regions(cluster, volume, tmp_path
     cluster.cli("volume", "delete", name, "--yes")
 
 
+@pytest.mark.long
 def test_a_release_waits_for_its_followers_and_names_one_that_is_stuck(cluster, volume):
     first = volume.put({"model": b"1"})
     volume.tag("prod")

@@ -40,6 +40,7 @@ def stale():
     assert raised.value.errno == errno.ESTALE
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("reader", ["open", "closed", "closed-after-stat"])
 def test_a_superseded_inode_keeps_its_version(cluster, point, reader):
     """The O_PATH descriptor represents a lookup that ended just before the reload."""
@@ -81,6 +82,7 @@ def test_an_old_reader_can_seek_and_copy(cluster, point):
     assert (point / "copy").read_bytes() == OLD
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("seen_by", ["stat", "read"])
 def test_sendfile_during_a_reload_sends_a_whole_version(cluster, volume, tmp_path, seen_by):
     """The mount invalidates inodes in the order of their first lookup, so `last` is opened before its turn."""

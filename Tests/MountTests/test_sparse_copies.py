@@ -20,6 +20,7 @@ input()
 """
 
 
+@pytest.mark.quick_cases(3)
 @pytest.mark.parametrize("copy", ["tar -cS file | tar -x -C $0", "cp file $0"], ids=["tar", "cp"])
 @pytest.mark.parametrize("method", ["write", "store"])
 def test_a_sparse_copy_has_unflushed_bytes(filesystem, tmp_path, method, copy):

@@ -43,6 +43,7 @@ def hosts(create):
     return share.mount(region=HOME), share.mount("--attribute-cache", 600, region=HOME)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("mode", ["delete", "truncate"])
 def test_sqlite_rolls_back_the_transaction_of_another_host(hosts, mode):
     def total():
@@ -60,6 +61,7 @@ def test_sqlite_rolls_back_the_transaction_of_another_host(hosts, mode):
     assert total() == 10_000
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("backups", [1, 14, 120])
 @pytest.mark.parametrize("keep", [os.link, os.rename], ids=["link", "rename"])
 def test_writing_a_replaced_name_leaves_the_old_file_alone(hosts, keep, backups):
@@ -79,6 +81,7 @@ def test_writing_a_replaced_name_leaves_the_old_file_alone(hosts, keep, backups)
         assert [(host / name).read_text() for name in ("file", "backup0")] == ["newest", "old"]
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("end", ["kill", "close"])
 def test_sqlite_finds_the_commits_of_the_host_that_had_the_log_before(hosts, end):
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
@@ -96,6 +99,7 @@ def test_sqlite_finds_the_commits_of_the_host_that_had_the_log_before(hosts, end
             assert rows() == [(3,)]
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("keeps_old", [False, True])
 def test_opens_find_the_newest_file_while_its_directory_is_listed(hosts, keeps_old):
     first, second = hosts
@@ -238,6 +242,7 @@ def test_a_removal_in_a_sticky_directory_checks_the_owner_that_the_name_has_now(
     assert (first / "file").read_text() == "kept"
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("name", ["db-shm", "db-wal"])
 @pytest.mark.parametrize("lock", [fcntl.flock, fcntl.lockf])
 def test_a_lock_of_a_whole_file_does_not_conflict_with_the_mounts_own(hosts, name, lock):

@@ -138,6 +138,7 @@ def test_commands_take_a_tag_for_a_version(cluster, volume, tmp_path):
     assert_read_only(point)
 
 
+@pytest.mark.long
 def test_only_a_writable_mount_of_the_whole_volume_can_tag(cluster, volume):
     volume.put({"sub/file": b"old"})
     point = volume.mount(*MANUAL)

@@ -51,6 +51,7 @@ def region(three):
     three.created[-1].close()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("node", [1, pytest.param(2, marks=pytest.mark.long), pytest.param(3, marks=pytest.mark.long)])
 def test_a_paused_node_does_not_apply_old_requests_when_it_resumes(region, node):
     share = region.create("nfs")

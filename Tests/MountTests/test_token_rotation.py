@@ -57,6 +57,7 @@ def mount(filesystem, tmp_path):
     print(running.log.read_text())
 
 
+@pytest.mark.quick_cases(1)
 def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mount):
     expected, numbers = {"log": b""}, itertools.count()
 
@@ -83,6 +84,7 @@ def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mou
     assert filesystem.published() == expected
 
 
+@pytest.mark.quick_cases(1)
 def test_a_token_that_does_not_work_is_reported_and_not_used(filesystem, mount):
     for number, offer in enumerate([lambda: mount.offer(write=False), lambda: mount.file.write_text("wrong")], 1):
         offer()

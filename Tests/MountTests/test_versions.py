@@ -20,6 +20,7 @@ def next_background_commit(volume, point):
     return files[0]
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("ending", ["synced", "closed"])
 def test_a_background_commit_has_earlier_writes_of_a_file_that_is_open(volume, ending):
     volume.put({"log": b"1 "})
@@ -38,6 +39,7 @@ def test_a_background_commit_has_earlier_writes_of_a_file_that_is_open(volume, e
     wait_for(lambda: volume.published()["log"] == b"1 2 3 ")
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("how", ["overwritten", "removed", "renamed"])
 def test_a_background_commit_has_no_half_written_replacement(volume, how):
     first = volume.put({"file": b"old"})

@@ -384,6 +384,7 @@ def test_a_second_backup_adds_only_new_chunks(cluster, tmp_path, kind):
     assert get(cluster, f"main/{name}-new", "data") == content[:MIB] + b"changed" + content[MIB + 7 :]
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("kind", KINDS)
 def test_changes_and_garbage_collection_during_a_backup_do_not_reach_it(cluster, tmp_path, kind):
     name, content = f"busy-{kind}", noise(kind, MIB)
@@ -417,6 +418,7 @@ def test_a_read_only_token_detects_concurrent_changes(cluster, tmp_path):
     assert get(cluster, "main/scoped-copy", "data") == b"after!"
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_an_interrupted_backup_resumes_and_leaves_no_clone(cluster, tmp_path, number):
     name, content = f"interrupted-{number:d}", noise(6, 4 * MIB)
@@ -435,10 +437,9 @@ def test_an_interrupted_backup_resumes_and_leaves_no_clone(cluster, tmp_path, nu
     atoll("backup", tmp_path, "--verify")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("tree", ["many", "odd"])
-@pytest.mark.long(tree="many", kind="nfs")
-@pytest.mark.long(tree="odd", kind="volume")
 def test_small_files_are_restored_exactly_even_after_a_kill(cluster, tmp_path, kind, tree):
     # A volume's restore commits after 4,096 entries.
     name, files, requests = f"{tree}-{kind}", count(quick=800, long=5_000), []
@@ -559,6 +560,7 @@ def test_more_than_512_mib_of_metadata_is_cloned_and_backed_up(deploy, tmp_path)
     assert not temporaries(deployment)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_killed_restore_shows_no_final_name_and_resumes(cluster, tmp_path, kind):
     names = [f"killed-{kind}-{number}" for number in (1, 2)]

@@ -69,6 +69,7 @@ def test_each_tagged_tree_is_restored_exactly(cluster, tmp_path):
     assert trees(cluster, "exact-copy") == expected
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kills", ["one", pytest.param("all", marks=pytest.mark.long)])
 def test_a_killed_restore_resumes_with_every_tag(cluster, tmp_path, kills):
     name = f"killed-{kills}"

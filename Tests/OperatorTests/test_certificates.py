@@ -227,6 +227,7 @@ def test_a_node_waits_for_a_seed_whose_certificate_has_expired(deploy):
     assert f"reached n1 of cluster {cluster.id}" in stranger.log
 
 
+@pytest.mark.long
 def test_a_removed_node_is_refused_and_learns_why(deploy):
     cluster = deploy(3).start()
     first, second, removed = cluster.nodes

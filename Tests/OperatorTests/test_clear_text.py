@@ -90,6 +90,7 @@ def hosts(tmp_path):
             node.wait()
 
 
+@pytest.mark.long
 def test_a_capture_finds_neither_a_token_nor_content(hosts, tmp_path):
     for number in REGIONS:
         hosts.start(number, ["--plain-http"], "s3: {}\n")

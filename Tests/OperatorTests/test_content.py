@@ -39,6 +39,7 @@ def create_with_two_outsiders(world):
     pytest.fail("no volume was placed as wanted")
 
 
+@pytest.mark.long
 def test_unreachable_content_is_named_everywhere(world, tmp_path):
     volume, outsiders = create_with_two_outsiders(world)
     api, tree = world.api(world.nodes[0]), tmp_path / "tree"
@@ -108,6 +109,7 @@ def test_a_single_replica_is_reported_before_any_survey(tmp_path):
             assert [each["state"] for each in content] == ["single_copy"] * (number + 1)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("client", ["command", "sdk"])
 def test_an_upload_repairs_what_a_read_found_corrupt(tmp_path, client):
     tree, data = tmp_path / "tree", os.urandom(100_000)
@@ -144,6 +146,7 @@ def test_a_new_file_is_not_deduplicated_against_a_corrupt_copy(tmp_path):
         assert (tmp_path / "copy").read_bytes() == data
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("source", "clone"), [("volume", "nfs"), ("volume", "volume"), ("nfs", "nfs")])
 def test_a_clone_replaces_corrupt_copies_before_its_source_is_deleted(tmp_path, source, clone):
     (tmp_path / "f").write_bytes(data := os.urandom(100_000))
@@ -181,6 +184,7 @@ def test_an_interrupted_clone_does_not_pass_for_intact(tmp_path):
         assert check(world, "copy")[0] == 1
 
 
+@pytest.mark.long
 def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):
     with Regions(tmp_path, REGIONS) as world:
         ohio = world.nodes[2]
@@ -207,6 +211,7 @@ def test_a_region_that_stores_nothing_blocks_nothing(tmp_path):
         assert world.json("volume", "regions", "later")["on_demand"] == ["ohio"]
 
 
+@pytest.mark.long
 def test_a_region_that_is_down_gets_its_vote_in_a_new_volume(tmp_path):
     with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio"]) as world:
         lose(world, ohio := world.nodes[3])
@@ -230,6 +235,7 @@ def test_a_volume_does_not_move_to_a_region_that_has_been_down_since_the_start(t
         assert world.json("volume", "regions", "v")["replicate_to"] == ["berlin"]
 
 
+@pytest.mark.long
 def test_a_volume_without_a_replicated_region_names_the_remedy(tmp_path):
     with Regions(tmp_path, REGIONS) as world:
         ohio, source = world.nodes[2], tmp_path / "f"
@@ -246,6 +252,7 @@ def test_a_volume_without_a_replicated_region_names_the_remedy(tmp_path):
         world.cli("volume", "put", "v", str(source), "/f")
 
 
+@pytest.mark.long
 def test_lost_content_of_an_old_version_does_not_hold_back_new_ones(tmp_path):
     (tmp_path / "f").write_bytes(data := os.urandom(100_000))
     with Regions(tmp_path, ["berlin"]) as world:

@@ -4,12 +4,14 @@ import itertools
 import os
 
 import httpx
+import pytest
 
 from clusters import PLAIN_HTTP, running_cluster, wait_for
 from regional import Regions
 from runbooks import lose, refusal
 
 
+@pytest.mark.long
 def test_a_drained_node_with_the_last_reachable_copies_is_not_removed(tmp_path):
     with Regions(tmp_path, ["berlin"] * 6) as world:
         volume = world.json("volume", "create", "data")
@@ -35,6 +37,7 @@ def test_a_drained_node_with_the_last_reachable_copies_is_not_removed(tmp_path):
         wait_for(lambda: world.cli("node", "remove", drained.name, "--yes", node=survivor, check=False).returncode == 0)
 
 
+@pytest.mark.long
 def test_an_exclusion_does_not_warn_of_removed_nodes(tmp_path):
     with Regions(tmp_path, ["berlin", "berlin", "paris", "paris"]) as world:
         world.cli("volume", "create", "data")

@@ -115,6 +115,7 @@ def test_warming_warns_if_it_nearly_fills_the_cache(volume, capsys, size, warns)
     assert ("the cache holds" in capsys.readouterr().err) == warns
 
 
+@pytest.mark.long
 def test_warming_never_fills_another_region_instead(tmp_path):
     with Regions(tmp_path, ["home"] * 3 + ["edge"] * 3) as world:
         api = world.api(world.nodes[0])

@@ -276,6 +276,7 @@ def test_a_volume_that_a_forced_removal_ended_is_rebuilt_without_names(deploymen
     wait_until_healthy(deployment)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("survivor_is_up", [True, False])
 def test_founders_that_return_empty_do_not_harm_a_survivor(deployment, survivor_is_up):
     founders, survivor = list(deployment.nodes), deployment.join("region-1")

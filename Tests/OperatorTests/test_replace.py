@@ -1,5 +1,7 @@
 """Replacing a machine, and the outage of a file system meanwhile: docs/guides/operate.md and docs/guides/recover.md."""
 
+import pytest
+
 from clusters import wait_for
 from runbooks import check_stored, findings, lose, refusal, store, wait_for_voters, wait_until_healthy
 from test_monitoring import Scrape
@@ -55,6 +57,7 @@ def check_outage(deployment, filesystem, state, condition):
     refusal(deployment, "doctor")
 
 
+@pytest.mark.long
 def test_a_network_file_system_waits_for_its_only_node_and_is_lost_with_it(deploy):
     deployment = deploy(3).start()
     first, second, lost = deployment.nodes

@@ -4,6 +4,8 @@ import os
 import subprocess
 import time
 
+import pytest
+
 from clusters import wait_for
 from regional import MIB, Regions
 from runbooks import check_stored, lose, refusal, replica, store
@@ -24,6 +26,7 @@ def test_a_killed_node_keeps_its_version_without_a_majority(deploy):
     check_stored(deployment, "volume", "data", node=last)
 
 
+@pytest.mark.long
 def test_a_replica_that_never_met_a_leader_does_not_serve_an_empty_volume(tmp_path):
     with Regions(tmp_path, ["berlin", "paris", "ohio"]) as world:
         berlin, _, ohio = world.nodes
@@ -79,6 +82,7 @@ def test_a_node_stops_during_an_upload_through_it(tmp_path):
                 source.kill()
 
 
+@pytest.mark.long
 def test_a_returning_node_does_not_turn_its_region_back(tmp_path):
     with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"]) as world:
         steady, returning, *others = world.nodes
@@ -97,6 +101,7 @@ def test_a_returning_node_does_not_turn_its_region_back(tmp_path):
         check_stored(world, "volume", "data", node=returning)
 
 
+@pytest.mark.long
 def test_a_replaced_node_that_returns_to_an_isolated_region_relays_to_its_neighbour(tmp_path):
     with Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"], replica_grace_s=5) as world:
         volume = world.json("volume", "create", "data", "--home", "berlin")

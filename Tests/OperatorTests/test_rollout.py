@@ -46,6 +46,7 @@ def reaches_every_node(deployment):
         return all(client.get("/v1/certificate", headers={"atoll-node": str(node.id)}).is_success for node in deployment.nodes)
 
 
+@pytest.mark.long
 def test_one_command_renews_every_node_for_good(deploy, tmp_path):
     deployment = start(deploy)
     first, _, third = deployment.nodes
@@ -116,6 +117,7 @@ def test_the_key_is_replaced_while_clients_write(deploy, tmp_path):
     wait_for(lambda: cli(deployment, "volume", "put", "data", __file__, "/after", "--force", "--wait", "all", check=False).returncode == 0)
 
 
+@pytest.mark.long
 def test_a_rotation_waits_for_a_node_that_is_down(deploy):
     deployment = start(deploy)
     last = deployment.nodes[-1]

@@ -38,6 +38,7 @@ def test_a_drained_node_publishes_its_changes_before_it_is_removed(tmp_path):
         assert not list((Path(node.config["data_dir"]) / "staged").iterdir())
 
 
+@pytest.mark.long
 def test_a_journal_that_cannot_be_replayed_is_reported_and_keeps_its_node(tmp_path):
     world = Regions(tmp_path, ["berlin", "berlin", "paris", "ohio"])
     serve_nfs(node := world.nodes[1])

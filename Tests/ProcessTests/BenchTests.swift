@@ -51,7 +51,7 @@ extension Processes {
             }
         }
 
-        @Test func raft() throws {
+        @Test(.long) func raft() throws {
             let (result, left) = try bench(["raft", "--seconds", "0.2", "--json"])
             #expect(result.status == 0 && left == [], "\(result.errors) \(left)")
             let report = LocalCluster.json(result)
@@ -137,7 +137,7 @@ extension Processes {
         }
 
         /// Times are not looked at, but what is counted.
-        @Test(.enabled(if: KernelClient.obstacle.isEmpty, "no kernel client: \(KernelClient.obstacle)"))
+        @Test(.long, .enabled(if: KernelClient.obstacle.isEmpty, "no kernel client: \(KernelClient.obstacle)"))
         func nfs() throws {
             let sizes = ["--bytes", "1048576", "--files", "10", "--rounds", "1", "--calls", "4", "--ways", "5"]
             let (result, left) = try bench(["nfs", "--json"] + sizes)

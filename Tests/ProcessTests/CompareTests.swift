@@ -1,5 +1,6 @@
 import Foundation
 import Primitives
+import TestSupport
 import Testing
 
 extension Processes {
@@ -174,7 +175,7 @@ extension Processes {
             #expect(!cluster.run(["nfs", "list"]).output.contains("calibrate-"))
         }
 
-        @Test(arguments: ["is cut off from all other regions", "are killed"])
+        @Test(arguments: Tier.cases(["is cut off from all other regions", "are killed"], quick: 1))
         func whoeverInterruptsItFindsTheClusterMended(moment: String) async throws {
             let cluster = try LocalCluster(regions: Self.regions, map: "toy")
             defer { cluster.end() }

@@ -139,7 +139,7 @@ extension Processes {
         }
 
         /// The simulator is held against this world too, and the report says which one it was.
-        @Test func aPredictionStandsBesideTheKernelsTCP() throws {
+        @Test(.long) func aPredictionStandsBesideTheKernelsTCP() throws {
             let cluster = try LocalCluster(regions: ["north", "east"], map: "toy", options: ["--network", "namespaces"])
             defer { cluster.end() }
             let workload = CompareTests.workload.replacingOccurrences(of: "repetitions: 2", with: "repetitions: 1")

@@ -43,7 +43,7 @@ extension Processes {
 
         @Test(.enabled(if: LiveMount.has("git"), "needs git")) func git() throws { try onBothKinds { commits($0) } }
 
-        @Test(.enabled(if: LiveMount.has("pip3") && !InstalledPython.wheel.isEmpty, "needs python3-pip and python3-setuptools-whl"))
+        @Test(.long, .enabled(if: LiveMount.has("pip3") && !InstalledPython.wheel.isEmpty, "needs python3-pip and python3-setuptools-whl"))
         func pip() throws { try onBothKinds { installs($0) } }
 
         private func clusterWithBothKinds() throws -> LocalCluster {

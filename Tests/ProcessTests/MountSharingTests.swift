@@ -19,7 +19,7 @@ extension Processes {
         }
 
         /// SQLite in rollback mode: two hosts insert at the same moment, each row by a process of its own.
-        @Test func oneDatabaseOfTwoHosts() async throws {
+        @Test(.long) func oneDatabaseOfTwoHosts() async throws {
             guard LiveMount.has("sqlite3") else { return print("sqlite3 is not here: a database of two hosts is not tried") }
             let cluster = try LocalCluster.shared(regions: ["a", "b"])
             defer { cluster.end() }

@@ -70,7 +70,7 @@ extension Processes {
         }
 
         /// SQLite cuts its file (VACUUM) while it holds locks of ranges, which Linux then sends the lock's stateid for.
-        @Test(.enabled(if: LiveMount.has("gcc") && LiveMount.has("sqlite3"), "gcc or sqlite3 is missing"))
+        @Test(.long, .enabled(if: LiveMount.has("gcc") && LiveMount.has("sqlite3"), "gcc or sqlite3 is missing"))
         func buildsAndDatabases() async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
@@ -137,7 +137,7 @@ extension Processes {
 
         /// The node that serves a client is killed and started again, then the leader: the client's lock excludes another client all the
         /// while, and what it had written and not committed is written again.
-        @Test(arguments: ["4.1", "4.0"]) func locksOutliveTheirServer(version: String) async throws {
+        @Test(arguments: Tier.cases(["4.1", "4.0"], quick: 1)) func locksOutliveTheirServer(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a"], nodesPerRegion: 3)
             defer { cluster.end() }
             let made = cluster.run(["nfs", "create", "share", "--primary", "a"])

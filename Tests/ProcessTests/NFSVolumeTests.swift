@@ -1,11 +1,12 @@
 import Foundation
+import TestSupport
 import Testing
 
 extension Processes {
     /// Volumes through the kernel's NFS client.
     @Suite(.serialized, .enabled(if: KernelClient.obstacle.isEmpty, "no kernel client: \(KernelClient.obstacle)"))
     struct NFSVolumeTests {
-        @Test(arguments: ["4.2", "4.0"]) func theNewestVersionAndAnOldOne(version: String) async throws {
+        @Test(arguments: Tier.cases(["4.0", "4.2"], quick: 1)) func theNewestVersionAndAnOldOne(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)
@@ -40,7 +41,7 @@ extension Processes {
         }
 
         /// What a client writes is a version a moment later, in other regions too. The node is killed and comes back under it.
-        @Test(arguments: ["4.2", "4.0"]) func whatIsWrittenIsPublished(version: String) async throws {
+        @Test(arguments: Tier.cases(["4.2", "4.0"], quick: 1)) func whatIsWrittenIsPublished(version: String) async throws {
             let cluster = try LocalCluster(regions: ["a", "b", "c"])
             defer { cluster.end() }
             #expect(cluster.run(["volume", "create", "data"]).status == 0)

@@ -71,6 +71,7 @@ def site(tmp_path):
         server.shutdown()
 
 
+@pytest.mark.long
 def test_shelve_cache_loses_no_update_and_persists(run):
     def lookups(output):
         return re.findall(r"lookup (\d+) from (\S+): (\d+) primes below \d+ \((\w+)\)", output)
@@ -97,6 +98,7 @@ def test_killed_training_resumes_in_another_region(run):
     assert resumed == uninterrupted == pytest.approx([3, 2], abs=0.05)
 
 
+@pytest.mark.long
 def test_served_podcast_indexes_its_feed_and_starts_one_job(cluster, site, tmp_path, monkeypatch):
     monkeypatch.setenv("PODCAST_FEED", f"{site}/feed.xml")
     monkeypatch.setenv("REFRESH_SECONDS", "1")
@@ -147,6 +149,7 @@ def test_podcast_from_a_url_or_a_file_in_another_format(run, site, tmp_path):
     assert "already transcribed" in run("podcast_transcriber", "--audio", tmp_path / "episode.mp3")
 
 
+@pytest.mark.long
 def test_datasette_serves_only_complete_editions(run, cluster, tmp_path):
     start, *rebuilds = run("datasette_rebuild").split("rebuilding in ")
     assert "serves edition 1 with 1000 rows" in start
@@ -195,6 +198,7 @@ def test_a_published_model_is_downloaded_by_name(run):
     assert "all 104 tensors are equal" in run("model_weights", "--model", "sentence-transformers/all-MiniLM-L6-v2")
 
 
+@pytest.mark.long
 def test_both_kinds_are_timed_from_every_region(run, cluster):
     files = count(quick=1, long=3)
     output = run("compare_kinds", "--files", files, "--samples", 2)

@@ -33,17 +33,20 @@ class Fixtures(abstract.AbstractFixtures):
         return f"{some_path}/source"
 
 
+@pytest.mark.quick_cases(3)
 class TestCopy(abstract.AbstractCopyTests, Fixtures):
     pass
 
 
 # Downloads and uploads expand their paths in fsspec, in the same way for both kinds.
 @pytest.mark.long(root=atoll.NetworkFileSystem)
+@pytest.mark.quick_cases(3)
 class TestGet(abstract.AbstractGetTests, Fixtures):
     pass
 
 
 @pytest.mark.long(root=atoll.Volume)
+@pytest.mark.quick_cases(3)
 class TestPut(abstract.AbstractPutTests, Fixtures):
     pass
 

@@ -91,6 +91,7 @@ def test_imports_form_no_cycle(sources):
     assert not cycle, f"import cycle: {' -> '.join(cycle)}"
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("statement", "target"),
     [

@@ -49,12 +49,14 @@ def test_an_exception_prints_its_traceback(run):
     assert "_cli.py" not in result.stderr
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("statement", "status"), [("raise SystemExit(7)", 7), ("raise KeyboardInterrupt", 130)])
 def test_exit_status_of_an_asynchronous_entrypoint(run, statement, status):
     source = f"import atoll\napp = atoll.App()\n@app.local_entrypoint()\nasync def main():\n    {statement}\n"
     assert run("my-app.py", source=source).returncode == status
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("arguments", "source", "status", "message"),
     [

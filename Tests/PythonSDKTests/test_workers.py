@@ -56,6 +56,7 @@ def is_deleted(id):
     return False
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("number", "moment"),
     [

@@ -34,6 +34,7 @@ def test_incremental_backup_and_restore(files, request, store):
     files.restore_and_verify(url, variables=server.variables)
 
 
+@pytest.mark.long
 def test_requests_of_an_unchanged_backup_do_not_grow_with_the_data(files, minio, proxy, tmp_path):
     bucket = minio.make_bucket()
     url = f"s3://{bucket}"
@@ -57,6 +58,7 @@ def test_requests_of_an_unchanged_backup_do_not_grow_with_the_data(files, minio,
     files.deployment.cli("backup", url, "--verify", "--from", 4, variables=minio.variables)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("damage", ["missing", "truncated"])
 def test_damage_is_found_and_the_next_backup_repairs_it(files, minio, damage):
     bucket = minio.make_bucket()
@@ -75,6 +77,7 @@ def test_damage_is_found_and_the_next_backup_repairs_it(files, minio, damage):
     files.restore_and_verify(url, variables=minio.variables)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("interrupt", [signal.SIGTERM, signal.SIGKILL])
 def test_backup_excludes_another_and_resumes(files, minio, interrupt):
     deployment, url = files.deployment, f"s3://{minio.make_bucket()}"

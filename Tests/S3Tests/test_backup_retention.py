@@ -84,6 +84,7 @@ def files(files):
     return files
 
 
+@pytest.mark.quick_cases(1)
 def test_keep_and_forget_free_only_what_no_backup_needs(files, store, tmp_path):
     # Small files share chunks, so the backups have slice objects and an index of them.
     (tmp_path / "small").mkdir()
@@ -128,6 +129,7 @@ def test_last_backup_of_a_missing_file_system_is_kept(files, store):
     assert store.verified() == [4]
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("part", ["manifest", "page", "chunk", "truncated"])
 @pytest.mark.long(store="minio", part=["manifest", "page", "truncated"])
 @pytest.mark.long(store="directory", part="chunk")
@@ -225,8 +227,8 @@ def test_a_number_is_not_reused_before_its_deletion_has_ended(files, tmp_path):
     assert store.verified() == [1, 3]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("where", ["here", "elsewhere"])
-@pytest.mark.long(where="elsewhere")
 def test_interrupted_deletion_blocks_other_machines_until_it_is_repeated(files, minio, machine, where):
     store, remote = Bucket(minio), machine.serve(Proxy, minio)
     store.fill(files, 2)
@@ -252,6 +254,7 @@ def test_interrupted_deletion_blocks_other_machines_until_it_is_repeated(files, 
     assert store.verified() == [2, 3]
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("folder", ["objects", "backups"])
 def test_deletion_on_another_machine_fails_a_running_backup(files, minio, proxy, machine, folder):
     store, remote = Bucket(minio), machine.serve(Proxy, minio)

@@ -144,6 +144,7 @@ def test_file_stays_open_for_reading_between_calls(minio, bucket, worker, path):
     assert call(lambda: (os.read(descriptor, 4), (path / "new").exists())) == (b"data", True)
 
 
+@pytest.mark.long
 def test_two_prefixes_beside_a_volume(cluster, minio, bucket, worker, path, name):
     minio.client.put_object(Bucket=bucket, Key="in/file", Body=b"data")
     volume = atoll.Volume.from_name(name, create_if_missing=True, client=cluster.client())
@@ -162,6 +163,7 @@ def test_two_prefixes_beside_a_volume(cluster, minio, bucket, worker, path, name
     assert b"".join(volume.read_file("file")) == b"data"
 
 
+@pytest.mark.long
 def test_anonymous_mount_ignores_the_environment_and_reports_a_denied_upload(minio, bucket, worker, path, monkeypatch):
     for name, value in (minio.variables | {"RCLONE_DRY_RUN": "true"}).items():
         monkeypatch.setenv(name, value)
@@ -210,6 +212,7 @@ def test_private_certificate_authority(cluster, minio, bucket, worker, path, tmp
         assert worker({path: atoll.CloudBucketMount(bucket, proxy.endpoint, secret=secret)})(lambda: os.listdir(path)) == ["file"]
 
 
+@pytest.mark.long
 def test_unreachable_endpoint(worker, path, tmp_path):
     with MinIO(tmp_path / "minio") as server:
         call = worker({path: mount(server, server.make_bucket())})
@@ -227,6 +230,7 @@ def test_unreachable_endpoint(worker, path, tmp_path):
             call(write)
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize(
     ("suffix", "variables", "error", "message"),
     [
@@ -278,6 +282,7 @@ def test_invalid_arguments(argument, value):
     assert "password" not in str(raised.value)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("ending", [None, signal.SIGINT, signal.SIGKILL])
 def test_nothing_is_left(cluster, minio, bucket, path, tmp_path, ending):
     command = [sys.executable, "-c", PROGRAM, bucket, minio.endpoint, path, "120" if ending else "0"]

@@ -157,6 +157,7 @@ def test_an_unencrypted_bucket_is_converted(deploy, minio, key, tmp_path):
     assert not leaks(download(minio, bucket), content) and not findings(deployment, "bucket of")
 
 
+@pytest.mark.long
 def test_the_old_key_is_needed_until_the_packs_of_a_lost_node_are_adopted(deploy, minio, key, other_key):
     deployment = deploy(3)
     *survivors, lost = deployment.nodes
@@ -213,6 +214,7 @@ def place(request, tmp_path, minio):
     return f"s3://{bucket}", lambda: download(minio, bucket)
 
 
+@pytest.mark.quick_cases(1)
 def test_an_encrypted_backup_is_incremental_and_needs_its_key(files, minio, place, key, other_key, tmp_path):
     location, objects = place
 
@@ -306,6 +308,7 @@ def test_a_copy_must_be_separate_from_its_source(files, minio, key, tmp_path):
     assert not (old / "new").exists()
 
 
+@pytest.mark.quick_cases(1)
 def test_unencrypted_backups_are_copied_to_an_encrypted_place(files, minio, place, key, tmp_path):
     (location, objects), old = place, tmp_path / "old"
     content = put_marked(files, tmp_path)

@@ -8,6 +8,7 @@ from clusters import wait_for
 from gateways import Upload, assert_error, fails, send
 
 
+@pytest.mark.quick_cases(1)
 def test_scopes(gateway, bucket, kind, name):
     other = gateway.create(kind, name + "-2")
     other.put("k")
@@ -63,6 +64,7 @@ def test_bad_signatures(gateway, bucket, monkeypatch):
         assert_error(bucket.raw("GET", "k", {}), 403, "RequestTimeTooSkewed")
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("version", [None, "s3v4"])
 @pytest.mark.long(kind="volume")
 def test_presigned_urls(gateway, bucket, version):

@@ -17,6 +17,7 @@ def model(keys, prefix, delimiter, marker):
     return sorted(entry for entry in found if entry[0] > marker)
 
 
+@pytest.mark.quick_cases(1)
 def test_random_listings(bucket):
     generator = random.Random(1)
     choice = generator.choice

@@ -35,6 +35,7 @@ def mount(cluster, bucket, kind, tmp_path):
     return Mount(cluster, kind, bucket.name, tmp_path)
 
 
+@pytest.mark.quick_cases(1)
 def test_mount_sees_objects_but_no_uploads(cluster, bucket, kind, tmp_path):
     tag = bucket.put("d/k", b"old")["ETag"]
     Upload(bucket, "pending/k").part(1, b"x")
@@ -66,6 +67,7 @@ def test_etag_changes_when_a_write_preserves_size_and_mtime(cluster, bucket, kin
     assert bucket.head_object(Key="k")["ETag"] != tag
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.skipif(os.geteuid() != 0, reason="chown needs root")
 def test_objects_get_the_permissions_of_a_write_through_a_mount(bucket, mount):
     mount.run("""mkdir team plain; chgrp 4321 team; chmod 2775 team; setfacl -dm g::rwx,o::---,u:1234:rwx team
@@ -118,6 +120,7 @@ def test_listings_reads_and_deletions_agree_about_links(bucket, mount):
     assert bucket.listing() == ["m/blobs/h", "m/snapshots/r1/"]
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("is_batch", [False, True])
 def test_deleting_every_listed_key_lets_the_bucket_be_deleted(bucket, mount, is_batch):
     # One request may name a link's keys before those of its target. Single deletions of these are refused.
@@ -143,6 +146,7 @@ def test_deleting_the_key_of_a_link_removes_it_after_its_target(bucket, mount):
     assert mount.run("ls") == ""
 
 
+@pytest.mark.quick_cases(2)
 @pytest.mark.parametrize("size", [3, 100_000, pytest.param(200 * MIB, marks=pytest.mark.long)])
 def test_an_object_keeps_its_description_while_its_bytes_are_unchanged(bucket, mount, size):
     def description(key):

@@ -5,6 +5,7 @@ import pytest
 from gateways import PART, Upload, checksum, digest, etag, fails
 
 
+@pytest.mark.quick_cases(1)
 def test_upload_across_nodes(bucket):
     upload = Upload(bucket, "d/k", Metadata={"a": "1"})
     last = upload.part(10_000, b"x")
@@ -63,6 +64,7 @@ def test_second_completion_with_other_parts_fails(bucket):
         upload.complete(two)
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(("algorithm", "mode"), [("SHA256", "COMPOSITE"), ("CRC32", "FULL_OBJECT"), ("CRC64NVME", "FULL_OBJECT")])
 @pytest.mark.long(kind="volume")
 def test_checksums(bucket, algorithm, mode):

@@ -51,6 +51,7 @@ def test_concurrent_puts_share_commits(deploy):
     assert 2 <= deployment.cli("volume", "history", "data", "--json").stdout.count('"S3"') <= 10
 
 
+@pytest.mark.quick_cases(1)
 def test_abandoned_upload_expires(deploy, kind):
     bucket = start(deploy(), upload_expiry_s=1).create(kind, "data")
     bucket.put("kept")
@@ -163,6 +164,7 @@ def test_primary_region_without_an_s3_listener(deploy):
     assert bucket.get("k") == b"x"
 
 
+@pytest.mark.long
 def test_a_node_that_is_behind_in_an_isolated_region_relays_to_its_neighbour(tmp_path):
     world = Regions(tmp_path, ["berlin", "berlin", "paris", "ohio", "tokyo"])
     _, returning, *others = world.nodes

@@ -8,6 +8,7 @@ import pytest
 from gateways import MIB, PART, assert_error, etag, fails
 
 
+@pytest.mark.quick_cases(1)
 def test_sizes_around_the_buffer_limits(bucket):
     for size in [0, 1, MIB, MIB + 1, 16 * MIB + 1]:
         data = os.urandom(size)

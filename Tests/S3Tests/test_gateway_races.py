@@ -25,6 +25,7 @@ def race(bucket, key, label, **condition):
     return etag(winners[0])
 
 
+@pytest.mark.quick_cases(1)
 def test_conditional_writers_have_one_winner(bucket):
     keys = [f"{number}/k" for number in range(count(quick=2, long=5))]
     for key in keys:

@@ -37,8 +37,8 @@ def peak_disk(node, action):
     return peak
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["volume", "nfs"])
-@pytest.mark.long(kind="nfs")
 def test_ten_times_the_cache_is_stored_and_read(deploy, server, kind):
     deployment = deploy()
     [node] = deployment.nodes
@@ -153,6 +153,7 @@ def test_data_of_the_first_release_moves_to_a_bucket(deploy, minio):
     assert "restore object_store" in node.log
 
 
+@pytest.mark.long
 def test_conformance_suites(server):
     bundle = Path(os.environ["ATOLL_BINARY"]).with_name("atollPackageTests.xctest")
     if not bundle.exists():

@@ -34,6 +34,7 @@ def faulty(request, tmp_path):
         }[request.param]
 
 
+@pytest.mark.quick_cases(1)
 def test_outage(deploy, faulty):
     server, endpoint, inject, clear = faulty
     deployment = deploy()
@@ -69,6 +70,7 @@ def test_outage(deploy, faulty):
     assert "cache is full" in write.stderr
 
 
+@pytest.mark.long
 def test_server_that_stops_reading_an_upload_is_reported(deploy, minio, proxy):
     deployment = deploy()
     [node] = deployment.nodes
@@ -86,6 +88,7 @@ def test_server_that_stops_reading_an_upload_is_reported(deploy, minio, proxy):
     files.verify()
 
 
+@pytest.mark.long
 def test_node_starts_while_the_store_is_down(deploy, tmp_path):
     deployment = deploy()
     [node] = deployment.nodes
@@ -144,6 +147,7 @@ def test_file_in_a_lost_object_can_be_written_again(deploy, minio, tmp_path):
     files.verify()
 
 
+@pytest.mark.long
 def test_cold_read_uses_another_replica(deploy, minio, proxy):
     deployment = deploy(2)
     node, other = deployment.nodes
@@ -157,6 +161,7 @@ def test_cold_read_uses_another_replica(deploy, minio, proxy):
     assert metric(node, "downloaded_bytes_total") == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("kind", "options"), [("nfs", ["--primary", "region-1"]), ("volume", ["--durability", "all"])], ids=["nfs", "volume"]
 )

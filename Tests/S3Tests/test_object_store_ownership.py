@@ -108,6 +108,7 @@ def owner(minio, tmp_path_factory):
         yield shared
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize("markers", ["markers", "no-markers"])
 def test_wrong_directories_are_refused(owner, minio, markers):
     if markers == "no-markers":

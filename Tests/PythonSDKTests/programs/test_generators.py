@@ -73,6 +73,7 @@ def test_a_generator_is_closed_when_its_consumer_stops(tmp_path, inputs):
     assert asyncio.run(first(Counter().on_loop.local())) == os.getpid()
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(
     ("ending", "error"), [(lambda: os._exit(0), ExecutionError), (lambda: time.sleep(600), FunctionTimeoutError), (open, TypeError)]
 )

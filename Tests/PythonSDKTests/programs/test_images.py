@@ -66,6 +66,7 @@ def test_packages_override_the_callers_and_are_cached(tmp_path):
         call(image, volumes={tmp_path / "cache": volume})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("command", [[], pytest.param(["-m", "atoll", "run"], marks=pytest.mark.long)])
 def test_imports_need_to_succeed_only_in_their_image(cluster, tmp_path, command):
     wheel(tmp_path, "only_there", "1")
@@ -215,6 +216,7 @@ SETTINGS = {
 }
 
 
+@pytest.mark.quick_cases(4)
 @pytest.mark.parametrize("kind", SETTINGS)
 def test_a_build_function_runs_again_when_its_settings_change(builds, kind):
     def image(setting):
@@ -308,6 +310,7 @@ def test_a_failed_build_is_not_cached_and_hides_secrets(cache):
     assert list(cache.glob("*/*")) == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("ending", [signal.SIGKILL, *(pytest.param(each, marks=pytest.mark.long) for each in (signal.SIGINT, None))])
 def test_a_second_process_waits_for_a_build_and_repeats_an_interrupted_one(cluster, tmp_path, cache, ending):
     wheel(tmp_path, "slow", "1")
@@ -334,6 +337,7 @@ def test_a_second_process_waits_for_a_build_and_repeats_an_interrupted_one(clust
     assert len(list(cache.glob("*/build-*"))) == 1
 
 
+@pytest.mark.quick_cases(1)
 @pytest.mark.parametrize(
     ("requirement", "find_links"),
     [("./{name}[gpu]", None), ("local @ file://{folder}/{name} ; os_name == 'posix'", None), ("local==1", ".")],
@@ -373,6 +377,7 @@ def test_an_imported_environ_is_that_of_the_worker(tmp_path):
     assert result.read_text() == "large"
 
 
+@pytest.mark.long
 def test_a_step_runs_again_after_its_forced_build_has_failed(tmp_path):
     def download(outage):
         with open("/models/weights", "w") as file:
