@@ -78,7 +78,7 @@ $(FRONTEND):
 build: packages $(FRONTEND)
 	$(BUILD_ENV) ATOLL_COMMIT=$(COMMIT) swift build $(DEBUG) --build-tests
 
-# The quick tests of every feature. JOBS names some of the jobs of Tests/CI/plan.py.
+# The quick tests. JOBS names some of the jobs of Tests/CI/plan.py.
 test: build test-packages python-environment
 	./Tests/CI/test.sh $(SCRATCH) $(JOBS)
 
