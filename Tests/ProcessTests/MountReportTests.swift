@@ -120,13 +120,25 @@ extension Processes {
             // The kernel takes some 25 entries at once.
             let script = "for d in 1 2 3; do mkdir d$d && for f in $(seq 60); do echo $f > d$d/f$f || exit 1; done; done"
             #expect(LiveMount.shell(script, in: near.path).status == 0)
-            let far = try LiveMount(cluster, "nfs/share", at: "far", ["--region", "b", "--attribute-cache", "60"])
-            defer { far.end() }
-            let walk = LiveMount.shell("find . -type f -printf '%s\\n' | sort | uniq -c | tr -s ' \\n' ' '", in: far.path)
-            #expect(walk.output == " 27 2 153 3 ", "\(walk)")
-            let totals = try decoded(cluster.run(["mount", "stats", "--total", "--json", far.path]), as: Totals.self)
+            func walk(_ name: String) throws -> (totals: Totals, isDisturbed: Bool) {
+                let far = try LiveMount(cluster, "nfs/share", at: name, ["--region", "b", "--attribute-cache", "60"])
+                defer { far.end() }
+                let before = try reclaimCounter()
+                let walk = LiveMount.shell("find . -type f -printf '%s\\n' | sort | uniq -c | tr -s ' \\n' ' '", in: far.path)
+                let isDisturbed = try reclaimCounter() != before
+                #expect(walk.output == " 27 2 153 3 ", "\(walk)")
+                return (try decoded(cluster.run(["mount", "stats", "--total", "--json", far.path]), as: Totals.self), isDisturbed)
+            }
+            // A kernel that is reclaiming memory drops names and attributes, and requests them again whatever the mount does.
+            var (totals, isDisturbed) = try walk("far")
+            for attempt in 1...20 where isDisturbed { (totals, isDisturbed) = try walk("far-\(attempt)") }
             #expect(totals.requests["lookup"] == nil, "\(totals)")
             #expect((1...12).contains(totals.requests.values.reduce(0) { $0 + $1.roundTrips }), "\(totals)")
+        }
+
+        /// Changes whenever the kernel shrinks its caches of names and inodes.
+        private func reclaimCounter() throws -> Substring {
+            try #require(LiveMount.shell("grep slabs_scanned /proc/vmstat").output.split(separator: " ").last)
         }
     }
 }
