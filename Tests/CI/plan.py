@@ -63,9 +63,8 @@ def in_background(job: Job) -> Job:
     return Job(job.name, ["chrt", "--idle", "0", *job.command], job.expected)
 
 
-def stages(program: Path, scratch: Path) -> list[list[Queue]]:
+def stages(bundle: Path, program: Path, scratch: Path) -> list[list[Queue]]:
     """The stages run in turn, and the queues of a stage at the same time. Every Swift test is in exactly one job."""
-    bundle = program.parent / "atollPackageTests.xctest"
     processors = len(os.sched_getaffinity(0))
 
     def make(target: str) -> Job:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every test of a debug build, then lists the slowest. Each job's output is kept in SCRATCH/test-logs."""
+"""Runs every test, then lists the slowest. Each job's output is kept in SCRATCH/test-logs."""
 
 import argparse
 import re
@@ -92,12 +92,13 @@ def slowest(results: list[Result]) -> list[tuple[float, str]]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="the atoll program; the Swift tests are in its directory")
+    parser.add_argument("bundle", type=Path, help="the Swift tests")
+    parser.add_argument("program", type=Path, help="the atoll program")
     parser.add_argument("scratch", type=Path, help="the build directory")
     parser.add_argument("jobs", nargs="*", help="run only these jobs")
     options = parser.parse_args()
 
-    stages = plan.stages(options.program.resolve(), options.scratch.resolve())
+    stages = plan.stages(options.bundle.resolve(), options.program.resolve(), options.scratch.resolve())
     names = [job.name for stage in stages for queue in stage for job in queue.jobs]
     chosen: list[str] = options.jobs or names
     for name in chosen:

@@ -155,7 +155,7 @@ def test_data_of_the_first_release_moves_to_a_bucket(deploy, minio):
 
 @pytest.mark.long
 def test_conformance_suites(server):
-    bundle = Path(os.environ["ATOLL_BINARY"]).with_name("atollPackageTests.xctest")
+    bundle = Path(os.environ.get("ATOLL_TEST_BUNDLE") or Path(os.environ["ATOLL_BINARY"]).with_name("atollPackageTests.xctest"))
     if not bundle.exists():
         pytest.skip(f"{bundle} is not built")
     bucket, suites = server.make_bucket(), ["ChunkStoreContractTests", "BucketContractTests"]
