@@ -58,7 +58,7 @@ def mount(filesystem, tmp_path):
 
 
 @pytest.mark.quick_cases(1)
-def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mount):
+def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mount, tmp_path):
     expected, numbers = {"log": b""}, itertools.count()
 
     def save():
@@ -81,7 +81,10 @@ def test_open_files_locks_and_changes_survive_rotations(cluster, filesystem, mou
             with open(filesystem.mount() / "log", "rb") as other, pytest.raises(BlockingIOError):
                 fcntl.flock(other, fcntl.LOCK_SH | fcntl.LOCK_NB)
     cluster.cli("unmount", mount.point)
-    assert filesystem.published() == expected
+    # The writer may have saved tens of thousands of files, which is too many for a request each.
+    (copy := tmp_path / "copy").mkdir()
+    cluster.cli(filesystem.kind, "get", filesystem.name, "/", copy)
+    assert {path.name: path.read_bytes() for path in copy.iterdir()} == expected
 
 
 @pytest.mark.quick_cases(1)
