@@ -1,7 +1,9 @@
 """Headless Chromium, and real clusters of the program that ATOLL_BINARY names."""
 
+import ctypes
 import os
 import shutil
+import subprocess
 import uuid
 
 import pytest
@@ -12,10 +14,21 @@ from http_api import apis
 
 # An upper bound for a machine that runs other tests at the same time. A passing test does not wait for it.
 TIMEOUT_MS = 60_000
+CLONE_NEWNET = 0x40000000
 
 
 @pytest.fixture(scope="session", autouse=True)
-def isolated_environment(tmp_path_factory):
+def private_network():
+    """Chromium aborts its requests when the machine gains or loses an address, as it does when another test starts a packet router.
+
+    Those tests need the same privilege as this namespace.
+    """
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def isolated_environment(private_network, tmp_path_factory):
     """Keeps the tests away from the developer's own clusters."""
     binary = os.environ.get("ATOLL_BINARY")
     assert binary, "set ATOLL_BINARY to the atoll program, or run `make test-browser`"

@@ -52,6 +52,8 @@ class Visitors:
         context.on("weberror", lambda error: self.problems.append(str(error.error)))
         context.on("console", self._check_message)
         context.on("request", self._check_request)
+        # pytest shows this if the test fails.
+        context.on("requestfailed", lambda request: print(request.url, request.failure))
         return context.new_page()
 
     def open(self, cluster, path="/", *, token=None, address=None, **options):
