@@ -10,8 +10,8 @@ import Testing
 /// Random worlds: see docs/internals/simulation.md.
 @Suite struct SwarmTests {
     static let map = try! SettingsLibrary.map("aws")
-    /// In these worlds every node crashes within the first second of the load, and stays down until the load ends.
-    private static let earlyOutages: Set<UInt64> = [31]
+    /// The operations of worlds in which every node crashes within the first second of the load, and stays down until it ends.
+    private static let earlyOutages: [UInt64: Int] = [31: 13]
 
     /// Ten seeds a batch. A failure says which command repeats it.
     @Test(arguments: Tier.cases(0..<20 as Range<UInt64>, quick: 3))
@@ -19,7 +19,7 @@ import Testing
         for seed in (batch * 10 + 1)...(batch * 10 + 10) {
             let result = Simulation.run(.swarm(Self.map, seed: seed), seed: seed, storage: NodeStorage.maker())
             #expect(result.violations.isEmpty, "atoll simulate swarm --seed \(seed): \(result.violations.map(\.description))")
-            #expect(result.statistics.operations > (Self.earlyOutages.contains(seed) ? 0 : 20), "seed \(seed) did nothing")
+            #expect(result.statistics.operations >= Self.earlyOutages[seed, default: 21], "seed \(seed) did nothing")
             if let difference = TraceHashTests.recorded.difference("swarm", result) { Issue.record("\(difference)") }
         }
     }
