@@ -1,9 +1,9 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// For the program and the tests, which import many modules of C. Headers of the system that belong to no module, as that of `struct
-/// stat`, count as part of whichever of them was loaded first: what a file would have to import for its members hung on how many files
-/// the compiler was given at once, that is on the number of processors.
+/// For targets that import C modules. A system header that belongs to no module, such as that of `struct stat`, counts as part of the
+/// module that was loaded first. Under `MemberImportVisibility`, the imports that a file needs would therefore depend on which files
+/// the compiler batches with it.
 let mixed: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .enableUpcomingFeature("ExistentialAny"),
@@ -29,11 +29,14 @@ enum Layer: String {
     case tools = "Tools"
 }
 
+let cModules: Set<String> = ["CExpat", "CFuse", "CISAL", "CLinux", "COpenSSL", "CSQLite", "CVector", "CZstd"]
+
 /// A target of Atoll with the project's language settings.
-func module(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = strict + asyncWorkaround)
-    -> Target
-{
-    .target(name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)", swiftSettings: settings)
+func module(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting]? = nil) -> Target {
+    let importsC = dependencies.contains { if case .byNameItem(let name, _) = $0 { cModules.contains(name) } else { false } }
+    return .target(
+        name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)",
+        swiftSettings: settings ?? (importsC ? mixed : strict) + asyncWorkaround)
 }
 
 /// A library behind commands of the program. Like the program, it imports several C modules.
@@ -55,7 +58,7 @@ func core(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]) -
             "-assert-config", "Debug",
         ],
         .when(configuration: .debug))
-    return module(layer, name, dependencies, settings: strict + (Context.environment["ATOLL_PLAIN"] == nil ? [fast] : []))
+    return module(layer, name, dependencies, settings: Context.environment["ATOLL_PLAIN"] == nil ? strict + [fast] : nil)
 }
 
 /// The tests of one target; scripts lie beside them in `Scripts` and are read from the source tree.
