@@ -27,6 +27,16 @@ ticks() {
 }
 node_name() { "$ATOLL" status | awk -v id="$1" '$1 == id { print $2 }'; }
 region_of() { "$ATOLL" status | awk -v id="$1" '$1 == id { print $3 }'; }
+# The node id of a volume's leader. Waits for one, because a restarted node can cause an election.
+leader_of() {
+    group=$("$ATOLL" volume status "$1" --json | sed 's/.*"group":\([0-9]*\).*/\1/')
+    since=$(now)
+    until "$ATOLL" status --json |
+        sed -n "s/.*\"group\":$group,\"filesystem\":\"[^\"]*\",\"role\":\"[a-z]*\",\"term\":[0-9]*,\"leader\":\([0-9][0-9]*\).*/\1/p" | grep .; do
+        [ "$(ms "$since")" -lt 60000 ] || { echo "volume $1 has had no leader for 60 s" >&2 && return 1; }
+        sleep 0.2
+    done
+}
 
 "$ATOLL" down --data-dir "$BENCH_DIR" >/dev/null 2>&1 || true
 rm -rf "$BENCH_DIR"
@@ -60,8 +70,7 @@ if wants losing; then
     "$ATOLL" volume create lost --region us-east-1
     echo first | "$ATOLL" volume put lost - /first --wait all
     for round in 1 2 3; do
-        id=$("$ATOLL" volume status lost --json | sed 's/.*"group":\([0-9]*\).*/\1/')
-        id=$("$ATOLL" status --json | sed "s/.*\"group\":$id,\"filesystem\":\"[^\"]*\",\"role\":\"[a-z]*\",\"term\":[0-9]*,\"leader\":\([0-9]*\).*/\1/")
+        id=$(leader_of lost)
         name=$(node_name "$id") region=$(region_of "$id")
         for other in us-east-1 eu-west-1 ap-northeast-1; do [ "$other" = "$region" ] || break; done
         begin=$(now)
