@@ -45,7 +45,7 @@ DEMO_DIR ?= $(CURDIR)/.build-demo
 .PHONY: demo test test-long build release packages test-packages check format format-check bench soak soak-mount fuzz mutants hashes record-hashes scenarios clean \
     docs docs-check lint python-environment test-python test-browser test-client quick bench-python bench-dashboard bench-trees bench-follow \
     install uninstall dist test-dist test-operator test-mounts test-containers test-kubernetes kubernetes-tests test-s3 test-upgrade bench-s3 \
-    bench-weights bench-release test-old-kernel
+    bench-weights bench-release test-old-kernel pictures
 
 # The whole story: a three-region cluster on this machine, both kinds of file system, real files.
 demo: release
@@ -197,6 +197,11 @@ bench-python: release python-environment
 bench-dashboard: release python-environment test-packages
 	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
 	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/bench_first_page.py
+
+# The README's pictures: the report that `make demo` wrote, and the dashboard.
+pictures: release python-environment test-packages
+	ATOLL_BINARY=$$(./deploy/binary-path.sh $(SCRATCH)/release release) PYTHONPATH=Tests/PythonSDKTests \
+	    $(SCRATCH)/sdk/venv/bin/python Tests/BrowserTests/readme_pictures.py $(REPORT)/report.html docs/images
 
 # Cold reads and the S3 gateway against MinIO. Needs micromamba. BENCH_ARGS takes --part, --size and --rounds.
 bench-s3: release python-environment
