@@ -62,6 +62,8 @@ def visitors(browser):
     opened = Visitors(browser, TIMEOUT_MS)
     yield opened
     opened.close()
+    # pytest shows this if the test fails.
+    print(*opened.failed_requests, sep="\n")
     assert opened.problems == []
 
 

@@ -42,6 +42,7 @@ class Visitors:
         self.browser, self.timeout_ms = browser, timeout_ms
         self.contexts = []
         self.problems = []
+        self.failed_requests = []
 
     def anonymous(self, **options):
         """A page without cookies. `options` are those of a Playwright context."""
@@ -52,8 +53,7 @@ class Visitors:
         context.on("weberror", lambda error: self.problems.append(str(error.error)))
         context.on("console", self._check_message)
         context.on("request", self._check_request)
-        # pytest shows this if the test fails.
-        context.on("requestfailed", lambda request: print(request.url, request.failure))
+        context.on("requestfailed", lambda request: self.failed_requests.append(f"{request.url} {request.failure}"))
         return context.new_page()
 
     def open(self, cluster, path="/", *, token=None, address=None, **options):
