@@ -27,7 +27,7 @@ ticks() {
 }
 node_name() { "$ATOLL" status | awk -v id="$1" '$1 == id { print $2 }'; }
 region_of() { "$ATOLL" status | awk -v id="$1" '$1 == id { print $3 }'; }
-# The node id of a volume's leader. Waits for one, because a restarted node can cause an election.
+# The node id of a volume's leader. Waits while the status names none, as during an election.
 leader_of() {
     group=$("$ATOLL" volume status "$1" --json | sed 's/.*"group":\([0-9]*\).*/\1/')
     since=$(now)
