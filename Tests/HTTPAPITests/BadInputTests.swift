@@ -169,7 +169,8 @@ extension Fixture {
     }
 
     @Test func nobodyListens() async throws {
-        let client = APIClient(address: "127.0.0.1:1", token: "x", options: APIClientOptions(timeout: .seconds(2), retryFor: .zero))
+        let options = APIClientOptions(connectTimeout: .seconds(30), retryFor: .zero)
+        let client = APIClient(address: "127.0.0.1:1", token: "x", options: options)
         let failure = await failure { _ = try await client.status() }
         #expect(failure?.code == .unavailable)
         #expect(failure?.cause == "nothing listens at 127.0.0.1:1")

@@ -28,14 +28,6 @@ final class OlderNode: Sendable {
         return OlderNode(channel, handler)
     }
 
-    /// Where nobody listens any more.
-    static func freeAddress() async throws -> String {
-        let node = try await start()
-        let address = "127.0.0.1:\(node.port)"
-        try await node.channel.close()
-        return address
-    }
-
     /// One for all connections: it has no state of any.
     final class Handler: ChannelInboundHandler, Sendable {
         typealias InboundIn = HTTPServerRequestPart

@@ -10,7 +10,7 @@ import Testing
 extension Fixture {
     /// A client whose operations share connections.
     func streaming(_ token: String = Fixture.token) -> APIClient {
-        var options = APIClientOptions(retryFor: .zero)
+        var options = APIClientOptions(connectTimeout: .seconds(30), retryFor: .zero)
         options.streamsOperations = true
         return APIClient(address: address, token: token, options: options)
     }
@@ -170,7 +170,7 @@ extension Fixture {
     /// A node of an older program is asked once, and served by requests of their own.
     @Test func anOlderNode() async throws {
         let node = try await OlderNode.start()
-        var options = APIClientOptions(retryFor: .zero)
+        var options = APIClientOptions(connectTimeout: .seconds(30), retryFor: .zero)
         options.streamsOperations = true
         let client = APIClient(address: "127.0.0.1:\(node.port)", token: "t", options: options)
         for _ in 0..<3 {
@@ -204,12 +204,15 @@ extension Fixture {
     }
 
     @Test func nobodyListens() async throws {
-        let address = try await OlderNode.freeAddress()
-        var options = APIClientOptions(retryFor: .zero)
+        // Any port that a test had just closed could be given to another test.
+        let address = "127.0.0.1:1"
+        var options = APIClientOptions(connectTimeout: .seconds(30), retryFor: .zero)
         options.streamsOperations = true
         let client = APIClient(address: address, token: "t", options: options)
         let found = await failure { _ = try await client.perform(.statistics, session: SessionID(1)) }
-        #expect(found?.code == .unavailable && found?.cause == "nothing listens at \(address)" && found?.hint.contains("\u{1}") == false)
+        #expect(found?.code == .unavailable)
+        #expect(found?.cause == "nothing listens at \(address)")
+        #expect(found?.hint.contains("\u{1}") == false)
         await client.shutdown()
     }
 }
