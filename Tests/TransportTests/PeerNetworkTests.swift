@@ -153,6 +153,26 @@ import Testing
         await stop(a, again)
     }
 
+    @Test(arguments: [Lane.control, .bulk]) func aPeerThatComesBackIsAnsweredDuringTheBackoff(lane: Lane) async throws {
+        let a = try await makePeer(1) { ($0.settings.backoffFirst, $0.settings.backoffLast) = (.seconds(3_600), .seconds(3_600)) }
+        let port = try await lastingPort()
+        let b = try await makePeer(2) { $0.port = port }
+        a.knows(b)
+        a.network.send(to: NodeID(2), lane: lane, header: [1])
+        await b.events.wait("the first message") { $0.contains(.received(NodeID(1), lane, [1], nil)) }
+        await stop(b)
+        await a.events.wait("the end of the connection") { $0.contains { $0.failure != nil } }
+        #expect(a.network.send(to: NodeID(2), lane: lane, header: [2]) == .refused(.unreachable))
+
+        let again = try await makePeer(2) { ($0.port, $0.incarnation) = (port, 2) }
+        again.knows(a)
+        again.network.send(to: NodeID(1), lane: .control, header: [3])
+        await a.events.wait("the request") { $0.contains(.received(NodeID(2), .control, [3], nil)) }
+        #expect(a.network.send(to: NodeID(2), lane: lane, header: [4]) == .accepted)
+        await again.events.wait("the answer") { $0.contains(.received(NodeID(1), lane, [4], nil)) }
+        await stop(a, again)
+    }
+
     @Test func aPeerThatMovedIsDialledAnew() async throws {
         let a = try await makePeer(1)
         let b = try await makePeer(2)

@@ -93,6 +93,7 @@ final class IncomingConnection: FrameEndpoint, @unchecked Sendable {
 
     private func opened(_ hello: Hello, _ lane: Lane) {
         phase = .open(hello, lane, meters.meter(hello.node, lane))
+        context.reportAccepted(hello.node)
         if hello.flow == 0 { context.delegate?.connected(hello.node, lane: lane, direction: .incoming, incarnation: hello.incarnation) }
     }
 

@@ -124,6 +124,12 @@ final class OutgoingLane: @unchecked Sendable {
         }
     }
 
+    /// Stops waiting for the next attempt, because the peer is known to be up. `send` accepts messages once this has returned.
+    func endBackoff() {
+        guard queue.withLock({ exchange(&$0.isUnreachable, with: false) }) else { return }
+        loop.execute { self.retry() }
+    }
+
     var depth: (messages: Int, bytes: Int) {
         queue.withLock { ($0.count, $0.messages.bytes + $0.copies.bytes + $0.repairs.bytes) }
     }
@@ -275,11 +281,14 @@ final class OutgoingLane: @unchecked Sendable {
         guard !isStopped else { return }
         queue.withLock { $0.isUnreachable = true }
         retryTimer?.cancel()
-        retryTimer = loop.assumeIsolated().scheduleTask(in: TimeAmount(delay)) {
-            self.queue.withLock { $0.isUnreachable = false }
-            for flow in self.retryAt.indices { self.retryAt[flow] = .zero }
-            self.dialWhereNeeded()
-        }
+        retryTimer = loop.assumeIsolated().scheduleTask(in: TimeAmount(delay)) { self.retry() }
+    }
+
+    private func retry() {
+        retryTimer?.cancel()
+        queue.withLock { $0.isUnreachable = false }
+        for flow in retryAt.indices { retryAt[flow] = .zero }
+        dialWhereNeeded()
     }
 
     private func dropQueue() {

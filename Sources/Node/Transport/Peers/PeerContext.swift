@@ -22,6 +22,7 @@ final class PeerContext: Sendable {
         var contexts: TLSContexts
         var trustGeneration = 0
         var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
+        var onAccept: (@Sendable (NodeID) -> Void)?
         var delegate: (any PeerNetworkDelegate)?
         var channels: [ObjectIdentifier: any Channel] = [:]
         var accepted = 0
@@ -78,6 +79,9 @@ final class PeerContext: Sendable {
 
     func set(onRefusal: @escaping @Sendable (_ address: String, _ reason: String) -> Void) { state.withLock { $0.onRefusal = onRefusal } }
     func reportRefusal(of address: String, reason: String) { state.withLock { $0.onRefusal }?(address, reason) }
+
+    func set(onAccept: @escaping @Sendable (NodeID) -> Void) { state.withLock { $0.onAccept = onAccept } }
+    func reportAccepted(_ peer: NodeID) { state.withLock { $0.onAccept }?(peer) }
 
     func hello(_ purpose: Purpose, flow: Int = 0, expects: NodeID? = nil, answering: NodeID? = nil) -> Hello {
         Hello(

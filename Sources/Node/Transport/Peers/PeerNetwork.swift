@@ -85,6 +85,7 @@ package final class PeerNetwork: Sendable {
         }
         precondition(isFirst, "a PeerNetwork starts once")
         context.set(delegate: delegate)
+        context.set(onAccept: { [weak self] in self?.endBackoff(for: $0) })
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.backlog, value: 1_024)
@@ -175,6 +176,13 @@ package final class PeerNetwork: Sendable {
     package func revoke(_ id: NodeID, reason: String, syncReply: [UInt8]) {
         context.revoke(id, Revocation(refusal: Refusal(.identity, reason), syncReply: syncReply))
         removePeer(id)
+    }
+
+    /// A peer that has dialled this node is about to send requests. Lanes in backoff would refuse the answers.
+    private func endBackoff(for id: NodeID) {
+        guard let peer = state.withLock({ $0.peers[id] }) else { return }
+        peer.control.endBackoff()
+        peer.bulk.endBackoff()
     }
 
     private func makeLane(_ address: PeerAddress, _ lane: Lane) -> OutgoingLane {
