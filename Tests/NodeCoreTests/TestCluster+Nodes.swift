@@ -87,9 +87,15 @@ extension TestCluster {
         host.reset()
         start(host.disk.restored)
         for peer in hosts.indices where peer != node {
-            post(.peerConnected(NodeID(UInt64(peer) + 1)), to: node, after: .milliseconds(2))
-            post(.peerConnected(NodeID(UInt64(node) + 1)), to: peer, after: .milliseconds(2))
+            connect(node, to: peer, after: .milliseconds(2))
+            connect(peer, to: node, after: .milliseconds(2))
         }
+    }
+
+    /// Reports a new connection to the nodes at both of its ends.
+    func connect(_ node: Int, to peer: Int, after delay: Duration) {
+        post(.peerConnected(NodeID(UInt64(peer) + 1)), to: node, after: delay)
+        post(.peerAccepted(NodeID(UInt64(node) + 1)), to: peer, after: delay)
     }
 
     /// The same node with an empty directory.

@@ -20,7 +20,10 @@ package enum Event: Sendable {
 
     // Peers.
     case message(from: NodeID, Message, attachment: Payload?)
+    /// This node's connection to the peer has opened. It carries calls.
     case peerConnected(NodeID)
+    /// The peer's connection to this node has opened. It carries the answers.
+    case peerAccepted(NodeID)
     case peerLost(NodeID)
     /// A peer knows another data directory under this node's id.
     case disowned(by: NodeID)

@@ -130,6 +130,7 @@ package struct NodeState {
             }
         case .recovery(let step): recover(step, into: &effects)
         case .peerConnected(let peer): peerConnected(peer, into: &effects)
+        case .peerAccepted(let peer): resendCalls(to: peer)
         case .peerLost(let peer):
             peerLost(peer, into: &effects)
             driveFetches(.nodeLost(peer))

@@ -74,6 +74,7 @@ extension Event {
         case .disk: 39
         case .computed: 40
         case .recovery: 41
+        case .peerAccepted: 42
         }
     }
 

@@ -97,12 +97,12 @@ struct CallTable {
         }
     }
 
-    /// Calls that were sent while there was no connection are lost, and relayed pushes among them would block all later pushes.
-    mutating func resendTransfers(to peer: NodeID) {
+    /// Resends the calls that wait for `peer`. Pass `withTransfers` only if the peer merges a duplicate transfer with the original.
+    mutating func resend(to peer: NodeID, withTransfers: Bool) {
         for (id, call) in pending where call.destination == peer {
             switch call.body {
-            case .bring, .content: unsent.append(id)
-            default: continue
+            case .bring, .content: if withTransfers { unsent.append(id) }
+            case .propose, .compound, .awaitApplied, .clone: unsent.append(id)
             }
         }
     }

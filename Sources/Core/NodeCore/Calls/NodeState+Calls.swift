@@ -127,9 +127,12 @@ extension NodeState {
     mutating func peerConnected(_ peer: NodeID, into effects: inout [Effect]) {
         driveRaft(.reachable(peer), into: &effects)
         rebalancer.hastenFills(now: now)
-        if supports(.spreadContent) { calls.resendTransfers(to: peer) }
+        resendCalls(to: peer)
         tellProgress(to: peer, into: &effects)
     }
+
+    /// Call when a connection to or from the peer opens: until then, calls or their answers were dropped.
+    mutating func resendCalls(to peer: NodeID) { calls.resend(to: peer, withTransfers: supports(.spreadContent)) }
 
     /// Calls to a lost peer go elsewhere at once, or to it again when it is back.
     mutating func peerLost(_ peer: NodeID, into effects: inout [Effect]) {

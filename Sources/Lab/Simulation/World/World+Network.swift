@@ -133,6 +133,7 @@ extension World {
         guard hosts[to].isUp, isOpenPath(from, to), speaks(from, to) else { return after(500_000_000, .dial(from: from, to: to)) }
         connections[place].open()
         complete(.peerConnected(hosts[to].id), from, after: 0)
+        complete(.peerAccepted(hosts[from].id), to, after: 0)
     }
 
     /// A connection is gone; who made it hears of it and dials again.

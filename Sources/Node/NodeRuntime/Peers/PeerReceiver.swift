@@ -59,7 +59,7 @@ final class PeerReceiver: PeerNetworkDelegate, GossipSocketDelegate {
     }
 
     func connected(_ peer: NodeID, lane: Transport.Lane, direction: LinkDirection, incarnation: UInt64) {
-        if lane == .control, direction == .outgoing { post(.peerConnected(peer)) }
+        if lane == .control { post(direction == .outgoing ? .peerConnected(peer) : .peerAccepted(peer)) }
     }
 
     func disconnected(_ peer: NodeID, lane: Transport.Lane, direction: LinkDirection, reason: String) {
