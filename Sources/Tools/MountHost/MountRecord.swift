@@ -93,8 +93,9 @@ package struct MountRecord: Codable, Sendable {
     }
 
     static var runFolders: [String] {
-        ((try? FileManager.default.contentsOfDirectory(atPath: machine)) ?? []).filter { $0.hasPrefix("run-") }.sorted()
-            .map { machine + "/" + $0 }
+        let root = machine
+        return ((try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []).filter { $0.hasPrefix("run-") }.sorted()
+            .map { root + "/" + $0 }
     }
 
     static func base(_ point: MountPoint) -> String { folder + "/" + name(point) }
