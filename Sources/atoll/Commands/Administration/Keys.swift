@@ -8,6 +8,7 @@ import LocalCluster
 /// `atoll keys …`: the keys by which gossip is sealed.
 struct Keys: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "keys",
         abstract: "List and rotate gossip encryption keys.", subcommands: [KeysList.self, KeysReload.self, KeysRotate.self])
 }
 

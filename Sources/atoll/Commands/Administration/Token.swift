@@ -7,6 +7,7 @@ import NodeServer
 
 struct Token: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "token",
         abstract: "Create, list and revoke API tokens, and replace the admin token.",
         discussion: """
             Examples:

@@ -5,6 +5,7 @@ import LocalCluster
 /// `atoll down`: ends all nodes of the local cluster. Their data stays.
 struct Down: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "down",
         abstract: "Stop the local cluster and keep its data.",
         discussion: """
             Example:

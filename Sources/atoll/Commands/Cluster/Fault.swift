@@ -5,6 +5,7 @@ import LocalCluster
 /// `atoll fault …`: makes things go wrong on a local cluster.
 struct Fault: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "fault",
         abstract: "Inject and clear link and node faults in the local cluster.",
         discussion: """
             Examples:

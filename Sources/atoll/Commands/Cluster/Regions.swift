@@ -9,6 +9,7 @@ import Workloads
 /// `atoll regions`: what was measured between regions, beside what the map says.
 struct Regions: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "regions",
         abstract: "Show measurements between regions, with the map's values for a local cluster.")
     @OptionGroup var cluster: EndpointOptions
     @OptionGroup var output: OutputOptions

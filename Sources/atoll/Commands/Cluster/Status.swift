@@ -10,6 +10,7 @@ import Primitives
 /// `atoll status`: all nodes, asked at the same time with a short bound: it answers while nodes hang.
 struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "status",
         abstract: "Show the status of the cluster's nodes.",
         discussion: """
             With --endpoint or ATOLL_ENDPOINT, shows the nodes known to that node and queries each at its advertised address.

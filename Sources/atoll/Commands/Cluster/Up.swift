@@ -7,6 +7,7 @@ import LocalCluster
 /// `atoll up`: a cluster of real processes on loopback.
 struct Up: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "up",
         abstract: "Start a local cluster, or those of its nodes that are not running.",
         discussion: """
             The first start creates the cluster directory: identity, certificates, keys and a configuration for each node. Later starts \

@@ -8,6 +8,7 @@ import Storage
 /// `atoll check …`: verifies what is on disk, of a node that does not run, and how mounts behave.
 struct Check: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "check",
         abstract: "Verify a stopped node's data, find unreachable content, or test mount behavior.",
         subcommands: [CheckStore.self, CheckLog.self, CheckNamespace.self, CheckContent.self, CheckMount.self, HistoryProcessVerb.self])
 }

@@ -5,6 +5,7 @@ import Diagnostics
 /// `atoll doctor`: diagnoses problems on this machine and in its cluster, and suggests fixes.
 struct Doctor: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "doctor",
         abstract: "Diagnose problems on this machine and in its cluster.",
         discussion: """
             Writes, syncs and removes one small file, and changes nothing else. Exits with 1 if a check fails.

@@ -5,6 +5,7 @@ import Diagnostics
 /// `atoll inspect`: what is in a file of a data directory.
 struct Inspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "inspect",
         abstract: "Show the records in a log segment, pack or snapshot.",
         discussion: "Read-only; safe to use on the files of a running node.")
     @Argument(help: "A .wal, .pack or .snap file.") var file: String

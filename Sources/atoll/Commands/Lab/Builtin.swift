@@ -7,6 +7,7 @@ import Workloads
 /// `atoll builtin`: the maps, scenarios and workloads that are compiled into the program.
 struct Builtin: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "builtin",
         abstract: "List the built-in region maps, scenarios and workloads, or print one to copy.",
         discussion: """
             Example:
@@ -50,7 +51,7 @@ struct Builtin: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "List the built-in files with their titles.")
+        static let configuration = CommandConfiguration(commandName: "list", abstract: "List the built-in files with their titles.")
         @Argument(help: "map, scenario or workload (default: all three).") var kind: String?
         @OptionGroup var output: OutputOptions
 

@@ -9,6 +9,7 @@ import Workloads
 /// where they cross over; measured on a running cluster, simulated, or both.
 struct Compare: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "compare",
         abstract: "Compare a network file system with a volume from every region.",
         discussion: """
             Runs the built-in workloads, a trace, or your own command. Workloads and commands run in a real mount of each kind from each \

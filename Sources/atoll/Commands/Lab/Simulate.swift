@@ -7,6 +7,7 @@ import Simulation
 /// `atoll simulate`: a cluster under virtual time, with faults, clients and checkers.
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "simulate",
         abstract: "Simulate a scenario in virtual time and check the cluster's guarantees.",
         discussion: """
             A scenario is a name from simulations/scenarios, or a file. `swarm` generates a random scenario from the seed. `storage` \

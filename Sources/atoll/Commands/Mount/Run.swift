@@ -6,6 +6,7 @@ import MountHost
 /// namespaces, inside a region.
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "run",
         abstract: "Run a program with private mounts, or inside a region's network.",
         discussion: """
             With --mount, only the program sees the mounts. When it exits, volume changes are committed and the mounts end. Locks on a \
