@@ -29,7 +29,7 @@ PROCESS_JOBS = {
     "kills": "KillTests",
 }
 COMPUTING_JOBS = {
-    "simulation": r"^(Storage)?SimulationTests\.(?!ScenarioTests/)",
+    "simulation": r"^(Storage)?SimulationTests\.(?!ScenarioTests\b)",
     "scenarios": r"^SimulationTests\.ScenarioTests/",
     "node-core": r"^NodeCoreTests\.(?!MountStack)",
 }
